@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager
@@ -27,7 +28,7 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.machine import cores
 from model_check.kernel.means import Means
-from model_check.kernel.worker_processes import workers
+from model_check.kernel.worker_processes import collect_garbage_rarely, workers
 from model_check.ladder.climb import Workers, climb
 from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS, MatrixCell
@@ -127,6 +128,8 @@ def run_ladder(
         stop_at_first=options.stop_at_first,
     )
     with ExitStack() as stack:
+        stack.callback(gc.set_threshold, *gc.get_threshold())
+        collect_garbage_rarely()
         try:
             pool = _workers(where, stack, deadline)
         except KeyboardInterrupt as interrupt:  # the ladder then ends at once, with a report
@@ -173,7 +176,9 @@ def _workers(where: Means | Plan, stack: ExitStack, deadline: Deadline) -> Worke
             actors = stack.enter_context(actor_pool(where.address, number, deadline=deadline))
         return Workers(actors, actors.count, are_local=False)
     number = number or min(cores(), MOST_WORKERS)
-    return Workers(stack.enter_context(workers(number)), number) if number > 1 else None
+    if number == 1:
+        return None
+    return Workers(stack.enter_context(workers(number, collect_garbage_rarely)), number)
 
 
 _kind_option = click.option(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import signal
 import sys
 from collections.abc import Callable, Iterator
@@ -24,6 +25,12 @@ class ClusterUnavailable(Exception):
 
 class RayMissing(ClusterUnavailable):
     """Ray is not installed."""
+
+
+def collect_garbage_rarely() -> None:
+    """For a process that keeps many runs: at the default rate, traversing them again and again
+    takes a tenth of its time."""
+    gc.set_threshold(100_000)
 
 
 @contextmanager

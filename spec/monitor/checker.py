@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
+from itertools import product
 
 from raft_ref.events import (
     ClientRequest,
@@ -19,6 +20,7 @@ from spec.describe import DISCARDED
 from spec.extensions.disk.evidence import holds_base
 from spec.extensions.snapshots.compaction import before_compaction
 from spec.extensions.snapshots.rules import snapshot_truthful, with_current_snapshots
+from spec.monitor.conditions import StepCondition
 from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.reconfiguration import split_at_reconfiguration, unreported
 from spec.observation.aspects import aspects_of
@@ -27,6 +29,8 @@ from spec.observation.observed_step import ObservedStep, ShutDown, observe
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import rules_of
 from spec.rules.message import message_well_formed, with_unknown_log
+
+_NO_RULES = frozenset[str]()
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,9 +52,15 @@ class RuleChecker:
     """The ids of rules that are not checked."""
     features: frozenset[str] = frozenset()
     """The features that the servers claim (`raft_ref.features`), whose rules are checked, too."""
+    _promises: tuple[StepCondition, ...] = field(init=False, repr=False, compare=False)
+    """Those of the profile that can be observed, each once."""
 
     def __post_init__(self) -> None:
         self.profile.require(self.features)
+        promising = (each for each in self.profile.departures if each.promises.parts)
+        observed = (each for each in promising if not each.observes & self.unobserved)
+        promises = dict.fromkeys(part for each in observed for part in each.promises.parts)
+        object.__setattr__(self, "_promises", tuple(promises))
 
     @property
     def rules(self) -> tuple[Rule, ...]:
@@ -101,7 +111,8 @@ class RuleChecker:
             and before.evidence.effective_index == after.evidence.effective_index
         )
         steps = (step,) if is_single else tuple(atomic_steps(step))
-        aspects, promised = aspects_of(steps), self.profile.promised
+        aspects = aspects_of(steps)
+        promised = self.profile.promised if self._breaks_a_promise(steps) else _NO_RULES
         for rule, is_plain in _concerned(
             self.features, self.ignored, aspects, self.unobserved, promised
         ):
@@ -109,6 +120,12 @@ class RuleChecker:
                 continue
             if (verdict := self._verdict(rule, steps)) is not None:
                 yield rule, verdict
+
+    def _breaks_a_promise(self, steps: Iterable[ObservedStep]) -> bool:
+        for promise, step in product(self._promises, steps):
+            if (pairs := promise.pairs(step)) and not all(map(promise.accepts, pairs)):
+                return True
+        return False
 
     def is_concerned(self, rule: Rule, aspects: frozenset[str]) -> bool:
         """Whether `check` may have a verdict on ``rule`` for a step with these aspects."""

@@ -48,7 +48,8 @@ class StepCondition(NamedTuple):
 
     def pairs(self, step: ObservedStep) -> list[tuple[object, object]]:
         """The values that it compares in ``step``."""
-        return [*product(QUANTITIES[self.left].values(step), QUANTITIES[self.right].values(step))]
+        left = [*QUANTITIES[self.left].values(step)]
+        return [*product(left, QUANTITIES[self.right].values(step))] if left else []
 
     def accepts(self, pair: tuple[object, object]) -> bool:
         """Whether it is true of these values."""

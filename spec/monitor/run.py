@@ -25,9 +25,11 @@ from spec.observation.evidence import Evidence, initial_evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.property_forms import Step
-from spec.rule_forms import Mismatch, Rule
+from spec.rule_forms import Mismatch, NotDecidable, Rule
 
 MonitoredStep: TypeAlias = Step[NodeState, ObservedEvent, Output | Released]
+CheckedStep: TypeAlias = tuple[MonitorState, list[tuple[Rule, Mismatch | NotDecidable]]]
+"""A server after a step, and the verdicts on that step."""
 
 _REPORTABLE = frozenset({RequestVoteReply.__name__, AppendEntriesReply.__name__})
 
@@ -72,18 +74,20 @@ class RunMonitor:
 
     def observe(self, step: MonitoredStep) -> tuple[tuple[Rule, Mismatch], ...]:
         """The rules that the next step of the run breaks, in their order."""
-        server, disk = self._servers[step.node], disk_of(step.after)
-        observed = observe(server, step.event, step.after, step.outputs, disk)
-        self._servers[step.node] = observed.after
         if step.outputs and not self._checker.reported >= _REPORTABLE:
             self._note_reported_kinds(step.outputs)
+        self._servers[step.node], verdicts = self._checked(self._servers[step.node], step)
         broken = []
-        for rule, verdict in self._checker.verdicts(observed):
+        for rule, verdict in verdicts:
             if isinstance(verdict, Mismatch):
                 broken.append((rule, verdict))
             else:
                 self.undecided.setdefault(rule.id, verdict.unobserved)
         return tuple(broken)
+
+    def _checked(self, server: MonitorState, step: MonitoredStep) -> CheckedStep:
+        observed = observe(server, step.event, step.after, step.outputs, disk_of(step.after))
+        return observed.after, [*self._checker.verdicts(observed)]
 
     def _note_reported_kinds(self, outputs: Iterable[Output | Released]) -> None:
         """Remember the kinds of messages in which votes and acknowledgements are reported."""

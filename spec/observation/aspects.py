@@ -70,7 +70,9 @@ def _aspects(step: ObservedStep) -> list[str]:
     if isinstance(after.role, Candidate):
         found.append("candidate")
     if step.after.disk is not None and (
-        "Send" in found or step.released is not None or step.after.disk != step.before.disk
+        "Send" in found
+        or (step.released and step.released.messages)
+        or step.after.disk != step.before.disk
     ):
         found.append("disk")
     if reported_members(after) is not None:

@@ -92,7 +92,8 @@ class ObservedStep:
     def leaving(self, kind: type[M]) -> Iterator[tuple[M, PersistentState]]:
         """The messages of this kind that leave a server with an asynchronous disk in this step,
         each with the persistent state in which it was made."""
-        if self.after.disk is None:
+        released = self.released
+        if self.after.disk is None or (released and not released.messages):
             return
         before = None if self.is_restart else self.before.disk
         earlier = () if before is None else before.writes
@@ -102,7 +103,7 @@ class ObservedStep:
             for output in self.outputs
             if isinstance(output, Send)
         ]
-        writes, released = self.after.disk.writes, self.released
+        writes = self.after.disk.writes
         for message, persistent in made:
             if isinstance(message, kind) and (
                 message in released.messages

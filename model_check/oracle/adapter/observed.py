@@ -18,7 +18,7 @@ from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
 from model_check.oracle.adapter.declarations import BASIC_NAMES, DECLARED_AS, SOLE_VOTER_WAITS
 from model_check.oracle.adapter.replies import AppliedPart, EventReply, ProposeOk, ResetOk
-from model_check.oracle.adapter.states import ReadProgress, StatePart, StoredPart
+from model_check.oracle.adapter.states import DiskPart, ReadProgress, StatePart, StoredPart
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import (
@@ -27,7 +27,7 @@ from model_check.oracle.wire.messages import (
     message_in,
     understood,
 )
-from model_check.oracle.wire.values import EntryPart, optional_members
+from model_check.oracle.wire.values import ConfigurationPart, EntryPart, optional_members
 from raft_ref import (
     Apply,
     Entry,
@@ -155,8 +155,10 @@ def observed_state(
 def _translated(
     part: StatePart, fingerprint: str, provided: frozenset[str], harmless_kinds: frozenset[str]
 ) -> ObservedState:
-    state = ObservedState(
-        persistent=_persistent("state", part, provided),
+    persistent = _persistent("state", part, provided)
+    disk, waiting = (None, ()) if isinstance(part.disk, UnsetType) else _disk(part.disk, provided)
+    return ObservedState(
+        persistent=persistent,
         role=ShutDown() if part.shut_down else _role(part.role, part.in_contact, part.transferee),
         commit_index=_value_or(part.commit_index, 0),
         fingerprint=fingerprint,
@@ -165,17 +167,21 @@ def _translated(
         backlog=_value_or(part.backlog, 0),
         sole_voter_waits=SOLE_VOTER_WAITS in provided,
         harmless_kinds=harmless_kinds,
+        disk=disk,
+        waiting=waiting,
     )
-    if isinstance(part.disk, UnsetType):
-        return state
+
+
+def _disk(part: DiskPart, provided: frozenset[str]) -> tuple[AsyncDisk, tuple[ForeignMessage, ...]]:
+    """A disk, and the messages that wait for it."""
     writes, waiting = [], []
-    for number, write in enumerate(part.disk.writes):
+    for number, write in enumerate(part.writes):
         stored = _persistent(f"state.disk.writes[{number}].durable", write.durable, provided)
         messages = [foreign_message(each, each.source) for each in write.messages]
         writes.append(Write(stored, tuple(filter(None, map(understood, messages)))))
         waiting += messages
-    durable = _persistent("state.disk.durable", part.disk.durable, provided)
-    return replace(state, disk=AsyncDisk(durable, tuple(writes)), waiting=tuple(waiting))
+    durable = _persistent("state.disk.durable", part.durable, provided)
+    return AsyncDisk(durable, tuple(writes)), tuple(waiting)
 
 
 @lru_cache(maxsize=1 << 8)
@@ -192,17 +198,25 @@ def _role(
 
 def _persistent(name: str, part: StoredPart, provided: frozenset[str]) -> PersistentState:
     _require_as_declared(name, part, provided)
-    entries = tuple(map(_entry, part.log or ()))
-    return PersistentState(
-        current_term=_value_or(part.current_term, 0),
-        voted_for=_value_or(part.voted_for, None),
-        log=Log(
-            entries,
-            part.snapshot_index,
-            part.snapshot_term,
-            optional_members(part.snapshot_members),
-        ),
-    )
+    base = part.snapshot_index, part.snapshot_term, part.snapshot_members
+    return _stored(part.current_term, part.voted_for, tuple(part.log or ()), base)
+
+
+_Base: TypeAlias = tuple[int, int, ConfigurationPart | UnsetType]
+
+
+@lru_cache(maxsize=1 << 11)
+def _stored(
+    term: int | UnsetType, vote: NodeId | UnsetType | None, log: tuple[EntryPart, ...], base: _Base
+) -> PersistentState:
+    """Few steps change this part of a state, and identical objects are quick to compare."""
+    return PersistentState(_value_or(term, 0), _value_or(vote, None), _log(log, base))
+
+
+@lru_cache(maxsize=1 << 11)
+def _log(entries: tuple[EntryPart, ...], base: _Base) -> Log:
+    index, term, members = base
+    return Log(tuple(map(_entry, entries)), index, term, optional_members(members))
 
 
 def reported_outputs(

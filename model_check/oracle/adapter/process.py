@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-import selectors
+import select
 import signal
 import subprocess
 import time
@@ -38,6 +38,8 @@ STDOUT_IS_FOR_REPLIES = (
 NO_ANSWER = "no answer in"
 
 _CHUNK = 1 << 16
+_LONGEST_POLL = 3600
+"""Seconds. The system call takes milliseconds in 32 bits."""
 
 
 @dataclass(eq=False)
@@ -111,9 +113,9 @@ class AdapterProcess:
         self._unwritten = b""
         self._unread = bytearray()
         self._stderr_tail: deque[bytes] = deque([b""], maxlen=STDERR_LINES)
-        self._selector = selectors.DefaultSelector()
+        self._pipes = select.poll()
         for pipe in (self._stdout, self._stderr):
-            self._selector.register(pipe, selectors.EVENT_READ)
+            self._pipes.register(pipe, select.POLLIN)
 
     def exchange(self, requests: Sequence[AnyRequest]) -> list[AnyReply]:
         """Send ``requests`` and return their replies. The step timeout applies to each reply.
@@ -156,7 +158,6 @@ class AdapterProcess:
         """Kill the process and free its resources."""
         self.kill()
         self._process.wait()
-        self._selector.close()
         for pipe in (self._process.stdin, self._process.stdout, self._process.stderr):
             if pipe is not None:
                 pipe.close()
@@ -171,9 +172,9 @@ class AdapterProcess:
         except OSError:  # it has closed its standard input, but may still answer
             self._unwritten = b""
         if self._unwritten and not was_waiting:
-            self._selector.register(self._stdin, selectors.EVENT_WRITE)
+            self._pipes.register(self._stdin, select.POLLOUT)
         elif was_waiting and not self._unwritten:
-            self._selector.unregister(self._stdin)
+            self._pipes.unregister(self._stdin)
 
     def _read_line(self, position: int, request: bytes) -> bytes:
         """The next line of standard output."""
@@ -184,12 +185,12 @@ class AdapterProcess:
             if searched > LONGEST_LINE:
                 reason = f"a line is longer than {LONGEST_LINE:,} bytes"
                 raise self._failed(reason, request, bytes(self._unread[:200]))
-            ready = self._selector.select(deadline - time.monotonic())
+            ready = self._pipes.poll(1000 * min(max(deadline - time.monotonic(), 0), _LONGEST_POLL))
             if not ready and time.monotonic() >= deadline:
                 self.close()
                 raise self._unanswered(position, request, f"{NO_ANSWER} {self._timeout:g} s")
-            for key, _ in ready:
-                if not self._serve_pipe(key.fd):
+            for pipe, _ in ready:
+                if not self._serve_pipe(pipe):
                     raise self._unanswered(position, request, self._how_it_ended())
         line = bytes(self._unread[:end])
         del self._unread[: end + 1]
@@ -205,7 +206,7 @@ class AdapterProcess:
             self._unread += chunk
             return bool(chunk)
         if not chunk:
-            self._selector.unregister(pipe)
+            self._pipes.unregister(pipe)
         first, *others = chunk.split(b"\n")
         self._stderr_tail[-1] = (self._stderr_tail[-1] + first)[-1000:]
         self._stderr_tail.extend(line[-1000:] for line in others)
@@ -224,7 +225,7 @@ class AdapterProcess:
         return f"the process ended with exit code {code}"
 
     def _drain_stderr(self) -> None:
-        while any(key.fd == self._stderr for key, _ in self._selector.select(0)):
+        while self._stderr in dict(self._pipes.poll(0)):
             self._serve_pipe(self._stderr)
 
     def _last_lines(self) -> tuple[str, ...]:

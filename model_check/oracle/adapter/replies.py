@@ -138,7 +138,7 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     def all_messages(self) -> list[MessagePart]:
         """The messages that have left the server, and those that wait for its disk."""
         disk = self.state.disk
-        if disk is UNSET:
+        if disk is UNSET or not disk.writes:
             return self.messages
         return [*self.messages, *(each for write in disk.writes for each in write.messages)]
 

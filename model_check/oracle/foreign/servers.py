@@ -2,18 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
+from functools import cached_property
 from typing import TypeAlias, cast
 
-from model_check.kernel.monitor import Memory, PropertyMonitor
+from model_check.kernel.monitor import Memory, Observation, PropertyMonitor
 from model_check.kernel.network import Network
 from model_check.kernel.node import Node
 from model_check.kernel.system import System
 from model_check.oracle.adapter.declarations import EVENT_TYPES
-from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ForeignOutput, ObservedState
+from model_check.oracle.adapter.observed import (
+    Arrival,
+    ForeignEvent,
+    ForeignOutcome,
+    ForeignOutput,
+    ObservedState,
+)
+from model_check.oracle.foreign.memoized_monitor import MOST_STEPS
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import in_core_terms
 from model_check.oracle.setup import foreign_milestones
+from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup
 from model_check.raft.monitored import MonitoredNode
@@ -72,6 +81,20 @@ class ForeignServers(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMes
 
 class ForeignMonitor(PropertyMonitor[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
     """Checks the properties and milestones of the core on foreign servers."""
+
+    def observe(
+        self, node: NodeId, before: ObservedState, event: ForeignEvent, outcome: ForeignOutcome
+    ) -> Observation:
+        """Played runs repeat most of their steps, so each is evaluated once."""
+        key = node, before, event, outcome.state, outcome.outputs, outcome.failure
+        if (found := self._known.get(key)) is None:
+            found = super().observe(node, before, event, outcome)
+            self._known.add(key, found, size=1)
+        return found
+
+    @cached_property
+    def _known(self) -> BoundedCache[Hashable, Observation]:
+        return BoundedCache(most=MOST_STEPS)
 
     def visible_step(
         self, step: Step[ObservedState, ForeignEvent, ForeignOutput]

@@ -148,9 +148,22 @@ _S = TypeVar("_S", bound=NodeState)
 
 def in_core_terms(step: Step[_S, ForeignEvent, ForeignOutput]) -> MonitoredStep:
     """A step of a foreign server in the types of the core, without messages of unknown kinds."""
-    outputs: list[Output | Released] = [*filter(None, map(as_core_output, step.outputs))]
-    if disk_of(step.after) is not None:
-        outputs.append(Released(frozenset(filter(None, map(understood, leaving(step.outputs))))))
-    return Step(
-        step.node, step.before, observed_event(step.event, step.before), step.after, tuple(outputs)
-    )
+    return monitored_step(step.node, step.before, step.event, step.after, step.outputs)
+
+
+_NONE_RELEASED = Released(frozenset())
+
+
+def monitored_step(
+    node: NodeId,
+    before: NodeState,
+    event: ForeignEvent,
+    after: NodeState,
+    outputs: tuple[ForeignOutput, ...],
+) -> MonitoredStep:
+    """`in_core_terms` of the step with these parts."""
+    seen: list[Output | Released] = [*filter(None, map(as_core_output, outputs))]
+    if disk_of(after) is not None:
+        left = frozenset(filter(None, map(understood, leaving(outputs)))) if outputs else None
+        seen.append(Released(left) if left else _NONE_RELEASED)
+    return Step(node, before, observed_event(event, before), after, tuple(seen))

@@ -26,8 +26,9 @@ from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.failures import failure_label, waste_of
 from model_check.oracle.foreign.finding import Finding, first_rule_violation
+from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
 from model_check.oracle.foreign.reader import StepReader
-from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_of
+from model_check.oracle.foreign.step import ForeignStep, monitored_step, outcome_of
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.servers import Checks, Servers, Stepped
 from model_check.oracle.guided.shortcuts import Shortcuts
@@ -113,6 +114,7 @@ class AdapterServers(Servers[ForeignMessage]):
             properties=judgeable(setup.space.chosen_properties, reader.hidden)[0],
             milestones=foreign_milestones(setup.features, has_disk="disk" not in reader.hidden),
             baseline=setup.baseline,
+            monitor=MemoizedMonitor,
         )
         self.events = provided_events(reader.init)
         self.has_unique_ids = UNIQUE_IDS in reader.init.requires
@@ -205,8 +207,8 @@ class AdapterServers(Servers[ForeignMessage]):
         if self._shortcuts is not None:
             self._shortcuts.add(node, state.fingerprint, event, learnt.state.fingerprint)
         outcome = outcome_of(state, event, learnt, len(self.initial))
-        step = Step(node, state, event, outcome.state, outcome.outputs)
-        return Stepped(in_core_terms(step), outcome.messages)
+        step = monitored_step(node, state, event, outcome.state, outcome.outputs)
+        return Stepped(step, outcome.messages)
 
     def arrival(self, message: ForeignMessage) -> ObservedEvent:
         return observed_event(Arrival(message))

@@ -10,7 +10,7 @@ from model_check.oracle.baseline.monitor import BaselineMonitor
 from model_check.oracle.guided.servers import Checks
 from raft_ref import NodeState
 from spec.extensions.disk.evidence import from_durable_state
-from spec.monitor.run import MonitoredStep, RunMonitor
+from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
 from spec.properties import RaftStep
 from spec.properties.changes import Changes, changes_in, is_affected
@@ -26,7 +26,7 @@ class Judge:
         self._memories = {
             each: each.initial() for each in checks.properties if isinstance(each, HistoryProperty)
         }
-        self.rules = RunMonitor(initial, checks.checker)
+        self.rules = checks.monitor(initial, checks.checker)
         self.known = BaselineMonitor(checks.baseline, len(initial))
 
     def copy(self) -> Judge:

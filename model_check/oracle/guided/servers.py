@@ -17,7 +17,7 @@ from raft_ref import Message, NodeId, NodeState
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
-from spec.monitor.run import MonitoredStep
+from spec.monitor.run import MonitoredStep, RunMonitor
 from spec.observation.events import ObservedEvent
 from spec.property_forms import Property
 from spec.rules import RULES_BY_ID
@@ -43,6 +43,7 @@ class Checks:
     properties: tuple[Property, ...]
     milestones: tuple[RaftMilestone, ...]
     baseline: Baseline = ()
+    monitor: type[RunMonitor] = RunMonitor
 
     def only(self, name: str) -> Checks:
         """The checks of one property or rule alone."""

@@ -21,6 +21,7 @@ from model_check.oracle.baseline.monitor import BaselineMonitor
 from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.live_servers import LiveServers
+from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
 from model_check.oracle.foreign.servers import ForeignSystem
 from model_check.oracle.foreign.signatures import signatures_at_end
 from model_check.oracle.foreign.step import in_core_terms
@@ -68,7 +69,7 @@ class LiveRun:
         before_each()
         servers.reset()
         self._state = system.initial()
-        self._monitor = None if checker is None else RunMonitor(self._state.nodes, checker)
+        self._monitor = None if checker is None else MemoizedMonitor(self._state.nodes, checker)
         self._known = BaselineMonitor(baseline, servers.count)
         self.moments: list[ForeignMoment] = []
         self._violation = system.initial_violation()
