@@ -86,7 +86,7 @@ func (s *settings) validate() error {
 }
 
 func (s *settings) declarations() Adapter {
-	a := Adapter{Name: "etcd-raft"}
+	a := Adapter{Name: "etcd-raft", HarmlessKinds: []string{"MsgProp"}}
 	declare := func(isOn bool, features, reports string) {
 		if isOn {
 			a.Features = append(a.Features, strings.Fields(features)...)

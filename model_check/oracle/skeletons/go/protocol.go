@@ -31,12 +31,13 @@ type Cluster struct {
 
 // Adapter says what the servers provide, and makes them.
 type Adapter struct {
-	Name         string   `json:"name"`
-	Unobservable []string `json:"unobservable"`
-	Unsupported  []string `json:"unsupported"`
-	Reports      []string `json:"reports,omitempty"`
-	Features     []string `json:"features,omitempty"`
-	Requires     []string `json:"requires,omitempty"`
+	Name          string   `json:"name"`
+	Unobservable  []string `json:"unobservable"`
+	Unsupported   []string `json:"unsupported"`
+	Reports       []string `json:"reports,omitempty"`
+	Features      []string `json:"features,omitempty"`
+	Requires      []string `json:"requires,omitempty"`
+	HarmlessKinds []string `json:"harmless_kinds,omitempty"`
 	// NewServer returns a server with an empty disk.
 	NewServer func(id uint64) Server `json:"-"`
 }
