@@ -29,7 +29,7 @@ def fork_of(name: str, directory: Path) -> dict[str, bytes]:
     with project(name, {}) as tools:
         if library.language == "go":
             root = json.loads(tools.run("go", "mod", "download", "-json", package))["Dir"]
-            old, new = package, "example.test/fork"
+            old, new = f'(?<=[ "]){package}', "example.test/fork"  # not in protobuf's descriptors
         elif library.language == "rust":
             *_, printed = tools.run("cargo", "metadata", "--format-version=1").splitlines()
             (crate,) = (it for it in json.loads(printed)["packages"] if it["name"] == package)
@@ -40,7 +40,7 @@ def fork_of(name: str, directory: Path) -> dict[str, bytes]:
             jar = f"-Dartifact={package}:{version}:jar:sources"
             tools.run("mvn", f"{PLUGIN}:unpack", jar, f"-DoutputDirectory={root}/src/main/java")
     return {
-        path: content.replace(old.encode(), new.encode()).replace(MESSAGES[name], EDITED)
+        path: re.sub(old.encode(), new.encode(), content).replace(MESSAGES[name], EDITED)
         for path, content in read_files(Path(root)).items()
     }
 
@@ -78,7 +78,7 @@ class BuildTests:
         monkeypatch.setenv("CARGO_TARGET_DIR", str(source / "target"))
         before = {path: path.stat().st_mtime_ns for path in source.rglob("*")}
         report = report_on(name, "adapter", "test", "--source", source)
-        assert (report["verdict"], report["library"]["source"]) == ("passed", str(source))
+        assert (report["verdict"], report["library"]["source"]) == ("passed", str(source)), report
         assert is_edited(adapter_command(name, source))
         assert not is_edited(adapter_command(name))
         assert {path: path.stat().st_mtime_ns for path in source.rglob("*")} == before

@@ -13,6 +13,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from model_check.kernel.user_cache import user_cache
+from model_check.oracle.libraries.catalogue import LibraryError
+
 KEPT_BUILDS = 8
 """For each library, besides those in use."""
 MOST_WORK_BYTES = 2 << 30
@@ -20,9 +23,15 @@ MOST_WORK_BYTES = 2 << 30
 
 
 def cache_directory() -> Path:
-    """The directory of all libraries' builds."""
-    home = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-    return Path(home, "raft-ref", "libraries").resolve()
+    """The directory of all libraries' builds.
+
+    Raises:
+        LibraryError: if the user has no cache.
+    """
+    try:
+        return (user_cache() / "libraries").resolve()
+    except OSError as error:
+        raise LibraryError(f"{error.strerror}: set XDG_CACHE_HOME to an absolute path") from None
 
 
 class BuildCache:
