@@ -63,7 +63,9 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
     provided = cluster.init.provided
     try:
         return ForeignStep(
-            observed_state(reply.state, reply.fingerprint, provided),
+            observed_state(
+                reply.state, reply.fingerprint, provided, frozenset(cluster.init.harmless_kinds)
+            ),
             tuple(foreign_message(part, node) for part in reply.messages),
             *reported_outputs(reply, provided),
         )
