@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from dataclasses import replace
 from functools import reduce
@@ -15,6 +16,7 @@ from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
+from model_check.oracle.learn.replay import replay_schedule
 from model_check.oracle.schedules.interpreter import PlayedSchedule
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.self_test.checks import self_test
@@ -93,6 +95,26 @@ def test_a_lease_expires_before_a_server_that_it_depends_on_times_out(
 def test_an_opaque_snapshot_is_not_decided_and_not_accused() -> None:
     result = on(CHUNKING, "sends=opaque", INSTALLED + "request 1; settle; heartbeat 1; settle")
     assert (result.verdict, result.replay.unjudged["SNAPSHOT-SOURCE"]) == ("played", ("Snapshot",))
+
+
+def test_a_message_of_a_harmless_kind_excuses_nothing() -> None:
+    result = on(CHUNKING, "sends=opaque mistake=harmless-snapshots", INSTALLED)
+    assert (result.verdict, result.replay.unjudged) == ("violates", {})
+
+
+def test_a_kind_that_the_rules_read_cannot_be_harmless() -> None:
+    empty: dict[str, Any] = {"unobservable": [], "unsupported": [], "states": []}
+    with pytest.raises(ValueError, match="'RequestVote' in harmless_kinds"):
+        InitOk(in_reply_to=1, name="", harmless_kinds=["RequestVote"], **empty)
+
+
+@pytest.mark.parametrize(("saved_as", "is_played"), [("", True), ('"round":2,', False)])
+def test_a_saved_run_survives_an_added_field(saved_as: str, is_played: bool) -> None:
+    first = on(REFERENCE, "read_index", COMMITTED + "read 1; settle").replay
+    whole = json.loads(write_schedule(schedule_of(first.setup, first.run)))
+    text = json.dumps(whole, sort_keys=True, separators=(",", ":"))
+    saved = parse_schedule(text.replace('"round":1,', saved_as).encode())
+    assert (replay_schedule(first.setup, saved).run.not_enabled is None) == is_played
 
 
 def test_a_leader_may_go_on_sending_a_snapshot_after_it_has_compacted_further() -> None:

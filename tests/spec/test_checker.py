@@ -19,6 +19,8 @@ from raft_ref import (
     Message,
     NodeState,
     Output,
+    PreVote,
+    PreVoteReply,
     Restart,
     Send,
 )
@@ -446,6 +448,19 @@ def test_a_snapshot_is_acknowledged_in_an_old_term_like_entries(term, is_tolerat
     taken = step(server(2), snapshot(1, 1, term), server(2), success(0, term=1, source=1))
     verdict = RuleChecker(profile=PROFILES["harmless"]).check(RULES_BY_ID["ACK-TERM"], [taken])
     assert isinstance(verdict, Mismatch) != is_tolerated
+
+
+@pytest.mark.parametrize("rule", ["COMMIT-CONFIRMED", "COMMIT-CLAIMED"])
+@pytest.mark.parametrize("claim", [CommitClaim(1, 1), CommitClaim(1, 2), None])
+def test_a_pre_vote_commits_only_the_entry_that_it_names(rule, claim) -> None:
+    common = {"source": 2, "destination": 1, "committed": claim}
+    for message in (
+        PreVote(**common, term=4, last_log_index=1, last_log_term=1),
+        PreVoteReply(**common, term=3, vote_granted=False),
+    ):
+        taken = step(server(3, log=(A,)), message, server(3, log=(A,), commit=1))
+        verdict = RuleChecker(profile=PROFILES["raft-rs"]).check(RULES_BY_ID[rule], [taken])
+        assert isinstance(verdict, Mismatch) == (claim != CommitClaim(1, 1))
 
 
 def test_every_departure_is_tried() -> None:

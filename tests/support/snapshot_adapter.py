@@ -46,6 +46,9 @@ class ChunkingServer(ReferenceServer):
         term = decode_message(parse(whole)).term
         return isinstance(self._state.role, Leader) and term == self._state.current_term
 
+    def harmless_kinds(self) -> list[str]:
+        return ["Snapshot"] if self._mistake == "harmless-snapshots" else []
+
     def compact(self, index: int) -> list[Json]:
         return [] if self._mistake == "never-compacts" else super().compact(index)
 

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 
+from model_check.kernel.actions import Deliver, Lose
 from model_check.kernel.counterexample import replay
-from model_check.oracle.adapter.schedule import Schedule
+from model_check.oracle.adapter.observed import ForeignReplay, leaving
+from model_check.oracle.adapter.schedule import ForeignAction, Schedule
 from model_check.oracle.foreign.finding import first_rule_violation
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.servers import foreign_system
@@ -29,8 +32,24 @@ def replay_schedule(
         hidden = learner.table.hidden
         judged, _ = judgeable(setup.space.chosen_properties, hidden)
         node = ScheduledNode(learner, setup.space.bounds, schedule.actions)
-        run = replay(foreign_system(node, setup.space, judged), schedule.actions)
+        system, actions = foreign_system(node, setup.space, judged), [*schedule.actions]
+        while (fuller := _with_added_fields(run := replay(system, actions))) is not None:
+            actions[len(run.moments)] = fuller
         run = replace(run, violation=run.violation or stall)
         learner.confirm(run)
         breach = first_rule_violation(run, setup.checker(hidden)) if setup.space.rules else None
         return ReplayResult.of(setup, learner.table, run, breach)
+
+
+def _with_added_fields(run: ForeignReplay) -> ForeignAction | None:
+    """The action at which ``run`` has stopped, if the adapter has sent its message with more fields
+    than when the schedule was saved."""
+    if not isinstance(action := run.not_enabled, Deliver | Lose):
+        return None
+    saved = action.message
+    for moment in run.moments:
+        for sent in leaving(moment.outcome.outputs) if moment.outcome else ():
+            is_same = replace(sent, fields=saved.fields) == saved
+            if is_same and json.loads(saved.fields).items() < json.loads(sent.fields).items():
+                return replace(action, message=sent)
+    return None

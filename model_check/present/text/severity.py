@@ -8,6 +8,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.cost import SAFETY
 from model_check.oracle.stall import PROGRESS
 from model_check.present.text.answer import AnswerRow, Severity
+from model_check.present.text.worst_cases import at_worst
 from spec.rules import RULES_BY_ID
 
 
@@ -29,7 +30,7 @@ def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
     if names[0] in SAFETY:
         return SAFETY[names[0]]
     if severity_of(names, harmful) == "safe":
-        return "no data is at risk, since the rule serves only liveness"
+        return f"no data is at risk, since the rule serves only liveness; {at_worst(names)}"
     if severity_of(names) == "safe":
         return "a harmful run of another cause breaks this rule, too"
     if all(name in RULES_BY_ID and RULES_BY_ID[name].group == "client" for name in names):

@@ -22,6 +22,7 @@ from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.rows import as_line
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
+from model_check.present.text.severity import risk_of, severity_of
 from model_check.present.text.summary import (
     as_rows,
     describe_servers,
@@ -156,6 +157,8 @@ def describe_finding(finding: Finding, cost: Cost | None = None) -> str:
             words = "\n".join([words, *as_rows([("consequence", harm)])])
     else:
         words = f"violates: {describe_violation(violation, actions)}"
+        if cost is None and severity_of(finding.labels) == "safe":
+            words = "\n".join([words, *as_rows([("safe", risk_of(finding.labels))])])
     words, breach = "\n".join([words, *describe_cost(cost)]), finding.breach
     if breach is None or finding.is_broken_rule:
         return words

@@ -1,0 +1,31 @@
+"""The worst effect of breaking each rule that serves only liveness, if all other rules hold."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+_DISRUPTION = "needless elections depose a working leader"
+_NO_LEADER = "no leader is elected"
+
+WORST_CASES: Mapping[str, str] = {
+    "MEMBERS-LATEST": _NO_LEADER,
+    "MEMBERS-APPLIED": _NO_LEADER,
+    "CAMPAIGN-MEMBER": _DISRUPTION,
+    "VOTE-STRANGER": _NO_LEADER,
+    "REMOVED-LEADER": "the removed leader keeps the members from electing another",
+    "PREVOTE-NO-EFFECT": _DISRUPTION,
+    "PREVOTE-TRUTHFUL": _NO_LEADER,
+    "PREVOTE-QUORUM": _DISRUPTION,
+    "PREVOTE-CONTACT": _DISRUPTION,
+    "PREVOTE-UP-TO-DATE": _NO_LEADER,
+    "CONTACT-VOTE": _DISRUPTION,
+    "QUORUM-CHECK": "a leader without a majority keeps the others from electing another",
+    "REJOIN": "a server with a later term never rejoins",
+    "TRANSFER-TARGET": "the transfer fails, and clients wait until the leader abandons it",
+    "TRANSFER-STANDS": "the transfer fails, or causes a needless election",
+}
+
+
+def at_worst(rules: Iterable[str]) -> str:
+    """The worst effects of breaking ``rules``, all of which serve only liveness."""
+    return "at worst, " + ", or ".join(dict.fromkeys(WORST_CASES[each] for each in rules))
