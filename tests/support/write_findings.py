@@ -3,7 +3,8 @@
     python -m tests.support.write_findings NAME [SCHEDULE]
 
 builds the implementation as ``tests/peers/findings/NAME.md`` says, and plays on it the file that
-``raft-ref conform --save-schedule`` has written; by default, the recorded schedule.
+``raft-ref conform --save-schedule`` has written; by default, the recorded schedule. If the page
+replays a file with ``--library``, that is the default.
 """
 
 from __future__ import annotations
@@ -22,9 +23,11 @@ from model_check.explorer.schedules import on_adapter
 from model_check.explorer.subjects import adapter_subject
 from model_check.oracle.adapter.schedule import Schedule
 from model_check.oracle.learn.learner import Learner
+from model_check.oracle.libraries.catalogue import choose
 from model_check.oracle.schedules.steps import TextSchedule
-from spec.monitor.profiles import PAPER, PROFILES
-from tests.support.paths import PEERS
+from spec.monitor.profiles import PAPER, PROFILES, Profile
+from tests.support.libraries import adapter_command
+from tests.support.paths import PEERS, ROOT
 
 
 def page_of(name: str) -> str:
@@ -37,12 +40,26 @@ def peer_of(name: str) -> tuple[str, ...]:
     return peer, *arguments.split()
 
 
+def replayed_by(name: str) -> tuple[Path, str] | None:
+    """The schedule and the library, if the page uses a shipped adapter and no peer."""
+    found = re.search(r"conform replay (\S+) .*--library ([\w@.-]+)", page_of(name))
+    return (ROOT / found[1], found[2]) if found and "/build DIR" not in page_of(name) else None
+
+
+def library_recording_of(name: str, file: Path, library: str) -> bytes:
+    profile = PROFILES[choose(library).library.profile]
+    return recording_of(name, adapter_command(library), read_schedule(file), profile)
+
+
 def recording_of(
-    name: str, command: tuple[str, ...], schedule: Schedule | TextSchedule | None = None
+    name: str,
+    command: tuple[str, ...],
+    schedule: Schedule | TextSchedule | None = None,
+    default: Profile = PAPER,
 ) -> bytes:
     schedule = schedule or read_recording(DIRECTORY / f"{name}.json")[1]
     profile = re.search(r"--profile (\w+)", page_of(name))
-    setup = setup_for(schedule, command, PROFILES[profile[1]] if profile else PAPER)
+    setup = setup_for(schedule, command, PROFILES[profile[1]] if profile else default)
     with Learner(setup.adapter, workers=1) as learner:
         setup = setup.declaring(learner.table.init.features)
         subject = adapter_subject(setup, learner)
@@ -50,13 +67,18 @@ def recording_of(
         return record(subject.name, setup, learner.table.hidden, run)
 
 
-def main(name: str, file: str | None = None) -> None:
+def _recorded(name: str, file: str | None) -> bytes:
+    if replayed := replayed_by(name):
+        return library_recording_of(name, Path(file or replayed[0]), replayed[1])
     peer, *arguments = peer_of(name)
     schedule = None if file is None else read_schedule(Path(file))
     with TemporaryDirectory() as built:
         subprocess.run([PEERS / peer / "build", built, *arguments], check=True)  # noqa: S603
-        recording = recording_of(name, (f"{built}/adapter",), schedule)
-    (DIRECTORY / f"{name}.json").write_bytes(recording)
+        return recording_of(name, (f"{built}/adapter",), schedule)
+
+
+def main(name: str, file: str | None = None) -> None:
+    (DIRECTORY / f"{name}.json").write_bytes(_recorded(name, file))
 
 
 if __name__ == "__main__":

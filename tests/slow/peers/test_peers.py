@@ -26,11 +26,16 @@ from tests.support.peers import (
     explore,
     play,
 )
-from tests.support.write_findings import peer_of, recording_of
+from tests.support.write_findings import peer_of, recording_of, replayed_by
 
 
 @pytest.mark.parametrize(
-    "name", [name for name, file in finding_files().items() if file.suffix == ".json"]
+    "name",
+    [
+        name
+        for name, file in finding_files().items()
+        if file.suffix == ".json" and not replayed_by(name)
+    ],
 )
 def test_a_finding_is_as_the_site_shows_it(name: str, build: Build) -> None:
     assert recording_of(name, build(*peer_of(name))) == finding_files()[name].read_bytes()

@@ -1,0 +1,96 @@
+"""The shipped adapter for etcd raft, and the bugs that it shows."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.libraries.catalogue import choose
+from tests.support.libraries import LIBRARIES, adapter_command, project, report_on, run_on
+
+NEW, OLD = "etcd-raft@3.7.0", "etcd-raft@3.6.0"
+FILES = LIBRARIES / "etcd_raft"
+
+
+def refusal_of(**options: str) -> str:
+    command = adapter_command(NEW)
+    adapter = Adapter(command=command, servers=3, options=(*options.items(),), step_timeout=30)
+    with pytest.raises(AdapterFailed) as refused:
+        adapter.start()
+    return str(refused.value)
+
+
+@pytest.mark.parametrize(
+    ("library", "off"),
+    [
+        (NEW, ""),
+        (OLD, ""),
+        (NEW, "pre_vote check_quorum transfer snapshots membership reads slow_disk"),
+    ],
+)
+def test_the_adapter_passes_its_self_test(library: str, off: str) -> None:
+    done = run_on(library, "adapter", "test", *(f"--option={name}=false" for name in off.split()))
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_the_adapter_has_the_options_of_its_manifest() -> None:
+    known = re.search(r"no option other; there are ([\w, ]+)", refusal_of(other="1"))[1]
+    assert {*known.split(", ")} == {*choose(NEW).library.options}
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"pre_vote": "maybe"},
+        {"max_size_per_msg": "-1"},
+        {"max_inflight_msgs": "0"},
+        {"max_inflight_bytes": "1"},
+        {"lease_reads": "true", "check_quorum": "false"},
+    ],
+)
+def test_a_wrong_option_is_named(options: dict[str, str]) -> None:
+    assert f"the option {next(iter(options))} " in refusal_of(**options)
+
+
+@pytest.mark.parametrize(
+    ("library", "name", "violated", "rule"),
+    [
+        (NEW, "leads-a-term-twice", "LogMatching", "VOTE-REQUEST-DURABLE"),
+        (NEW, "change-after-snapshot", "MEMBERS-APPLIED", "MEMBERS-APPLIED"),
+        (NEW, "removed-leader-reads", "LinearizableReads", "READ-CONFIRMED"),
+        (NEW, "sole-voter-reads", "LinearizableReads", "READ-OWN-TERM"),
+        (NEW, "lease-read", "LinearizableReads", "LEASE-GRANT"),
+        (OLD, "repeated-read", "LinearizableReads", "READ-CONFIRMED"),
+    ],
+)
+def test_a_schedule_shows_its_bug(library: str, name: str, violated: str, rule: str) -> None:
+    finding = report_on(library, "conform", "replay", FILES / f"{name}.txt")["finding"]
+    assert (finding["property"], finding["first_breach"]["rule"]) == (violated, rule)
+
+
+@pytest.mark.parametrize(
+    ("name", "option", "verdict"),
+    [
+        ("leads-a-term-twice", "workarounds", "inconclusive"),  # no request has left
+        ("change-after-snapshot", "workarounds", "played"),
+        ("removed-leader-reads", "step_down_on_removal", "played"),
+        ("repeated-read", "follower_reads", "played"),
+    ],
+)
+def test_a_remedy_removes_the_finding(name: str, option: str, verdict: str) -> None:
+    report = report_on(NEW, "conform", "replay", FILES / f"{name}.txt", f"--option={option}=true")
+    assert (report["verdict"], report["finding"]) == (verdict, None)
+
+
+@pytest.mark.parametrize(
+    ("library", "api", "fixed"), [(NEW, 0, ["TestRepeatedRead"]), (OLD, 1, [])]
+)
+def test_the_bugs_show_without_raft_ref(library: str, api: int, fixed: list[str]) -> None:
+    tests, choice = {path.name: path for path in FILES.glob("*_test.go")}, choose(library)
+    with project(library, tests, api) as tools:
+        tools.run("go", "mod", "edit", f"-require={choice.library.package}@v{choice.version}")
+        printed = tools.run("go", "test", "-v", f"-skip={'|'.join(fixed)}", "api.go", *tests)
+    assert printed.count("--- PASS") == 6 - len(fixed)

@@ -1,0 +1,13 @@
+"""The explorer's recordings of findings are runs of the shipped adapters."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.explorer.recordings import finding_files
+from tests.support.write_findings import library_recording_of, replayed_by
+
+
+@pytest.mark.parametrize("name", [*filter(replayed_by, finding_files())])
+def test_a_finding_is_as_the_site_shows_it(name: str) -> None:
+    assert library_recording_of(name, *replayed_by(name)) == finding_files()[name].read_bytes()
