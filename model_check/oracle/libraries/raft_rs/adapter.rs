@@ -1,0 +1,208 @@
+//! An adapter for raft-rs, the crate `raft`. It steps a `RawNode` through the public API.
+
+mod members;
+mod messages;
+mod protocol;
+mod reads;
+mod ready;
+mod settings;
+mod storage;
+
+use protocol::*;
+use raft::eraftpb::{self, MessageType::*};
+use raft::{RawNode, SnapshotStatus, StateRole, INVALID_ID};
+use reads::PendingReads;
+use settings::{Settings, CAMPAIGN_TICKS, ELECTION_TICKS, HEARTBEAT_TICKS};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use storage::{Image, Store};
+
+fn main() -> std::io::Result<()> {
+    serve::<Peer>()
+}
+
+/// A `RawNode`, and the application around it.
+struct Peer {
+    node: RawNode<Store>,
+    settings: Settings,
+    durable: Image,
+    writes: VecDeque<ready::Write>,
+    /// The committed entries that wait for the apply thread.
+    backlog: VecDeque<eraftpb::Entry>,
+    reads: PendingReads,
+    /// The number of reads that have reached this leader in its term. Heartbeats carry it.
+    round: u64,
+    /// The round of the message that is being handled, for its answer.
+    received_round: u64,
+    effects: Effects,
+}
+
+impl Server for Peer {
+    type Settings = Settings;
+
+    fn configure(init: &mut Init) -> Result<(About, Settings), String> {
+        Settings::read(init).map(|settings| (settings.about(), settings))
+    }
+
+    fn new(id: Id, settings: &Settings) -> Self {
+        let base_members = Members { voters: settings.voters.clone(), ..Members::default() };
+        Self::start(id, settings, Image { base_members, ..Image::default() }, 0)
+    }
+
+    fn handle(&mut self, event: Event) -> Effects {
+        let (term, leads) = (self.node.raft.term, self.leads());
+        match event {
+            Event::ElectionTimeout if !leads => self.tick_at(CAMPAIGN_TICKS),
+            Event::ContactLost if !leads => self.node.raft.election_elapsed = ELECTION_TICKS,
+            Event::HeartbeatTimeout if leads => self.heartbeat(),
+            Event::QuorumCheck | Event::TransferTimeout if leads => self.tick_at(ELECTION_TICKS),
+            Event::Transfer { target } if leads => self.node.transfer_leader(target),
+            Event::Change { members } if leads => self.change(&members),
+            Event::Propose { command } => self.propose(command),
+            Event::Read { read } => self.read(read),
+            Event::Deliver { payload, .. } => self.deliver(&payload),
+            Event::Compact { index } => self.compact(index),
+            Event::Persist => self.complete_write(),
+            Event::ApplyTurn => self.apply_next(),
+            Event::Restart => self.restart(),
+            _ => {}
+        }
+        if self.node.raft.term != term {
+            self.round = 0;
+        }
+        self.process_readies();
+        let queued = &self.node.raft.read_only.read_index_queue;
+        self.effects.read_ready = self.reads.answer(self.node.store().applied, queued);
+        std::mem::take(&mut self.effects)
+    }
+
+    fn state(&self) -> State {
+        let raft = &self.node.raft;
+        let describe = |image: &Image| image.describe(self.settings.has("members"));
+        let writes = self.writes.iter().map(|write| PendingWrite {
+            durable: describe(&write.image),
+            messages: write.messages.clone(),
+        });
+        let role = match raft.state {
+            StateRole::Follower => Role::Follower,
+            StateRole::PreCandidate => Role::PreCandidate,
+            StateRole::Candidate => Role::Candidate,
+            StateRole::Leader => Role::Leader,
+        };
+        let (current_term, voted_for) = (raft.term, known(raft.vote));
+        let follows = role == Role::Follower && raft.leader_id != INVALID_ID;
+        State {
+            stored: Stored { current_term, voted_for, ..describe(&raft.store().image()) },
+            role,
+            commit_index: raft.raft_log.committed,
+            disk: Disk { durable: describe(&self.durable), writes: writes.collect() },
+            in_contact: follows && raft.election_elapsed < ELECTION_TICKS,
+            transferee: raft.lead_transferee,
+            reads: Reads { pending: self.reads.numbers(), round: self.round, expired: 0 },
+            members: Members::of(&raft.prs().conf().to_conf_state()),
+            backlog: self.backlog.len(),
+            shut_down: false,
+        }
+    }
+
+    fn fingerprint(&self) -> String {
+        let (raft, log) = (&self.node.raft, &self.node.raft.raft_log);
+        let progress = BTreeMap::from_iter(raft.prs().iter().filter(|_| self.leads()));
+        let votes = BTreeMap::from_iter(raft.prs().votes());
+        let queued = Vec::from_iter(raft.read_only.read_index_queue.iter().map(|context| {
+            let read = raft.read_only.pending_read_index.get(context);
+            (context, read.map(|read| (read.index, BTreeSet::from_iter(&read.acks))))
+        }));
+        let writes =
+            self.writes.iter().map(|write| (write.image.hard_state.commit, write.snapshot));
+        let disk = (self.durable.hard_state.commit, Vec::from_iter(writes));
+        let indexes = (log.persisted, log.applied, raft.store().applied, raft.pending_conf_index);
+        let rest = (raft.leader_id, raft.heartbeat_elapsed(), raft.promotable());
+        format!("{:?}", (progress, votes, queued, &self.reads, disk, indexes, rest))
+    }
+}
+
+// An error of `propose`, `propose_conf_change` or `step` is a refusal, which Raft always allows.
+impl Peer {
+    fn start(id: Id, settings: &Settings, durable: Image, applied: u64) -> Self {
+        let logger = slog::Logger::root(slog::Discard, slog::o!());
+        let node = Store::load(durable.clone(), applied, settings.has("auto_leave"))
+            .and_then(|store| RawNode::new(&settings.config(id, applied), store, &logger));
+        Self {
+            node: node.expect("a server that starts from its disk"),
+            settings: settings.clone(),
+            durable,
+            writes: VecDeque::new(),
+            backlog: VecDeque::new(),
+            reads: PendingReads::default(),
+            round: 0,
+            received_round: 0,
+            effects: Effects::default(),
+        }
+    }
+
+    /// The state machine is durable, but never ahead of the durable commit index, as the library
+    /// demands.
+    fn restart(&mut self) {
+        let applied = self.node.store().applied.min(self.durable.hard_state.commit);
+        let started = Self::start(self.node.raft.id, &self.settings, self.durable.clone(), applied);
+        *self = Self { reads: self.reads.after_restart(), ..started };
+    }
+
+    fn leads(&self) -> bool {
+        self.node.raft.state == StateRole::Leader
+    }
+
+    /// One tick, after the election timer has run for `elapsed` ticks.
+    fn tick_at(&mut self, elapsed: usize) {
+        self.node.raft.election_elapsed = elapsed;
+        self.node.tick();
+    }
+
+    /// The transport gives up on unanswered snapshots, and the heartbeat timer runs out.
+    fn heartbeat(&mut self) {
+        for peer in BTreeSet::from_iter(self.node.raft.prs().iter().map(|(&peer, _)| peer)) {
+            self.node.report_snapshot(peer, SnapshotStatus::Failure);
+        }
+        for _ in self.node.raft.heartbeat_elapsed()..HEARTBEAT_TICKS {
+            self.tick_at(0);
+        }
+    }
+
+    fn propose(&mut self, command: String) {
+        let _ = self.node.propose(Vec::new(), command.into());
+        self.effects.redirect = known(self.node.raft.leader_id).filter(|_| !self.leads());
+    }
+
+    fn change(&mut self, new: &Members) {
+        let latest = self.node.store().image().members_at(u64::MAX);
+        if let Some(change) = latest.change_to(new, self.settings.has("auto_leave")) {
+            let _ = self.node.propose_conf_change(new.context(), change);
+        }
+    }
+
+    fn read(&mut self, number: u64) {
+        let (raft, leads) = (&self.node.raft, self.leads());
+        if leads || self.settings.has("follower_reads") {
+            self.round += u64::from(leads);
+            let context = self.reads.begin(raft.id, number, !leads && raft.leader_id != INVALID_ID);
+            self.node.read_index(context);
+        }
+    }
+
+    fn deliver(&mut self, payload: &str) {
+        let (round, mut message) = messages::decode(payload).expect("a payload of this adapter");
+        self.received_round = round;
+        match message.msg_type {
+            MsgReadIndex if self.leads() => self.round += 1,
+            MsgRequestPreVote | MsgRequestPreVoteResponse if self.settings.has("strip") => {
+                message.commit = 0;
+            }
+            _ => {}
+        }
+        let _ = self.node.step(message);
+    }
+}
+
+fn known(id: Id) -> Option<Id> {
+    (id != INVALID_ID).then_some(id)
+}

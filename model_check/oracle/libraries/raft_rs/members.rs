@@ -1,0 +1,70 @@
+//! Configurations: raft-ref names whole ones, while the entries of raft-rs hold differences.
+//!
+//! A proposal carries the whole configuration in its context. So the log shows what was asked for,
+//! and raft-ref can compare that with what the library has made of the differences.
+
+use crate::protocol::{Id, Members};
+use raft::prelude::*;
+use serde_json::json;
+
+impl Members {
+    pub fn of(state: &ConfState) -> Self {
+        Self {
+            voters: state.voters.iter().copied().collect(),
+            outgoing: state.voters_outgoing.iter().copied().collect(),
+            learners: state.learners.iter().chain(&state.learners_next).copied().collect(),
+        }
+    }
+
+    pub fn conf_state(&self, auto_leave: bool) -> ConfState {
+        ConfState {
+            voters: self.voters.iter().copied().collect(),
+            voters_outgoing: self.outgoing.iter().copied().collect(),
+            learners: self.learners.difference(&self.outgoing).copied().collect(),
+            learners_next: self.learners.intersection(&self.outgoing).copied().collect(),
+            auto_leave: auto_leave && !self.outgoing.is_empty(),
+            ..ConfState::default()
+        }
+    }
+
+    pub fn context(&self) -> Vec<u8> {
+        let Self { voters, outgoing, learners } = self;
+        json!({"learners": learners, "outgoing": outgoing, "voters": voters}).to_string().into()
+    }
+
+    pub fn after(self, entry: &Entry) -> Self {
+        match entry.entry_type {
+            EntryType::EntryNormal => self,
+            _ if entry.context.is_empty() => Self { outgoing: [].into(), ..self }, // auto-leave
+            _ => serde_json::from_slice(&entry.context).expect("the context of a change"),
+        }
+    }
+
+    /// The proposal that leads to `new`; `None` if the library cannot express it.
+    pub fn change_to(&self, new: &Self, auto_leave: bool) -> Option<ConfChangeV2> {
+        let mut change = ConfChangeV2::default();
+        for node_id in &(&self.voters | &self.learners) | &(&new.voters | &new.learners) {
+            let change_type = new.place_of(node_id);
+            if change_type != self.place_of(node_id) {
+                let single = ConfChangeSingle { node_id, change_type, ..Default::default() };
+                change.changes.push(single);
+            }
+        }
+        if new.outgoing.is_empty() {
+            return (change.changes.len() <= 1).then_some(change);
+        }
+        change.transition = match auto_leave {
+            true => ConfChangeTransition::Implicit,
+            false => ConfChangeTransition::Explicit,
+        };
+        (new.outgoing == self.voters && !change.changes.is_empty()).then_some(change)
+    }
+
+    fn place_of(&self, id: Id) -> ConfChangeType {
+        match (self.voters.contains(&id), self.learners.contains(&id)) {
+            (true, _) => ConfChangeType::AddNode,
+            (_, true) => ConfChangeType::AddLearnerNode,
+            _ => ConfChangeType::RemoveNode,
+        }
+    }
+}

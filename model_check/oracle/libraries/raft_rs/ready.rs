@@ -1,0 +1,126 @@
+//! The application's side of a `Ready`: send, write and apply, as the crate's documentation says.
+
+use crate::protocol::{self, Applied, Position};
+use crate::storage::{position_of, Image};
+use crate::Peer;
+use protobuf::Message as _;
+use raft::{prelude::*, INVALID_ID};
+
+/// A write that the disk has not completed.
+#[derive(Default)]
+pub struct Write {
+    pub image: Image,
+    pub messages: Vec<protocol::Message>,
+    pub snapshot: Option<Position>,
+    /// The number of the last `Ready` in it; `None` for a compaction alone.
+    pub ready: Option<u64>,
+}
+
+impl Peer {
+    pub fn process_readies(&mut self) {
+        while self.node.has_ready() {
+            let mut ready = self.node.ready();
+            self.node.mut_store().save(&ready).expect("a Ready that can be stored");
+            self.send(ready.take_messages());
+            if !ready.snapshot().is_empty() {
+                self.backlog.clear(); // its changes of members precede the snapshot
+            }
+            self.backlog.extend(ready.take_committed_entries());
+            ready.read_states().iter().for_each(|state| self.reads.confirm(state));
+            if self.is_asynchronous() {
+                self.write_later(ready);
+            } else {
+                self.write_now(ready);
+            }
+            while !self.settings.has("lag") && !self.backlog.is_empty() {
+                self.apply_next();
+            }
+        }
+    }
+
+    fn write_now(&mut self, mut ready: Ready) {
+        let snapshot = position_of(ready.snapshot());
+        self.send(ready.take_persisted_messages());
+        let mut light = self.node.advance_append(ready);
+        if let Some(commit) = light.commit_index() {
+            self.node.store().memory.wl().mut_hard_state().commit = commit;
+        }
+        self.durable = self.node.store().image();
+        self.send(light.take_messages());
+        self.backlog.extend(light.take_committed_entries());
+        self.restore(snapshot);
+    }
+
+    /// A `Ready` that needs no sync joins the last write, or is complete at once if there is none.
+    fn write_later(&mut self, mut ready: Ready) {
+        let is_complete = !ready.must_sync() && self.writes.is_empty();
+        let mut write = if ready.must_sync() {
+            Write { image: self.node.store().image(), ..Write::default() }
+        } else {
+            let unchanged = || Write { image: self.durable.clone(), ..Write::default() };
+            self.writes.pop_back().unwrap_or_else(unchanged)
+        };
+        if let Some(hard_state) = ready.hs() {
+            write.image.hard_state.commit = hard_state.commit;
+        }
+        write.messages.extend(self.describe(ready.take_persisted_messages()));
+        write.snapshot = position_of(ready.snapshot()).or(write.snapshot);
+        write.ready = Some(ready.number());
+        self.writes.push_back(write);
+        self.node.advance_append_async(ready);
+        if is_complete {
+            self.complete_write();
+        }
+    }
+
+    pub fn complete_write(&mut self) {
+        let Some(write) = self.writes.pop_front() else { return };
+        self.durable = write.image;
+        self.effects.messages.extend(write.messages);
+        if let Some(number) = write.ready {
+            self.node.on_persist_ready(number);
+        }
+        self.restore(write.snapshot);
+    }
+
+    pub fn compact(&mut self, index: u64) {
+        if self.node.mut_store().compact(index).expect("a compaction of applied entries") {
+            self.writes.push_back(Write { image: self.node.store().image(), ..Write::default() });
+            if !self.is_asynchronous() {
+                self.complete_write();
+            }
+        }
+    }
+
+    pub fn apply_next(&mut self) {
+        let Some(entry) = self.backlog.pop_front() else { return };
+        self.node.mut_store().applied = entry.index;
+        if entry.entry_type != EntryType::EntryNormal {
+            let change = ConfChangeV2::parse_from_bytes(&entry.data).expect("an encoded change");
+            self.node.apply_conf_change(&change).expect("a valid change");
+            if self.settings.has("step_down") && self.leads() && !self.node.raft.promotable() {
+                let term = self.node.raft.term;
+                self.node.raft.become_follower(term, INVALID_ID);
+            }
+        }
+        self.node.advance_apply_to(entry.index);
+        let described = self.node.store().image().describe_entry(&entry);
+        self.effects.applied.push(Applied { index: entry.index, entry: described });
+    }
+
+    /// Loads a snapshot into the state machine. The library accepts that only once it is durable.
+    fn restore(&mut self, snapshot: Option<Position>) {
+        let Some(last) = snapshot else { return };
+        self.node.mut_store().applied = last.index;
+        self.node.advance_apply_to(last.index);
+        self.effects.restored = snapshot;
+    }
+
+    fn send(&mut self, messages: Vec<Message>) {
+        self.effects.messages.extend(self.describe(messages));
+    }
+
+    fn is_asynchronous(&self) -> bool {
+        self.settings.is_asynchronous(self.node.raft.id)
+    }
+}

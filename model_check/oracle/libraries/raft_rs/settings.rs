@@ -1,0 +1,103 @@
+//! The options, the capabilities that follow from them, and each server's `Config`.
+
+use crate::protocol::{About, Id, Init};
+use raft::{Config, NO_LIMIT};
+use std::collections::BTreeSet;
+
+pub const HEARTBEAT_TICKS: usize = 2;
+/// After this time, a follower's contact ends, and a leader checks its quorum.
+pub const ELECTION_TICKS: usize = 10;
+/// The only value that the randomized election timeout can take.
+pub const CAMPAIGN_TICKS: usize = 2 * ELECTION_TICKS;
+
+/// The switches that are on by default, each with its `features` and its `reports`.
+const SWITCHES: [(&str, &str, &str); 12] = [
+    ("pre_vote", "pre_vote", ""),
+    ("check_quorum", "check_quorum sticky", "quorum_check contact_lost in_contact"),
+    ("transfer", "transfer", "transfer transfer_timeout transferee"),
+    ("snapshots", "snapshots", "compact"),
+    ("reads", "read_index", "read"),
+    ("follower_reads", "follower_reads", ""),
+    ("members", "single_server_changes joint_consensus members_on_apply", "change members"),
+    ("auto_leave", "auto_leave", ""),
+    ("batch", "", ""),
+    ("disk", "", "disk sole_voter_waits"),
+    ("lag", "", "apply_turn"),
+    ("mixed", "", ""),
+];
+/// These are off by default: the library's documentation does not ask for them.
+const WORKAROUNDS: [&str; 2] = ["step_down", "strip"];
+
+type Switches = BTreeSet<&'static str>;
+
+#[derive(Clone)]
+pub struct Settings {
+    pub voters: BTreeSet<Id>,
+    switches: Switches,
+}
+
+impl Settings {
+    pub fn read(init: &mut Init) -> Result<Self, String> {
+        let only = listed(init, "only")?.unwrap_or(SWITCHES.map(|(name, ..)| name).into());
+        let asked = &only | &listed(init, "with")?.unwrap_or_default();
+        let mut switches = &asked - &listed(init, "without")?.unwrap_or_default();
+        for (switch, needed) in [("follower_reads", "reads"), ("auto_leave", "members")] {
+            if !switches.contains(needed) {
+                switches.remove(switch);
+            }
+        }
+        Ok(Self { voters: init.voters(), switches })
+    }
+
+    pub fn has(&self, switch: &str) -> bool {
+        self.switches.contains(switch)
+    }
+
+    pub fn about(&self) -> About {
+        let (mut features, mut reports) = (vec!["noop"], vec!["applied", "redirect"]);
+        for (_, more_features, more_reports) in SWITCHES.iter().filter(|each| self.has(each.0)) {
+            features.extend(more_features.split_whitespace());
+            reports.extend(more_reports.split_whitespace());
+        }
+        let harmless_kinds = vec![crate::messages::FORWARDED_COMMAND];
+        About { name: "raft-rs", features, reports, harmless_kinds, ..About::default() }
+    }
+
+    /// Whether the server goes on while its disk writes. In a mixed cluster, server 3 waits.
+    pub fn is_asynchronous(&self, id: Id) -> bool {
+        self.has("disk") && !(self.has("mixed") && id == 3)
+    }
+
+    pub fn config(&self, id: Id, applied: u64) -> Config {
+        let config = Config {
+            applied,
+            heartbeat_tick: HEARTBEAT_TICKS,
+            election_tick: ELECTION_TICKS,
+            min_election_tick: CAMPAIGN_TICKS,
+            max_election_tick: CAMPAIGN_TICKS + 1,
+            max_inflight_msgs: 4,
+            pre_vote: self.has("pre_vote"),
+            check_quorum: self.has("check_quorum"),
+            batch_append: self.has("batch"),
+            ..Config::new(id) // one entry in a message
+        };
+        // Runs are short, so only small limits are ever reached. Sizes are in bytes.
+        match id % 3 {
+            _ if !self.has("mixed") => config,
+            1 => Config { max_size_per_msg: NO_LIMIT, ..config },
+            2 => Config { max_inflight_msgs: 2, max_committed_size_per_ready: 1, ..config },
+            _ => Config { max_size_per_msg: 20, batch_append: false, ..config },
+        }
+    }
+}
+
+/// The switches in the value of an option, if it is given.
+fn listed(init: &mut Init, option: &'static str) -> Result<Option<Switches>, String> {
+    let known = [&SWITCHES.map(|(name, ..)| name)[..], &WORKAROUNDS].concat();
+    let switch = |name: &str| {
+        let error = || format!("option {option}: no switch {name}; use {}", known.join(", "));
+        known.iter().copied().find(|&each| each == name).ok_or_else(error)
+    };
+    let list = init.option::<String>(option)?;
+    list.map(|list| list.split_terminator(',').map(str::trim).map(switch).collect()).transpose()
+}
