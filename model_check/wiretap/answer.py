@@ -17,7 +17,7 @@ from model_check.present.text.answer import (
 )
 from model_check.present.text.severity import risk_of, severity_of
 from model_check.present.text.summary import count
-from model_check.wiretap.report import WireFinding, WireReport, WireVerdict
+from model_check.wiretap.report import QuotedRecord, WireFinding, WireReport, WireVerdict
 from model_check.wiretap.text import quoted_what, summary_rows, wire_headline, wire_tally
 
 ONLY_MESSAGES: AnswerRow = "limits", "only these runs, and only what their messages show"
@@ -102,9 +102,7 @@ def _cause(finding: WireFinding, places: Mapping[str, str]) -> AnswerCause:
     steps = [
         KeyStep(
             f"line {each.line}",
-            "; ".join(
-                filter(None, [f"{quoted_what(each)}: {each.remark}", places.get(str(each.line))])
-            ),
+            "; ".join(filter(None, [_sentence(each), places.get(str(each.line))])),
             f"breaks {finding.rule}" * (each.line == marked),
         )
         for each in finding.messages
@@ -116,3 +114,8 @@ def _cause(finding: WireFinding, places: Mapping[str, str]) -> AnswerCause:
         rows=[("rule", f"{finding.rule}: {finding.explanation}")],
         steps=steps,
     )
+
+
+def _sentence(record: QuotedRecord) -> str:
+    who = quoted_what(record) if record.method else f"server {record.source}"
+    return f"{who}: {record.remark}"

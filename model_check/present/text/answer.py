@@ -17,6 +17,8 @@ Severity: TypeAlias = Literal[
 AnswerRow: TypeAlias = tuple[str, str]
 """A label and a text. Rows with one label are shown as one list; those without text are not."""
 
+FIRST_ONLY: AnswerRow = "limits", "this check ends at its first finding, so there may be worse ones"
+
 
 class KeyStep(NamedTuple):
     """A step on the way to a violation."""

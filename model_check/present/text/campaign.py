@@ -8,6 +8,7 @@ from dataclasses import replace
 from model_check.oracle.adapter.observed import describe_undelivered
 from model_check.oracle.coverage import Coverage, describe_shortfalls
 from model_check.oracle.play.campaign import Campaign, CampaignProgress
+from model_check.present.text.answer import FIRST_ONLY
 from model_check.present.text.summary import count, describe_servers, describe_vacuous, reached_rows
 from model_check.present.text.verdict_text import (
     VerdictText,
@@ -44,7 +45,7 @@ def text_of_campaign(campaign: Campaign) -> VerdictText:
         verdict_text(campaign, _otherwise(campaign), rows, _notes(campaign)),
         scope=f"{count(sum(progress.runs.values()), 'run')} on "
         f"{count(space.bounds.servers, 'server')}, {space.network} network",
-        limits=() if campaign.findings else limits,
+        limits=(FIRST_ONLY,) if campaign.findings else limits,
         advice="raft-ref conform explore tries all runs within bounds",
     )
 

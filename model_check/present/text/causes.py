@@ -87,11 +87,11 @@ class ExplainedRun:
         else:
             parts = [self.harm, f"breaks {rules}" if rules else title]
         needs = self._needs()
-        details = "; ".join(filter(None, [*parts[1:], needs and f"needs {needs}"]))
+        details = "; ".join(filter(None, parts[1:]))
         return AnswerCause(
             severity=severity_of(names, self.harmful),
             title=title,
-            summary=f"{parts[0]}: {details}",
+            summary=f"{parts[0]}{needs and f' (needs {needs})'}: {details}",
             rows=[*self._rows(), ("needs", needs), ("harm", self._search())],
             steps=story(self.run, self.breach, self._marks()),
         )

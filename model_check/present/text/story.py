@@ -156,7 +156,7 @@ def _message(message: AnyMessage) -> _Clause:
         case PreVoteReply(vote_granted=granted):
             noun = _Clause("a pre-vote" if granted else "a refused pre-vote", topics="prevote")
         case AppendEntries(prev_log_index=last, entries=entries) if entries:
-            return _Clause(f"{_entries(last + 1, last + len(entries))} (sent in term {known.term})")
+            return _Clause(f"{_entries(last + 1, last + len(entries))} (term {known.term})")
         case AppendEntries():
             noun = _Clause("a heartbeat", topics="contact")
         case AppendEntriesReply(success=True, match_index=index):
@@ -184,8 +184,10 @@ def _event(moment: AnyMoment) -> _Clause:
             return _Clause("runs its apply thread", topics="apply membership")
         case Occur(event=LeaseExpired(number)):
             return _Clause(f"lets the lease of round {number} expire", USUAL, "read")
-        case Occur(event=Restart() | TransferRequest()):
-            return _Clause(text, MAJOR, "restart disk transfer")
+        case Occur(event=Restart()):
+            return _Clause("restarts after a crash", MAJOR, "restart disk")
+        case Occur(event=TransferRequest()):
+            return _Clause(text, MAJOR, "transfer")
         case _:
             own = text.replace(f"the transfer of S{moment.node} times out", "gives up its transfer")
             return _Clause(own, topics="prevote contact transfer")

@@ -17,6 +17,7 @@ from model_check.oracle.traces.steps import Place
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
 from model_check.oracle.traces.whole import Trace
 from model_check.present.text.answer import (
+    FIRST_ONLY,
     AnswerCause,
     KeyStep,
     ShortAnswer,
@@ -72,6 +73,7 @@ def trace_answer(verdict: TraceVerdict, replay: Sequence[str]) -> ShortAnswer:
         causes=[_cause(violation)] if violation else [],
         checked=f"Raft allows {verdict.matched:,} of {len(trace.steps):,} steps; {servers}",
         caveats=[
+            *[FIRST_ONLY] * (violation is not None and verdict.matched + 1 < len(trace.steps)),
             ("may violate", _describe_potential(potential) if potential else ""),
             *unjudged_rows(dict(_unjudged(verdict))),
             ("not shown", _describe_gaps(trace)),
