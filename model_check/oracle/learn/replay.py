@@ -16,6 +16,7 @@ from model_check.oracle.learn.foreign_node import ScheduledNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.setup import ForeignSetup, judgeable
 from model_check.oracle.stall import Stall
+from model_check.oracle.wire.messages import ForeignMessage, understood
 
 
 def replay_schedule(
@@ -33,23 +34,28 @@ def replay_schedule(
         judged, _ = judgeable(setup.space.chosen_properties, hidden)
         node = ScheduledNode(learner, setup.space.bounds, schedule.actions)
         system, actions = foreign_system(node, setup.space, judged), [*schedule.actions]
-        while (fuller := _with_added_fields(run := replay(system, actions))) is not None:
-            actions[len(run.moments)] = fuller
+        while (action := _redescribed(run := replay(system, actions))) is not None:
+            actions[len(run.moments)] = action
         run = replace(run, violation=run.violation or stall)
         learner.confirm(run)
         breach = first_rule_violation(run, setup.checker(hidden)) if setup.space.rules else None
         return ReplayResult.of(setup, learner.table, run, breach)
 
 
-def _with_added_fields(run: ForeignReplay) -> ForeignAction | None:
-    """The action at which ``run`` has stopped, if the adapter has sent its message with more fields
-    than when the schedule was saved."""
+def _redescribed(run: ForeignReplay) -> ForeignAction | None:
+    """The action at which ``run`` has stopped, if the adapter has sent its message with another
+    description than when the schedule was saved."""
     if not isinstance(action := run.not_enabled, Deliver | Lose):
         return None
-    saved = action.message
-    for moment in run.moments:
-        for sent in leaving(moment.outcome.outputs) if moment.outcome else ():
-            is_same = replace(sent, fields=saved.fields) == saved
-            if is_same and json.loads(saved.fields).items() < json.loads(sent.fields).items():
-                return replace(action, message=sent)
-    return None
+    sent = [each for it in run.moments if it.outcome for each in leaving(it.outcome.outputs)]
+    if action.message in sent:
+        return None
+    return next((replace(action, message=it) for it in sent if _agrees(it, action.message)), None)
+
+
+def _agrees(sent: ForeignMessage, saved: ForeignMessage) -> bool:
+    """Whether ``sent`` differs only by added fields, or in the defaults that it spells out."""
+    if replace(sent, fields=saved.fields) != saved:
+        return False
+    has_more: bool = json.loads(saved.fields).items() < json.loads(sent.fields).items()
+    return has_more or (understood(sent) is not None and understood(sent) == understood(saved))
