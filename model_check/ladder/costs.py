@@ -325,6 +325,7 @@ class _Costs(Generic[F]):
                     if is_shown := self._add(run, own):
                         break
                     search.lost += SHORTENING
+                    search.avoided += (*self._culprits.rivals(own),)
                     continue
                 waiting[name] = run
                 search.unwanted.add(name)
@@ -344,6 +345,8 @@ class _Costs(Generic[F]):
             fault = replace(self._subject.confirmed(shortest), is_shortened=is_minimal)
         if self._subject.accepting(fault := self._subject.signed(fault)):
             return False
+        for each in fault.signatures.own:
+            self._culprits.add(each)
         self._cases.append(case := self._case(fault, is_of_rung=False))
         used = [
             it for it in self._causes(single_causes) if {*it.names} & {*self._blame(case).culprits}

@@ -30,7 +30,7 @@ from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.shortening import shortened_within
-from model_check.oracle.guided.variants import Variant
+from model_check.oracle.guided.variants import VariantRun
 from model_check.oracle.learn.exploration import NEEDED, Conformance, conform
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import Plan
@@ -171,7 +171,7 @@ class ForeignSubject(Subject[Finding]):
         return replace(fault, signatures=signatures)
 
     def fault_of(
-        self, variant: Variant, known: Sequence[Signature], deadline: Deadline
+        self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
     ) -> RungFault[Finding] | None:
         """None also if a departure tolerates it."""
         setup = self._setup_of(shape_of(variant.initial))

@@ -22,7 +22,7 @@ from model_check.oracle.foreign.signatures import RunSignatures
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.search import Reach
 from model_check.oracle.guided.servers import Servers
-from model_check.oracle.guided.variants import Variant
+from model_check.oracle.guided.variants import VariantRun
 from model_check.oracle.play.campaign import Campaign
 from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
@@ -159,7 +159,7 @@ class Subject(ABC, Generic[F]):
         return frozenset[int]().union(*entries) if all(entries) else frozenset()
 
     def fault_of(
-        self, variant: Variant, known: Sequence[Signature], deadline: Deadline
+        self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
     ) -> RungFault[F] | None:
         """The shortened, confirmed and `signed` fault of a variant, unless it is ``known``."""
         return None

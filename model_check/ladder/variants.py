@@ -17,7 +17,7 @@ from model_check.ladder.verdict import Climb
 from model_check.oracle.baseline.conditions import unusual
 from model_check.oracle.baseline.signature import covering
 from model_check.oracle.consequences.causes import serve_liveness
-from model_check.oracle.guided.variants import Variant
+from model_check.oracle.guided.variants import VariantRun
 
 MOST_CAUSES, MOST_ENTRIES = 3, 8
 """The variants of one rule that are shortened for a report, and for a baseline."""
@@ -58,7 +58,7 @@ def other_variants(result: Climb[F], deadline: Deadline) -> Iterator[RungFault[F
             yield fault
 
 
-def _may_have_own_cause(variant: Variant) -> bool:
+def _may_have_own_cause(variant: VariantRun) -> bool:
     """The text of a failure tells its cause already. An earlier breach probably explains a later
     one, unless the run has an unusual condition."""
     signature = variant.signature
@@ -66,7 +66,7 @@ def _may_have_own_cause(variant: Variant) -> bool:
     return is_unexplained and signature.violates != TOTALITY
 
 
-def _variants(result: Climb[F]) -> list[tuple[int, Variant]]:
+def _variants(result: Climb[F]) -> list[tuple[int, VariantRun]]:
     """All variants with the places of their rungs, the simplest first."""
     reaches = enumerate(each.reach for each in result.results)
     found = [(place, each) for place, reach in reaches if reach for each in reach.variants.runs]

@@ -182,3 +182,13 @@ def test_causes_go_by_conditions_and_not_by_rules():
     assert {*culprits.of(removed)} == {*culprits.of(reply)} == {"READ-CONFIRMED", "READ-REPLY"}
     assert {*culprits.of(repeated)}.isdisjoint(culprits.of(removed))
     assert culprits.rivals(culprits.of(removed))[0] == repeated
+
+
+def test_a_search_for_consequences_may_meet_another_cause():
+    removed = signature("READ-CONFIRMED", "leader without a vote")
+    repeated = signature("READ-CONFIRMED", "duplicate ReadIndex", "read")
+    culprits = Culprits([removed, signature("VOTE-ONCE", "restart")])
+    for each in (repeated, other_way := signature("VOTE-ONCE", "transfer")):
+        culprits.add(each)
+    assert {*culprits.of(removed)} == {"READ-CONFIRMED"} != {*culprits.of(repeated)}
+    assert culprits.of(other_way) == ("VOTE-ONCE",)

@@ -59,7 +59,7 @@ class _Entry(msgspec.Struct, forbid_unknown_fields=True):
     comment: str = ""
 
 
-class _File(msgspec.Struct, forbid_unknown_fields=True):
+class _BaselineFile(msgspec.Struct, forbid_unknown_fields=True):
     version: int
     finding: list[dict[str, object]] = []
 
@@ -80,7 +80,7 @@ def read_baseline(path: Path) -> Baseline:
         raise InputError(cause, _REMEDY, file=file)
     entries, where = [], "the baseline"
     try:
-        for number, table in enumerate(msgspec.convert(tables, _File).finding, start=1):
+        for number, table in enumerate(msgspec.convert(tables, _BaselineFile).finding, start=1):
             where = f"[[finding]] number {number}"
             entries.append(_signature(msgspec.convert(table, _Entry)))
     except msgspec.ValidationError as error:

@@ -26,6 +26,14 @@ class Culprits:
     def __init__(self, signatures: Iterable[Signature]) -> None:
         self._causes = widest([each.of_cause for each in signatures])
 
+    def add(self, signature: Signature) -> None:
+        """Note a later finding. It is a further cause if its unusual conditions are not those of
+        any cause that breaks its rule. No name changes."""
+        own = [each for each in self._causes if each.violates == signature.violates]
+        rare = unusual(signature.needs)
+        if own and not any(it.covers(signature) or unusual(it.needs) == rare for it in own):
+            self._causes.append(signature.of_cause)
+
     def of(self, signature: Signature) -> tuple[str, ...]:
         """The name of a violation's cause, and the names that this cause has by other rules."""
         name, needs = signature.violates, signature.needs

@@ -163,6 +163,7 @@ class ConsequenceSearch(Generic[M]):
         driver: GoalDriver[M] = GoalDriver(
             kept.resume(), lambda move: self._take(driver, move), slow
         )
+        driver.run.judge.known.baseline = self.avoided  # it may have grown since the run was kept
         return driver, Attacks(driver, self._chance, self._triggers, self._stressed)
 
     def _go_on(self, driver: GoalDriver[M], tactics: Attacks[M], count: int) -> None:

@@ -17,7 +17,7 @@ from model_check.oracle.guided.rarity import Rarity
 from model_check.oracle.guided.rates import draw_rates
 from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.servers import M, Servers
-from model_check.oracle.guided.variants import Variants
+from model_check.oracle.guided.variants import VariantRuns
 from model_check.oracle.situations import Detailed, Situation
 from model_check.oracle.stall import PROGRESS
 from raft_ref import (
@@ -70,7 +70,7 @@ class Reach:
     healed: Healed = field(default_factory=Healed)
     precursors: Precursors = field(default_factory=Precursors)
     """Only a `model_check.oracle.guided.survey.Survey` has these, and the following."""
-    variants: Variants = field(default_factory=Variants)
+    variants: VariantRuns = field(default_factory=VariantRuns)
     known: set[int] = field(default_factory=set)
     """The entries of the baseline that have accepted a violation."""
 

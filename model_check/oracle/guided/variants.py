@@ -14,7 +14,7 @@ from raft_ref import NodeId, NodeState
 from raft_ref.event_kinds import EnvironmentEvent
 
 
-class Variant(NamedTuple):
+class VariantRun(NamedTuple):
     """A run with a violation, not yet shortened, in a form that a worker can return."""
 
     signature: Signature
@@ -39,11 +39,11 @@ class Variant(NamedTuple):
 
 
 @dataclass
-class Variants:
+class VariantRuns:
     """The signatures of the violations in a search, and a run for those with few conditions."""
 
     signatures: set[Signature] = field(default_factory=set)
-    runs: list[Variant] = field(default_factory=list)
+    runs: list[VariantRun] = field(default_factory=list)
 
     def add(self, run: Run[M], signature: Signature, earlier: frozenset[str]) -> None:
         """Keep ``run``, unless a kept run shows the same with fewer conditions."""
@@ -51,10 +51,10 @@ class Variants:
         stall = run.stall
         actions = [each.action for each in run.moves[: stall.begins if stall else None]]
         down = stall.down if stall else None
-        new = Variant(signature, earlier, run.servers.initial, actions, down)
+        new = VariantRun(signature, earlier, run.servers.initial, actions, down)
         if not any(_is_simpler(each, new) for each in self.runs):
             self.runs = [*(each for each in self.runs if not _is_simpler(new, each)), new]
 
 
-def _is_simpler(first: Variant, second: Variant) -> bool:
+def _is_simpler(first: VariantRun, second: VariantRun) -> bool:
     return first.order <= second.order and first.signature.at_any_step.covers(second.signature)
