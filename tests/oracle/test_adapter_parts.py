@@ -64,7 +64,7 @@ def test_a_line_may_not_be_endless(monkeypatch):
 
 @pytest.mark.parametrize(
     ("end", "how"),
-    [("exit 0", "ended with exit code 0"), ("kill -HUP $$", "was killed by SIGHUP")],
+    [("exit 0", "ended with exit code 0"), ("kill -USR1 $$", "was killed by SIGUSR1")],
 )
 def test_the_end_of_a_process_is_told_with_the_end_of_its_standard_error(end, how):
     script = f"read a; read b; echo '{REPLY}'; seq 30 >&2; printf '%01500d' 7 >&2; {end}"
