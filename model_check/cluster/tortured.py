@@ -17,7 +17,7 @@ from model_check.oracle.traces.files import read_trace
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.commands import Words, as_commands
 from raft_ref.cluster.server.replies import Count, Done
-from raft_ref.cluster.server.roster import announced
+from raft_ref.cluster.server.roster import PROTOCOL_ENTRY, announced
 from raft_ref.cluster.server.state_machine import StateMachine
 from raft_ref.cluster.torture.run import TortureOutcome
 from raft_ref.types import Entry, Log
@@ -90,5 +90,5 @@ def _is_acknowledged_write(operation: RecordedOperation) -> bool:
 
 def _commands(entries: Iterable[Entry]) -> Iterator[Words]:
     for entry in entries:
-        if entry.payload is not None and announced(entry.payload) is None:
+        if entry.payload and entry.payload != PROTOCOL_ENTRY and announced(entry.payload) is None:
             yield from as_commands(entry.payload)

@@ -5,10 +5,11 @@ format  release  change
 ======  =======  ==================================================================================
 1       d06e224
 2       2b9d725  ``identity`` also records the name of the cluster and its members
-3       0.3.0    ``entry`` has a ``kind``; ``record`` has the snapshot, and all that changes rarely
+3       fe6c759  ``entry`` has a ``kind``; ``record`` has the snapshot, and all that changes rarely
+4       0.4.0    ``state`` numbers the transactions; ``run`` has the starts of the server
 ======  =======  ==================================================================================
 
-The table ``state``, the rows of commands, their checksums, and their meaning are the same in all
+Term and vote, the rows of commands, their checksums, and their meaning are the same in all
 formats. So a migration takes the same time for a log of any length.
 """
 
@@ -45,5 +46,12 @@ def _add_record(database: sqlite3.Connection, _cluster: str, _members: str) -> N
     database.execute("UPDATE identity SET format = 3")
 
 
-MIGRATIONS: Mapping[int, Migration] = {1: _record_cluster, 2: _add_record}
+def _add_serial(database: sqlite3.Connection, _cluster: str, _members: str) -> None:
+    for column in ("serial", "is_open", "serial_checksum"):
+        database.execute(f"ALTER TABLE state ADD COLUMN {column} INTEGER NOT NULL DEFAULT 0")
+    database.execute("CREATE TABLE run (epoch INTEGER PRIMARY KEY, token INTEGER NOT NULL)")
+    database.execute("UPDATE identity SET format = 4")
+
+
+MIGRATIONS: Mapping[int, Migration] = {1: _record_cluster, 2: _add_record, 3: _add_serial}
 """By the format that each begins with. The caller runs all that it needs in one transaction."""

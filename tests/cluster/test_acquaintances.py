@@ -29,16 +29,31 @@ def others(stage="upgraded"):
     )
 
 
-def connect(known, peer=2, run=RUN, stage="upgraded", *, founders=OWN.members, is_connected=False):
+def connect(
+    known,
+    peer=2,
+    run=RUN,
+    stage="upgraded",
+    *,
+    founders=OWN.members,
+    is_connected=False,
+    past=(RUN,),
+    version=10,
+):
     """A whole handshake; without a ``stage``, that of the earlier release."""
     said = Introduction(run, stage or "basic", "0.0.0.0:9")
     identity = Identity(peer, "c", founders)
 
-    def admit(source, said):
-        known.admit(source, said, "192.0.2.9", is_connected)
+    def admit(source, version, said):
+        known.admit(source, version, said, "192.0.2.9", is_connected)
 
-    accepting = Accepting(OWN, SECRET, certified, known.stage, admit)
-    return meet(Connecting(identity, 1, SECRET, said, is_basic=stage is None), accepting)
+    accepting = Accepting(OWN, SECRET, certified, known.stage, admit, known.last_run)
+    return meet(
+        Connecting(
+            identity, 1, SECRET, said, version=version if stage else 8, has_had=past.__contains__
+        ),
+        accepting,
+    )
 
 
 @pytest.mark.parametrize(
@@ -53,6 +68,28 @@ def test_a_member_that_has_lost_data_must_stop(run, problem):
     with pytest.raises(Refused, match=problem) as caught:
         connect(others(), run=run)
     assert caught.value.verdict == "lost"
+
+
+def test_an_older_copy_is_refused_after_any_number_of_starts():
+    with pytest.raises(Refused, match="an older copy") as caught:
+        connect(others(), run=ServerRun(7, 10**6, 1), past=())
+    assert caught.value.verdict == "lost"
+
+
+def test_a_server_knows_its_runs_and_trusts_those_of_earlier_releases():
+    pasts = ({5: 9, 6: 1}, {6: 1}, {5: 8, 6: 1}, {4: 9, 6: 1})
+    found = [replace(others(), own_runs=each).has_had(RUN) for each in pasts]
+    assert found == [True, True, False, False]
+
+
+def test_the_previous_protocol_is_admitted_until_the_cluster_has_left_it():
+    known = others()
+    assert connect(known, run=ServerRun(7, 6, 1), past=(), version=9) == 2
+    assert known.left_behind == []
+    known.refuses_earlier = True
+    assert known.left_behind == [2]
+    with pytest.raises(Refused, match="server 3 runs an earlier release"):
+        connect(known, 3, version=9)
 
 
 def test_later_runs_are_recorded_but_only_of_members():

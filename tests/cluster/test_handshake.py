@@ -153,12 +153,8 @@ def test_only_a_hello_comes_first(content: bytes) -> None:
 
 @pytest.mark.parametrize("secret", [SECRET, None])
 @pytest.mark.parametrize("version", [2, VERSION + 1])
-def test_another_version_is_refused(
-    monkeypatch: pytest.MonkeyPatch, version: int, secret: bytes | None
-) -> None:
-    with monkeypatch.context() as patch:
-        patch.setattr("raft_ref.cluster.io.handshake.VERSION", version)
-        connecting = Connecting(ONE, 2, secret)
+def test_another_version_is_refused(version: int, secret: bytes | None) -> None:
+    connecting = Connecting(ONE, 2, secret, version=version)
     accepting = Accepting(TWO, secret, certified)
     expected = f"server 1 uses version {version} .* version {VERSION}: run the same release"
     with pytest.raises(Refused, match=expected) as caught:

@@ -16,6 +16,7 @@ from hypothesis import strategies as some
 
 from raft_ref import Entry, Members, PersistentState
 from raft_ref.cluster.io.sqlite import SqliteStorage
+from raft_ref.cluster.io.watermark import Watermark, reset_watermark
 from raft_ref.cluster.server.storage import (
     Change,
     Identity,
@@ -100,7 +101,8 @@ entries = some.lists(some.builds(Entry, some.integers(1, 2**53 - 1), some.text()
 @given(entries, some.none() | some.integers(0, 9))
 def test_any_entry_is_restored(tmp_path: Path, new: tuple[Entry, ...], vote: int | None) -> None:
     path = tmp_path / "any.db"
-    path.unlink(missing_ok=True)
+    for file in tmp_path.iterdir():
+        file.unlink()
     assert save(path, Change(7, vote, 1, new)) == reopened(path)
 
 
@@ -121,6 +123,7 @@ def test_an_interrupted_write_is_atomic(home: Path) -> None:
     for length in (*range(0, len(whole), 1024), len(whole)):
         home.write_bytes(database)
         log.write_bytes(whole[:length])
+        reset_watermark(home.with_name("raft.db-watermark"), Watermark(1, 0, 0))  # as at the start
         found.append(states.index(reopened(home)))
     assert found == sorted(found)
     assert set(found) == {0, 1, 2, 3}
@@ -188,12 +191,13 @@ def test_a_flipped_bit_is_detected_or_harmless(path: Path, tmp_path: Path) -> No
     for place in places:
         copy = tmp_path / "copy.db"
         copy.write_bytes(original)
+        copy.with_name("copy.db-watermark").unlink(missing_ok=True)
         flip(copy, place)
         try:
             assert reopened(copy) == kept
         except StorageError:
             noticed += 1
-    assert noticed > len(places) // 3  # the rest are in unused pages
+    assert noticed > (len(places) - 4096 // 97) // 3  # the rest, and the page of `run`, are unused
 
 
 @pytest.mark.parametrize("length", [0, 1, 100, 4096, 8192])

@@ -127,7 +127,7 @@ def test_a_change_of_the_format_requires_a_new_version() -> None:
     digest = sha256(b"".join(map(encode_frame, FRAMES))).hexdigest()
     assert (BASIC_VERSION, digest[:16]) == (8, "2209ec7f8bef28cc")
     digest = sha256(b"".join(map(encode_frame, UPGRADED))).hexdigest()
-    assert (VERSION, digest[:16]) == (9, "724746e1fc2ef658")
+    assert (VERSION, digest[:16]) == (10, "724746e1fc2ef658")
 
 
 def test_only_the_frames_of_the_earlier_version_are_basic() -> None:

@@ -1,6 +1,7 @@
 """The databases of all releases open whole, and a migration is all or nothing."""
 
 import logging
+import re
 import shutil
 import sqlite3
 from contextlib import closing, suppress
@@ -64,8 +65,13 @@ def test_a_migration_is_logged_once_and_the_database_can_be_written(old, caplog)
         storage.save_now(Change(9, None, len(old.content["entries"]) + 1, (Entry(9, "x"),)), b"")
     assert content_of(old.path, old.identity)["entries"] == [*old.content["entries"], [9, "x"]]
     ((event, details),) = ((each.message, each.details) for each in caplog.records)
-    assert (event, details["from_format"], details["to_format"]) == ("database migrated", 1, 3)
-    assert set(files_of(old.path.parent)) == {"raft.db", "settings.toml", "trace.ndjson"}
+    assert (event, details["from_format"], details["to_format"]) == ("database migrated", 1, 4)
+    assert set(files_of(old.path.parent)) == {
+        "raft.db",
+        "raft.db-watermark",
+        "settings.toml",
+        "trace.ndjson",
+    }
 
 
 def test_a_migrated_database_equals_a_new_one(tmp_path):
@@ -98,6 +104,11 @@ def test_the_longest_entry_can_be_replicated_among_servers_of_any_number(old):
 # --- interruptions -------------------------------------------------------------------------------
 
 
+def without_serial(lines):
+    """A dump without the number of the last transaction, which a start and a stop raise."""
+    return tuple(re.sub(r"""(^INSERT INTO "state".*')[,\d]+""", r"\1", each) for each in lines)
+
+
 def test_a_kill_before_any_statement_or_within_the_commit_loses_nothing(old, monkeypatch):
     before, copies = dump(old.path), []
     with monkeypatch.context() as patch:
@@ -105,14 +116,15 @@ def test_a_kill_before_any_statement_or_within_the_commit_loses_nothing(old, mon
         patch.setattr(sqlite3, "connect", copying)
         start = old.log.stat().st_size
         SqliteStorage(old.path, old.identity).close()
-    whole = files_of(copies[-1].parent)["raft.db-wal"]
+    migrated = next(each for each in copies if dump(each) != before)
+    whole = files_of(migrated.parent)["raft.db-wal"]
     assert len(whole) > start
     for length in range(start, len(whole), 2000):
-        torn = shutil.copytree(copies[-1].parent, old.path.parent.with_name(f"torn-{length}"))
+        torn = shutil.copytree(migrated.parent, old.path.parent.with_name(f"torn-{length}"))
         (torn / "raft.db-wal").write_bytes(whole[:length])
         copies.append(torn / "raft.db")
-    after = dump(old.path)
-    assert {tuple(dump(path)) for path in copies} == {tuple(before), tuple(after)}
+    found = {without_serial(dump(path)) for path in copies}
+    assert found == {without_serial(before), without_serial(dump(old.path))}
     for path in copies:
         assert content_of(path, old.identity) == old.content
 
@@ -132,7 +144,7 @@ def test_a_failure_of_any_statement_loses_nothing(old, monkeypatch):
             SqliteStorage(path, old.identity).close()
         if len(failed) == failing:
             break
-        if failed[-1].startswith(("DROP", "CREATE", "INSERT", "COMMIT")):
+        if failed[:-1].count("COMMIT") < 2:  # that of the lock, and that of the migration
             assert dump(path) == before, failed[-1]
         assert content_of(path, old.identity) == old.content, failed[-1]
     assert "DROP TABLE identity" in failed
@@ -178,7 +190,7 @@ def test_the_database_of_another_server_is_not_migrated(old):
 
 @pytest.mark.parametrize("state", ["stopped", "killed", "rollback journal"])
 @pytest.mark.parametrize(
-    ("version", "by"), [(4, "a newer"), (0, "an unknown"), ("b", "an unknown")]
+    ("version", "by"), [(5, "a newer"), (0, "an unknown"), ("b", "an unknown")]
 )
 def test_an_unknown_format_is_neither_called_damaged_nor_changed(old, state, version, by):
     with closing(sqlite3.connect(old.path)) as database:

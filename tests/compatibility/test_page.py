@@ -7,7 +7,7 @@ from model_check.kernel import checkpoints
 from model_check.oracle.adapter.requests import PROTOCOL_VERSION
 from model_check.oracle.learn.table_file import TABLE_VERSION
 from model_check.oracle.vectors.format import FORMAT_VERSION
-from raft_ref.cluster.io import sqlite
+from raft_ref.cluster.io.rows import FORMAT
 from raft_ref.cluster.server import frames
 from tests.compatibility import surface
 from tests.support.paths import ROOT
@@ -66,7 +66,7 @@ def test_the_last_version_of_each_format_is_the_present_one():
         name = re.sub(r"\[|\]| ?\(.*?\)", "", first) or name
         latest[name] = version
     present = {
-        "cluster storage": sqlite._FORMAT,
+        "cluster storage": FORMAT,
         "protocol between servers": frames.VERSION,
         "test vectors": FORMAT_VERSION,
         "adapter protocol": PROTOCOL_VERSION,

@@ -8,35 +8,46 @@ import shutil
 import subprocess
 import sys
 from contextlib import closing
+from dataclasses import replace
+from functools import cache
 from pathlib import Path
 from random import Random
+from tempfile import TemporaryDirectory
 
 from raft_ref import Entry, Members
 from raft_ref.cluster.io.durable import sync
-from raft_ref.cluster.io.snapshot_files import DirectoryFiles, open_snapshot
-from raft_ref.cluster.io.sqlite import SqliteStorage
+from raft_ref.cluster.io.settings import read_settings
+from raft_ref.cluster.io.snapshot_files import DirectoryFiles
+from raft_ref.cluster.io.startup import open_directory
 from raft_ref.cluster.server import jobs
 from raft_ref.cluster.server.state_machine import StateMachine
-from raft_ref.cluster.server.storage import Change, Identity, StoredBase
+from raft_ref.cluster.server.storage import Change, StoredBase
 from raft_ref.cluster.simulation.files import SimulatedFiles
 from raft_ref.cluster.torture.power import calls_in, under_strace, write_image
 from tests.support.paths import ROOT
 
 DATA = Path("above/data")
-OWN = Identity(1, "/srv/raft", (1, 2, 3))
+SETTINGS = """id = {}
+cluster = "/srv/raft"
+directory = "."
+client = "127.0.0.1:9"
+servers = {{1 = "127.0.0.1:1", 2 = "127.0.0.1:2", 3 = "127.0.0.1:3"}}
+"""
 MEMBERS = Members.all_voting((1, 2, 3, 4))
+
+
+@cache
+def _settings():
+    with TemporaryDirectory() as directory:
+        path = Path(directory, "settings.toml")
+        path.write_text(SETTINGS.format(1))
+        return read_settings(path)
 
 
 def start(root):
     """Open a directory as a server does."""
     (root / DATA).mkdir(parents=True, exist_ok=True)
-    storage = SqliteStorage(root / DATA / "raft.db", OWN)
-    try:
-        base = storage.record.base
-        return storage, open_snapshot(root / DATA, base and base.file)
-    except BaseException:
-        storage.close()
-        raise
+    return open_directory(replace(_settings(), directory=root / DATA), Random(0))  # noqa: S311
 
 
 def content(root):

@@ -170,13 +170,13 @@ def status_command(cluster: _Cluster, /) -> int:
     with complaining():
         from model_check.cluster.status import members_table, remarks_on
         from model_check.present.text.tables import show_table
-        from raft_ref.cluster.io.admin import leader_status
+        from raft_ref.cluster.io.admin import leader_in
 
         found = cluster.admin().status()
         show_table(members_table(found))
         for line in remarks_on(found):
             click.echo(line)
-        return 0 if leader_status(found).role == "leader" else EXIT_CODES["unknown"]
+        return 0 if leader_in(found) is not None else EXIT_CODES["unknown"]
 
 
 COMMANDS = (add_command, promote_command, remove_command, transfer_command, status_command)

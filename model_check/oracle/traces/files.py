@@ -33,7 +33,7 @@ _SET_ASIDE = ".incomplete"
 """The suffix of a trace that a live server has given up, and that does not go with others."""
 _NO_LOGS = frozenset(
     {".md", ".rst", ".html", ".toml", ".yaml", ".yml", ".png", ".svg", ".py", ".sh", ".go", ".pem"}
-    | {".db", ".db-wal", ".db-shm", ".lock", ".pid", ".key", _SET_ASIDE}
+    | {".db", ".db-wal", ".db-shm", ".db-watermark", ".lock", ".pid", ".key", _SET_ASIDE}
 )
 """The suffixes of files that nobody expects to be read."""
 

@@ -39,7 +39,8 @@ the others from making progress.
 `transport`       connects the servers; `peer_sender`, `peer_listener`: the two ends
 `handshake`       authenticates servers, by a `secret`, certificates (`tls`) or both
 `wire`            encodes and decodes frames; `frame_checks`: validates them; `frame_reader`
-`sqlite`          stores the persistent state; `rows`: its tables; `wal_check`: detects damage
+`sqlite`          stores the persistent state; `rows`: its tables; `storage_errors`
+`inspection`      verifies the database before it is used, with `wal_check` and the `watermark`
 `trace_file`      writes the trace
 `logs`            writes logs as lines of JSON
 `metrics`         counts and measures; `metrics_server`: answers Prometheus

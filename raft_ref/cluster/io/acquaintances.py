@@ -2,8 +2,9 @@
 
 **Lost data.** Raft is safe only if a server never forgets a vote or an entry. A server that starts
 with an empty directory, or with an older copy of its own, cannot know that it has. But the others
-can: each stores the last run of every member that has connected to it (`rows.ServerRun`). They
-refuse a run that does not follow that one, and the server stops.
+can: each stores the last run of every member that has connected to it (`rows.ServerRun`). A
+server stores all its own runs, each with a random token. If it lacks the run that another knows,
+it is refused, and stops. No number of starts gives an older copy that token.
 
 **The upgrade** (see `replication`). A server is at one of three stages:
 
@@ -25,10 +26,10 @@ from dataclasses import dataclass, field
 from raft_ref.cluster.io.handshake import Introduction, Refused, UpgradeStage
 from raft_ref.cluster.io.rows import ServerRun
 from raft_ref.cluster.io.settings import Address, parse_address
+from raft_ref.cluster.io.storage_errors import REPLACE
+from raft_ref.cluster.server.frames import VERSION
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.types import NodeId
-
-REPLACE = "remove it (raft-ref cluster remove), and add a server with a new number"
 
 
 @dataclass(slots=True)
@@ -50,8 +51,17 @@ class Acquaintances:
     """By peer: its stage in the last handshake; None for an earlier release."""
     verdict: Refused | None = None
     """A refusal after which this server must stop."""
+    own_runs: Mapping[int, int] = field(default_factory=dict)
+    """By epoch: the token of each run of this server."""
+    protocols: dict[NodeId, int] = field(default_factory=dict)
+    """By server: the version of its last handshake."""
+    refuses_earlier: bool = False
+    """Whether the cluster needs this protocol; see `roster.PROTOCOL_ENTRY`."""
     _runs: dict[NodeId, ServerRun] = field(default_factory=dict)
     _introduced: dict[NodeId, Address] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        self.protocols[self.identity.server] = VERSION
 
     @property
     def introduction(self) -> Introduction:
@@ -74,6 +84,21 @@ class Acquaintances:
         """Whether this server is ``new``, and has met one that does not use all features."""
         return self.stage == "new" and not {None, "basic"}.isdisjoint(self.stages.values())
 
+    @property
+    def left_behind(self) -> list[NodeId]:
+        """The servers that must get no more entries, since they would apply them differently."""
+        earlier = [peer for peer, version in self.protocols.items() if version < VERSION]
+        return earlier if self.refuses_earlier else []
+
+    def has_had(self, run: ServerRun) -> bool:
+        """Whether a run is in this directory's past. Earlier releases have stored no tokens."""
+        is_before_tokens = run.epoch < min(self.own_runs, default=0)
+        return is_before_tokens or self.own_runs.get(run.epoch) == run.token
+
+    def last_run(self, peer: NodeId) -> ServerRun | None:
+        """The last run of a peer that was admitted."""
+        return self._runs.get(peer) or self.recorded.get(peer)
+
     def address_of(self, peer: NodeId) -> Address | None:
         """The address of a peer: that in the settings, in the log, or in its introduction."""
         if peer in self.configured:
@@ -87,24 +112,28 @@ class Acquaintances:
         runs = {**self.recorded, **self._runs}
         return {peer: runs[peer] for peer in runs if peer in self.announced}
 
-    def meet(self, peer: NodeId, stage: UpgradeStage | None) -> None:
-        """Note the stage of an authenticated peer.
+    def meet(self, peer: NodeId, version: int, stage: UpgradeStage | None) -> None:
+        """Note the version and the stage of an authenticated peer.
 
         Raises:
             Refused: if the two cannot work together at their stages.
         """
         own = self.identity.server
-        if stage is None and self.stage == "upgraded":
+        if (stage is None and self.stage == "upgraded") or (
+            version < VERSION and self.refuses_earlier
+        ):
             raise Refused(
                 f"server {peer} runs an earlier release, and server {own} already uses the "
                 f"features of this one: upgrade server {peer}"
             )
-        self.stages[peer] = stage
+        self.stages[peer], self.protocols[peer] = stage, version
         self.on_news()
         if self.must_fall_back:
             raise Refused(f"server {own} is adapting to a cluster that is not upgraded: try again")
 
-    def admit(self, peer: NodeId, said: Introduction | None, host: str, is_connected: bool) -> None:
+    def admit(
+        self, peer: NodeId, version: int, said: Introduction | None, host: str, is_connected: bool
+    ) -> None:
         """Decide on a peer that connects from ``host``; one of an earlier release says nothing.
 
         Raises:
@@ -113,11 +142,11 @@ class Acquaintances:
         if peer in self.removed:
             raise removal(peer)
         if said is not None:
-            self._require_later_run(peer, said.run, is_connected)
+            self._require_later_run(peer, version, said, is_connected)
             with suppress(ValueError):
                 address = parse_address(said.address)
                 self._introduced[peer] = Address(host, address.port) if address.is_any else address
-        self.meet(peer, said.stage if said else None)
+        self.meet(peer, version, said.stage if said else None)
         if said is not None:
             self._runs[peer] = said.run
 
@@ -129,8 +158,10 @@ class Acquaintances:
             self.verdict = self.verdict or refusal
             self.on_news()
 
-    def _require_later_run(self, peer: NodeId, run: ServerRun, is_connected: bool) -> None:
-        last = self._runs.get(peer) or self.recorded.get(peer)
+    def _require_later_run(
+        self, peer: NodeId, version: int, said: Introduction, is_connected: bool
+    ) -> None:
+        run, last = said.run, self.last_run(peer)
         if last is None or run == last:
             return
         if is_connected:
@@ -146,8 +177,10 @@ class Acquaintances:
                 f"its log: restore that directory, or {REPLACE}",
                 "lost",
             )
-        if run.epoch <= last.epoch:
+        if run.epoch <= last.epoch or (version == VERSION and said.follows is None):
             raise Refused(outdated_copy(peer), "lost")
+        if version == VERSION and said.follows != last:
+            raise Refused(f"another process has just connected as server {peer}: try again")
 
 
 def removal(server: NodeId) -> Refused:

@@ -44,6 +44,9 @@ from raft_ref.types import NodeId
 CONNECT_TIMEOUT: Seconds = 2.0
 """For each step of reaching a server, and for its status."""
 
+EARLIER_RELEASE = "it has closed the connection; it may run an earlier release"
+"""The problem of a server of release 2b9d725, which talks to no operator."""
+
 _PAUSE: Seconds = 0.1
 
 
@@ -197,8 +200,8 @@ class Admin:
         except (Malformed, Refused) as error:
             raise _NoAnswer(str(error), is_denied=True) from None
         except EOFError:
-            hint = "" if connecting.invitation else "; it may run an earlier release"
-            raise _NoAnswer(f"it has closed the connection{hint}") from None
+            text = "it has closed the connection" if connecting.invitation else EARLIER_RELEASE
+            raise _NoAnswer(text) from None
         except OSError as error:
             text = problem_of(error) if is_refusal(error) else error.strerror or "no answer in time"
             raise _NoAnswer(text, is_denied=is_refusal(error)) from None
@@ -221,6 +224,19 @@ def leader_status(found: dict[NodeId, ServerStatus | str]) -> ServerStatus:
     """The leader's status in the result of `Admin.status`, or else the most recent one."""
     statuses = (each for each in found.values() if isinstance(each, ServerStatus))
     return max(statuses, key=lambda each: (each.term, each.role == "leader", each.commit_index))
+
+
+def leader_in(found: dict[NodeId, ServerStatus | str]) -> NodeId | None:
+    """The leader in the result of `Admin.status`, if there is one.
+
+    A leader of an earlier release gives no status. It counts if it runs, and a follower names it.
+    """
+    latest = leader_status(found)
+    if latest.role == "leader":
+        return latest.server
+    statuses = (each for each in found.values() if isinstance(each, ServerStatus))
+    named = {each.leader for each in statuses if each.term == latest.term}
+    return next((each for each in found if each in named and found[each] == EARLIER_RELEASE), None)
 
 
 def _read_frame(reader: BinaryIO, most: int) -> bytes:

@@ -63,13 +63,18 @@ def sync_names(directory: Path) -> None:
             sync(parent)
 
 
-def write_durably(path: Path, text: str, mode: int = 0o644) -> None:
+def write_durably(path: Path, content: str | bytes, mode: int = 0o644) -> None:
     """Write a small file, whole or not at all. Raises `OSError`."""
-    new = path.with_name(path.name + ".new")
+    new = beside(path, ".new")
     new.unlink(missing_ok=True)
     with open(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
-        file.write(text.encode())
+        file.write(content.encode() if isinstance(content, str) else content)
         file.flush()
         sync_open(file.fileno())
     new.replace(path)
     sync_names(path.parent)
+
+
+def beside(path: Path, suffix: str) -> Path:
+    """The file whose name is that of ``path`` with a suffix."""
+    return path.with_name(path.name + suffix)

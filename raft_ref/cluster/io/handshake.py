@@ -8,14 +8,15 @@
                 nonce                     ->
                                           <- Challenge  nonce, proof
     Proof       proof                     ->
-                                          <- Invitation founders, stage
-    Introduction  run, stage, address     ->
+                                          <- Invitation founders, stage, last run
+    Introduction  run, stage, address,
+                  the run that it follows ->
                                           <- Welcome, or Refusal with the reason
 
-A server of release 2b9d725 refuses a hello of this version. The connecting server then tries again
-with `frames.BASIC_VERSION`, which has neither Invitation nor Introduction. `acquaintances` decides
-on what these say. An operator begins with its own kind of hello, and answers the Invitation with
-its request (see `admin_protocol`).
+A server of an earlier release refuses a hello of this version. The connecting server then tries the
+next of `VERSIONS`. Version 9 does not ask for the last run, and 8 has neither Invitation nor
+Introduction. `acquaintances` decides on what these say. An operator begins with its own kind of
+hello, and answers the Invitation with its request (see `admin_protocol`).
 
 Challenge and Proof are omitted if the servers share no secret. Then they are authenticated by their
 certificates (see `tls`), or not at all, which `settings` allows only on loopback. A proof is an
@@ -46,12 +47,15 @@ from typing import Annotated, Literal, TypeAlias
 
 import msgspec
 from msgspec import Meta, Struct
+from msgspec.structs import replace
 
 from raft_ref.cluster.io.rows import ServerRun
-from raft_ref.cluster.server.frames import BASIC_VERSION, VERSION, Malformed
+from raft_ref.cluster.server.frames import BASIC_VERSION, PREVIOUS_VERSION, VERSION, Malformed
 from raft_ref.cluster.server.orders import AddressText, ServerNumber
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.types import NodeId
+
+VERSIONS = VERSION, PREVIOUS_VERSION, BASIC_VERSION
 
 NONCE_SIZE = 32
 
@@ -108,20 +112,28 @@ class PeerProof(Struct, frozen=True, tag="proof", forbid_unknown_fields=True):
     proof: _Digest
 
 
-class Invitation(Struct, frozen=True, tag="invitation", forbid_unknown_fields=True):
+class Invitation(
+    Struct, frozen=True, tag="invitation", omit_defaults=True, forbid_unknown_fields=True
+):
     """The accepting server has authenticated the other, and tells it about the cluster."""
 
     founders: tuple[ServerNumber, ...]
     stage: UpgradeStage
+    last_run: ServerRun | None = None
+    """The last run of the connecting server that it knows."""
 
 
-class Introduction(Struct, frozen=True, tag="introduction", forbid_unknown_fields=True):
+class Introduction(
+    Struct, frozen=True, tag="introduction", omit_defaults=True, forbid_unknown_fields=True
+):
     """The connecting server tells about itself."""
 
     run: ServerRun
     stage: UpgradeStage
     address: AddressText
     """The address on which it listens."""
+    follows: ServerRun | None = None
+    """The run in the invitation, or else the present one; None if its directory has not had it."""
 
 
 _ANONYMOUS = Introduction(ServerRun(0, 0, 0), "basic", "")
@@ -178,7 +190,8 @@ class Connecting:
         secret: bytes | None,
         introduction: Introduction = _ANONYMOUS,
         *,
-        is_basic: bool = False,
+        version: int = VERSION,
+        has_had: Callable[[ServerRun], bool] = lambda _: False,
         is_operator: bool = False,
     ) -> None:
         self._secret = secret
@@ -187,13 +200,12 @@ class Connecting:
         """Whether the peer is."""
         self.invitation: Invitation | None = None
         """None until it arrives, and with a server of an earlier release."""
-        kind, version = (
-            OperatorHello if is_operator else Hello,
-            BASIC_VERSION if is_basic else VERSION,
-        )
+        self.version = PREVIOUS_VERSION if is_operator else version  # its exchange is unchanged
+        self._has_had = has_had
+        kind = OperatorHello if is_operator else Hello
         nonce = secrets.token_bytes(NONCE_SIZE)
         self.hello = _encoder.encode(
-            kind(version, identity.cluster, identity.members, identity.server, peer, nonce)
+            kind(self.version, identity.cluster, identity.members, identity.server, peer, nonce)
         )
         """The first frame to send."""
 
@@ -211,13 +223,19 @@ class Connecting:
                 raise Malformed("the peer has not proved that it knows the secret of the cluster")
             case Invitation() as invitation if self.invitation is None:
                 self.invitation = invitation
-                return _encoder.encode(self._introduction) if self._introduction else None
+                return self._introduce(invitation.last_run)
             case Welcome() if self._introduction is not None:
                 return None
             case HandshakeRefusal(problem, verdict):
                 raise Refused(problem, verdict if self._is_authenticated else None)
             case _:
                 raise Malformed("a challenge, a welcome or a refusal was expected")
+
+    def _introduce(self, last: ServerRun | None) -> bytes | None:
+        said = self._introduction
+        if said and self.version == VERSION and (last is None or self._has_had(last)):
+            said = replace(said, follows=last or said.run)
+        return _encoder.encode(said) if said else None
 
     def _prove(self, nonce: bytes, proof: bytes) -> bytes:
         if self._secret is None:
@@ -234,7 +252,7 @@ class Accepting:
     """The state of the handshake in the accepting server.
 
     ``is_certified`` returns whether the peer has the certificate of a given server, and always true
-    without TLS. ``admit`` has the last word on a server, and may raise `Refused`.
+    without TLS. ``admit`` has the last word on a server and its version, and may raise `Refused`.
     """
 
     def __init__(
@@ -243,10 +261,12 @@ class Accepting:
         secret: bytes | None,
         is_certified: Callable[[NodeId], bool],
         stage: UpgradeStage = "basic",
-        admit: Callable[[NodeId, Introduction | None], None] = lambda _source, _said: None,
+        admit: Callable[[NodeId, int, Introduction | None], None] = lambda *_: None,
+        last_run: Callable[[NodeId], ServerRun | None] = lambda _: None,
     ) -> None:
         self._stage = stage
         self._admit = admit
+        self._last_run = last_run
         self._invited: Hello | None = None
         self.is_operator = False
         self._identity = identity
@@ -288,7 +308,7 @@ class Accepting:
         this = self._identity
         if not self._is_certified(hello.source):
             raise Malformed(f"the certificate is not that of server {hello.source}")
-        if hello.version not in (VERSION, BASIC_VERSION):
+        if hello.version not in VERSIONS:
             raise Refused(_other_version(hello, f"server {this.server}"))
         if hello.cluster != this.cluster:
             raise Refused(
@@ -309,7 +329,8 @@ class Accepting:
             if hello.version == BASIC_VERSION:
                 return self._welcome(hello, None)
             self._invited = hello
-        return _encoder.encode(Invitation(this.members, self._stage))
+        last = self._last_run(hello.source) if hello.version == VERSION else None
+        return _encoder.encode(Invitation(this.members, self._stage, last))
 
     def _require_founders(self, hello: Hello) -> None:
         this = self._identity
@@ -320,7 +341,7 @@ class Accepting:
                 f"server {hello.source} was started to found a cluster of the servers "
                 f"{list(hello.members)}, but the cluster exists: empty its directory, and start it "
                 "with the line join = true",
-                "unjoined" if hello.version == VERSION else None,
+                "unjoined" if hello.version != BASIC_VERSION else None,
             )
         raise Refused(
             f"server {hello.source} is configured with the servers {list(hello.members)}, and "
@@ -333,7 +354,7 @@ class Accepting:
         has_joined = said is not None and said.stage == "upgraded"
         if hello.source == this.server or not (has_joined or hello.source in this.members):
             raise Refused(f"no other member is server {hello.source}: correct its id")
-        self._admit(hello.source, said)
+        self._admit(hello.source, hello.version, said)
         self.source = hello.source
         return _encoder.encode(Welcome())
 
@@ -360,6 +381,6 @@ def _decode(content: bytes) -> _Step:
     except _UNREADABLE as error:
         with suppress(*_UNREADABLE):
             hello = msgspec.json.decode(content, type=_AnyHello)
-            if hello.version not in (VERSION, BASIC_VERSION):  # the peer is not authenticated
+            if hello.version not in VERSIONS:  # the peer is not authenticated
                 raise Malformed(_other_version(hello, "this server")) from None
         raise Malformed(f"not a handshake: {error}") from None

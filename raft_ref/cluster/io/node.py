@@ -33,7 +33,7 @@ from raft_ref.cluster.io.trace_file import TraceFile
 from raft_ref.cluster.io.transport import Transport
 from raft_ref.cluster.server.batch import FrameArrived, Input, OrderGiven, StopRequested
 from raft_ref.cluster.server.driver import Driver, NoTrace
-from raft_ref.cluster.server.frames import Frame
+from raft_ref.cluster.server.frames import VERSION, Frame
 from raft_ref.cluster.server.inbox import Inbox
 from raft_ref.cluster.server.jobs import FileJob, JobDone
 from raft_ref.cluster.server.orders import AdminAnswer
@@ -72,9 +72,10 @@ class LiveNode:
         self._inbox = Inbox()
         self._has_inputs = asyncio.Event()
         with ExitStack() as stack:
-            self._storage = stack.enter_context(closing(startup.open_storage(settings, chance)))
-            self.server = startup.restored(settings, self._storage, chance)
-            self._others = startup.acquaintances_of(settings, self._storage, self.server, chance)
+            self._storage, snapshot = startup.open_directory(settings, chance)
+            stack.callback(self._storage.close)
+            self.server = startup.restored(settings, self._storage, snapshot, chance)
+            self._others = startup.acquaintances_of(settings, self._storage, self.server)
             self._metrics = ServerMetrics(self.server)
             self._transport = Transport(
                 settings,
@@ -88,6 +89,7 @@ class LiveNode:
             trace = stack.enter_context(closing(self._open_trace())) if settings.trace else None
             self._files = stack.pop_all()
         self._others.on_news = self._note_news
+        self.server.protocols = self._others.protocols
         self._requests = OpenRequests(self._inbox, self._has_inputs.set, self._metrics)
         self._clients = ClientPort(
             self._requests.execute, self._info, settings.limits, password, self._requests.read
@@ -217,8 +219,9 @@ class LiveNode:
         server, is_stopping = self.server, False
         while not server.may_stop:
             await self._wait()
-            if self._has_news and await self._act_on_news():
-                return not stop.is_set()
+            while self._has_news:  # a peer's run is recorded before any of its frames counts
+                if await self._act_on_news():
+                    return not stop.is_set()
             if not is_stopping and (stop.is_set() or self._others.verdict is not None):
                 is_stopping = True
                 self._requests.refusal = not_done("the server is stopping")
@@ -292,6 +295,7 @@ class LiveNode:
         self._members_seen, others = (roster, log.configurations), self._others
         others.announced = roster.contacts(log, self.server.state.last_applied)
         others.removed = frozenset(roster.removed)
+        others.refuses_earlier |= roster.protocol == VERSION
         if self.server.config.id in others.removed:
             others.refused(removal(self.server.config.id))
         self._has_news = True

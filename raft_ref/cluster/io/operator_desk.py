@@ -6,6 +6,7 @@ from raft_ref import role_name
 from raft_ref.cluster.io.acquaintances import Acquaintances
 from raft_ref.cluster.io.admin_protocol import MemberStatus, ServerStatus
 from raft_ref.cluster.io.settings import Settings, parse_address
+from raft_ref.cluster.server.frames import PREVIOUS_VERSION, VERSION
 from raft_ref.cluster.server.orders import AddServer, AdminAnswer, AdminOrder, RemoveServer
 from raft_ref.cluster.server.server import Server
 from raft_ref.types import Leader, NodeId
@@ -29,6 +30,8 @@ def status_of(server: Server, settings: Settings, others: Acquaintances) -> Serv
         ),
         outdated=tuple(others.outdated) if others.stage == "basic" else None,
         receiving=download.stored / download.file.size if download and is_receiving else None,
+        protocol=VERSION,
+        cluster_protocol=VERSION if others.refuses_earlier else PREVIOUS_VERSION,
     )
 
 

@@ -17,6 +17,7 @@ from typing import TypeAlias
 from raft_ref.cluster.io.limits import Bytes, ClientLimits
 from raft_ref.cluster.io.resp_parser import CommandParser, ProtocolError
 from raft_ref.cluster.server.commands import MAX_TEXT, Words, as_text
+from raft_ref.cluster.server.numbers import NO_INTEGER, as_integer
 from raft_ref.cluster.server.operations import is_query
 from raft_ref.cluster.server.replies import Count, Done, Items, Reply, Value
 from raft_ref.cluster.server.state_machine import refusal
@@ -137,7 +138,7 @@ class RespConnection:
     # --- commands about the connection -----------------------------------------------------------
 
     def _ping(self, words: Words) -> Instruction:
-        return SendReply(_bulk(words[1]) if len(words) > 1 else b"+PONG\r\n")
+        return self._echo(words) if len(words) > 1 else SendReply(b"+PONG\r\n")
 
     def _echo(self, words: Words) -> Instruction:
         return SendReply(_bulk(words[1])) if len(words) == 2 else _wrong_number(words)
@@ -209,11 +210,17 @@ class RespConnection:
         return SendReply(self._map({name: _bulk(_CONFIG[name]) for name in names}))
 
     def _select(self, words: Words) -> Instruction:
-        if words[1:] == (b"0",):
+        if len(words) != 2:
+            return _wrong_number(words)
+        if as_integer(words[1]) is None:
+            return SendReply(self.encode(NO_INTEGER))
+        if words[1] == b"0":
             return SendReply(b"+OK\r\n")
         return SendReply(_error("ERR", "DB index is out of range"))
 
     def _hello(self, words: Words) -> Instruction:
+        if len(words) > 1 and as_integer(words[1]) is None:
+            return SendReply(_error("ERR", "Protocol version is not an integer or out of range"))
         if len(words) > 1 and words[1] not in (b"2", b"3"):
             return SendReply(_error("NOPROTO", "unsupported protocol version"))
         options, credentials = words[2:], None

@@ -15,6 +15,7 @@ from __future__ import annotations
 import re
 
 from raft_ref.cluster.io.limits import Bytes, ClientLimits
+from raft_ref.cluster.server.numbers import as_integer
 
 MAX_WORDS = 1024 * 1024
 """The longest array, as in Redis."""
@@ -176,7 +177,7 @@ class CommandParser:
             if len(self._unread) - start >= _MAX_HEADER:
                 raise ProtocolError(f"too big {name}")
             return None
-        number = _number(self._unread[start + 1 : end])
+        number = as_integer(bytes(self._unread[start + 1 : end]))
         if number is None or number > most:
             raise ProtocolError(invalid)
         self._parsed += end + 2 - start
@@ -202,10 +203,3 @@ def _inline_words(line: bytes) -> tuple[bytes, ...]:
 def _unescaped(found: re.Match[bytes]) -> bytes:
     escape = found[1]
     return bytes([int(escape[1:], 16)]) if len(escape) == 3 else _ESCAPED.get(escape, escape)
-
-
-def _number(digits: bytearray) -> int | None:
-    """A number as Redis writes it: no sign but ``-``, no leading zeros, no spaces."""
-    magnitude = digits.removeprefix(b"-")
-    is_canonical = magnitude.isdigit() and (magnitude[0] != ord("0") or digits == b"0")
-    return int(digits) if is_canonical else None

@@ -12,6 +12,8 @@ from msgspec import Struct
 from raft_ref.cluster.server.storage import StoredBase
 from raft_ref.types import Entry, Index, Members, NodeId
 
+FORMAT = 4
+
 SCHEMA = """
 CREATE TABLE identity (
     server INTEGER NOT NULL,
@@ -24,7 +26,10 @@ CREATE TABLE state (
     voted_for INTEGER,
     last_index INTEGER NOT NULL,
     checksum INTEGER NOT NULL,
-    note BLOB NOT NULL
+    note BLOB NOT NULL,
+    serial INTEGER NOT NULL DEFAULT 0,
+    is_open INTEGER NOT NULL DEFAULT 0,
+    serial_checksum INTEGER NOT NULL DEFAULT 0
 );
 CREATE TABLE entry (
     position INTEGER PRIMARY KEY,
@@ -34,6 +39,7 @@ CREATE TABLE entry (
     kind INTEGER NOT NULL DEFAULT 0
 );
 CREATE TABLE record (content TEXT NOT NULL, checksum INTEGER NOT NULL);
+CREATE TABLE run (epoch INTEGER PRIMARY KEY, token INTEGER NOT NULL);
 """
 
 _COMMAND, _NOOP, _CONFIGURATION = range(3)
@@ -67,6 +73,8 @@ class ServerRecord(Struct, frozen=True, omit_defaults=True, forbid_unknown_field
     """The last known run of each other member; see `acquaintances`."""
     ended: str | None = None
     """Why the server must never start again, if it must not."""
+    runs_checksum: int = 0
+    """Covers the table ``run``, which has a row for each start of this server."""
 
 
 def record_row(record: ServerRecord) -> tuple[str, int]:
@@ -108,3 +116,13 @@ def entry_in(row: EntryRow) -> Entry:
 def state_checksum(current_term: int, voted_for: int | None, last_index: int, last: int) -> int:
     """The checksum of the row in ``state``; ``last`` is that of the last entry."""
     return crc32(f"{current_term} {voted_for} {last_index}".encode(), last)
+
+
+def serial_checksum(serial: int, is_open: bool, of_record: int) -> int:
+    """The checksum of a transaction's number. It ties the row in ``state`` to the record."""
+    return crc32(b"%d %d" % (serial, is_open), of_record) if serial else 0
+
+
+def runs_checksum(runs: Iterable[tuple[int, int]], before: int = 0) -> int:
+    """The checksum of rows in ``run``; ``before`` is that of the earlier ones."""
+    return crc32(b"".join(b"%d %d," % each for each in runs), before)

@@ -9,9 +9,11 @@ import shutil
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import TypeAlias
 
 from raft_ref.cluster.io.durable import sync
 from raft_ref.cluster.io.logs import log_failure
+from raft_ref.cluster.io.storage_errors import damaged
 from raft_ref.cluster.server.jobs import (
     SYNC_EVERY,
     FileJob,
@@ -19,7 +21,6 @@ from raft_ref.cluster.server.jobs import (
     WriteSnapshot,
     load,
     run_job,
-    tidy,
 )
 from raft_ref.cluster.server.snapshot_format import DamagedSnapshot
 from raft_ref.cluster.server.state_machine import MachineImage
@@ -81,27 +82,25 @@ class DirectoryFiles:
         return self._directory / name
 
 
-def open_snapshot(
-    directory: Path, file: SnapshotFile | None
-) -> tuple[SnapshotFile, MachineImage] | None:
-    """At a start: load the snapshot that the database names, if any, and delete leftovers.
+LoadedSnapshot: TypeAlias = tuple[SnapshotFile, MachineImage]
+
+
+def open_snapshot(directory: Path, file: SnapshotFile | None) -> LoadedSnapshot | None:
+    """At a start: load the snapshot that the database names, if any.
 
     Raises:
         StorageError: if it is missing or damaged.
     """
-    files = DirectoryFiles(directory)
-    path = directory if file is None else directory / file.name
+    if file is None:
+        return None
+    path = directory / file.name
     try:
-        found = None if file is None else (file, load(file, files))
-        tidy(file, files)
+        return file, load(file, DirectoryFiles(directory))
     except (DamagedSnapshot, FileNotFoundError) as error:
         problem = "it is missing" if isinstance(error, FileNotFoundError) else error
-        raise StorageError(
-            f"{path} is damaged: {problem}; remove this server, and add one with a new number"
-        ) from None
+        raise damaged(path, str(problem)) from None
     except OSError as error:
         raise StorageError(f"cannot use {path}: {error.strerror}") from None
-    return found
 
 
 class JobThreads:

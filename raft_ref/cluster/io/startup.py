@@ -7,16 +7,20 @@ from contextlib import suppress
 from dataclasses import replace
 from random import Random
 
-from raft_ref.cluster.io.acquaintances import REPLACE, Acquaintances
+from raft_ref.cluster.io.acquaintances import Acquaintances
 from raft_ref.cluster.io.admin import Admin, AdminError
 from raft_ref.cluster.io.handshake import UpgradeStage
+from raft_ref.cluster.io.inspection import InspectedDatabase
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.rows import ServerRun
 from raft_ref.cluster.io.settings import Settings
-from raft_ref.cluster.io.snapshot_files import open_snapshot
+from raft_ref.cluster.io.snapshot_files import DirectoryFiles, LoadedSnapshot, open_snapshot
 from raft_ref.cluster.io.sqlite import SqliteStorage
+from raft_ref.cluster.io.storage_errors import REPLACE, damaged
 from raft_ref.cluster.io.wire import MAX_NUMBER
+from raft_ref.cluster.server.jobs import tidy, written_after
 from raft_ref.cluster.server.replication import is_upgraded, replicating, upgraded
+from raft_ref.cluster.server.roster import PROTOCOL_ENTRY
 from raft_ref.cluster.server.server import Server
 from raft_ref.cluster.server.storage import StorageError
 from raft_ref.cluster.server.timers import Seconds
@@ -54,29 +58,48 @@ async def join(settings: Settings, stop: asyncio.Event) -> None:
         SqliteStorage(settings.database_path, replace(settings.identity, members=founders)).close()
 
 
-def open_storage(settings: Settings, chance: Random) -> SqliteStorage:
-    """Open the database, and record that a run begins. Raises `StorageError`."""
+def open_directory(
+    settings: Settings, chance: Random
+) -> tuple[SqliteStorage, LoadedSnapshot | None]:
+    """Open the database and its snapshot, and record that a run begins.
+
+    Raises:
+        StorageError: if the directory cannot be used. One that is refused is not changed.
+    """
+    snapshot: LoadedSnapshot | None = None
+
+    def accept(found: InspectedDatabase) -> None:
+        nonlocal snapshot
+        _require_usable(settings, found)
+        _require_no_later_snapshot(settings, found)
+        base = found.record.base
+        snapshot = open_snapshot(settings.directory, base.file if base else None)
+
     _require_database(settings)
-    storage = SqliteStorage(settings.database_path, settings.identity)
+    storage = SqliteStorage(settings.database_path, settings.identity, accept)
     try:
-        _require_usable(settings, storage)
-        record = storage.record
-        is_new = storage.persistent.current_term == 0
-        storage.update_record(
-            epoch=record.epoch + 1,
-            directory=chance.getrandbits(52) if record.directory is None else record.directory,
-            is_upgraded=is_new if record.is_upgraded is None else record.is_upgraded,
-        )
+        tidy(snapshot[0] if snapshot else None, DirectoryFiles(settings.directory))
+        _begin_run(storage, chance)
     except BaseException:
         storage.close()
         raise
-    return storage
+    return storage, snapshot
 
 
-def restored(settings: Settings, storage: SqliteStorage, chance: Random) -> Server:
-    """The server with all that was stored. Raises `StorageError`."""
+def _begin_run(storage: SqliteStorage, chance: Random) -> None:
+    record, is_new = storage.record, storage.persistent.current_term == 0
+    directory = chance.getrandbits(52) if record.directory is None else record.directory
+    storage.begin_run(
+        ServerRun(directory, record.epoch + 1, chance.getrandbits(52)),
+        is_upgraded=is_new if record.is_upgraded is None else record.is_upgraded,
+    )
+
+
+def restored(
+    settings: Settings, storage: SqliteStorage, snapshot: LoadedSnapshot | None, chance: Random
+) -> Server:
+    """The server with all that was stored."""
     record, persistent, own = storage.record, storage.persistent, settings.config.id
-    snapshot = open_snapshot(settings.directory, record.base.file if record.base else None)
     founders = Members.all_voting(storage.identity.members)
     config = replicating(own, founders.voters | {own})
     log = replace(persistent.log, snapshot_members=persistent.log.snapshot_members or founders)
@@ -95,14 +118,20 @@ def restored(settings: Settings, storage: SqliteStorage, chance: Random) -> Serv
     return server
 
 
-def acquaintances_of(
-    settings: Settings, storage: SqliteStorage, server: Server, chance: Random
-) -> Acquaintances:
+def acquaintances_of(settings: Settings, storage: SqliteStorage, server: Server) -> Acquaintances:
     """The server's knowledge of itself and of the others, at its start."""
     record = storage.record
-    run = ServerRun(record.directory or 0, record.epoch, chance.getrandbits(52))
+    run = ServerRun(record.directory or 0, record.epoch, storage.runs[record.epoch])
     stage = stage_of(server, storage)
-    return Acquaintances(storage.identity, settings.servers, run, stage, record.peers)
+    return Acquaintances(
+        storage.identity,
+        settings.servers,
+        run,
+        stage,
+        record.peers,
+        own_runs=storage.runs,
+        refuses_earlier=any(each.payload == PROTOCOL_ENTRY for each in server.state.log.entries),
+    )
 
 
 def stage_of(server: Server, storage: SqliteStorage) -> UpgradeStage:
@@ -113,7 +142,7 @@ def stage_of(server: Server, storage: SqliteStorage) -> UpgradeStage:
     return "new" if is_founder and server.state.current_term == 0 else "upgraded"
 
 
-def _require_usable(settings: Settings, storage: SqliteStorage) -> None:
+def _require_usable(settings: Settings, storage: InspectedDatabase) -> None:
     path, term = settings.database_path, storage.persistent.current_term
     if storage.record.ended is not None:
         raise StorageError(f"{path} cannot be used again: {storage.record.ended}")
@@ -124,8 +153,22 @@ def _require_usable(settings: Settings, storage: SqliteStorage) -> None:
         )
     if settings.joins and term == 0 and settings.config.id in storage.identity.members:
         raise StorageError(
-            f"{path} was created without join = true, for a cluster of its own: delete it, and "
-            f"{settings.trace_path.name} if there is one"
+            f"{path} was created without join = true, for a cluster of its own: delete the "
+            f"files {path.name}*, and {settings.trace_path.name} if there is one"
+        )
+
+
+def _require_no_later_snapshot(settings: Settings, found: InspectedDatabase) -> None:
+    """Refuse a database that is older than a snapshot. Earlier formats have no watermark."""
+    path, last = settings.database_path, found.persistent.log.last_index
+    later = written_after(last, DirectoryFiles(settings.directory))
+    if found.record.epoch == 0 == last:  # it has never run, so it has not received one either
+        later += sorted(each.name for each in settings.directory.glob("snapshot-*"))
+    if later:
+        raise damaged(
+            path,
+            f"its log ends at index {last}, before {later[0]}, so {path.name}-wal is missing, or "
+            "the files are from different times or servers",
         )
 
 

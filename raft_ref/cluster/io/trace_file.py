@@ -20,8 +20,10 @@ import json
 import os
 import shutil
 from collections.abc import Sequence
+from itertools import count
 from pathlib import Path
 
+from raft_ref.cluster.io.durable import beside
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.storage import StorageError
 from raft_ref.cluster.server.tracing import beginning, header, lines_of
@@ -120,7 +122,8 @@ class TraceFile:
 
     def _set_aside(self) -> None:
         os.close(self._file)
-        self._path.replace(self._path.with_name(self._path.name + ".incomplete"))
+        names = (beside(self._path, f".{n}.incomplete" if n else ".incomplete") for n in count())
+        self._path.replace(next(each for each in names if not each.exists()))
         self._file = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o644)
         self._size = 0
 

@@ -58,7 +58,7 @@ load, the more requests share a write.
 `coalescing`      merges AppendEntries, and delays small ones until earlier ones are acknowledged
 `replication`     the Raft configuration: extensions, and limits on AppendEntries
 `state_machine`   the key-value store, with sessions (dissertation §6.3); `overlay`: freezes it
-`operations`      the commands of the store; `containers`: its lists, sets and hashes
+`operations`      the commands of the store; `containers`: its lists, sets and hashes; `numbers`
 `commands`        commands as words, and as the text in log entries
 `replies`         the replies to clients
 `frames`          what servers send each other

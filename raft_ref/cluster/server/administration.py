@@ -14,6 +14,7 @@ from math import inf
 from typing import TypeAlias, assert_never
 
 from raft_ref.cluster.server.batch import OrderGiven, PendingEffects
+from raft_ref.cluster.server.frames import VERSION
 from raft_ref.cluster.server.orders import (
     AddServer,
     AdminAnswer,
@@ -22,11 +23,11 @@ from raft_ref.cluster.server.orders import (
     TransferLeadership,
 )
 from raft_ref.cluster.server.replica import Replica
-from raft_ref.cluster.server.roster import Announcement
+from raft_ref.cluster.server.roster import PROTOCOL_ENTRY, Announcement
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.events import ChangeRequest, ClientRequest
 from raft_ref.extensions import membership, reads, transfer
-from raft_ref.types import Index, Leader, Members, NodeId
+from raft_ref.types import Index, Leader, Members, NodeId, Term
 
 MAX_MEMBERS = 32
 """No server is added to a cluster of this many, learners included."""
@@ -63,6 +64,7 @@ class Administration:
     _orders: list[_OpenOrder] = field(default_factory=list)
     _rounds: dict[NodeId, tuple[Index, Seconds]] = field(default_factory=dict)
     """By learner: the commit index at the start of its present round, and that time."""
+    _raised_in: Term = 0
 
     def add(self, given: OrderGiven) -> None:
         """Take an order."""
@@ -85,6 +87,17 @@ class Administration:
                 self._try_promotion(
                     learner, self.replica.now - self.replica.timing.election_timeout
                 )
+
+    def raise_protocol(self, protocols: Mapping[NodeId, int]) -> None:
+        """Append `PROTOCOL_ENTRY`, at most once a term, if all members have that protocol."""
+        replica, state = self.replica, self.replica.state
+        if replica.state_machine.roster.protocol == VERSION or not self._leads:
+            return
+        if self._raised_in == state.current_term or transfer.is_in_progress(state):
+            return
+        if all(protocols.get(each) == VERSION for each in replica.members.servers):
+            self._raised_in = state.current_term
+            replica.step(ClientRequest(PROTOCOL_ENTRY))
 
     @property
     def _leads(self) -> bool:

@@ -13,8 +13,13 @@ from raft_ref.cluster.server.replies import Reply, size_of_reply
 from raft_ref.messages import AppendEntries, BasicMessage, InstallSnapshot, Message, RequestVote
 from raft_ref.types import Command, Index, NodeId, Term
 
-VERSION = 9
-"""The version of frames and of their encoding (see `wire`). Increase it when either changes."""
+VERSION = 10
+"""The version of the handshake, of frames and their encoding (see `wire`), and of the effects of
+commands. Increase it when any of them changes."""
+
+PREVIOUS_VERSION = 9
+"""The version of release fe6c759, which has the same frames. A server works with it until all
+members have `VERSION`; see `roster.PROTOCOL_ENTRY`."""
 
 BASIC_VERSION = 8
 """The version of release 2b9d725, with which a server still works. It has the frames that

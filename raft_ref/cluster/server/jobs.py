@@ -22,7 +22,12 @@ from functools import partial
 from hashlib import sha256
 from typing import Protocol, TypeAlias, assert_never
 
-from raft_ref.cluster.server.snapshot_format import DamagedSnapshot, blocks_of, image_in
+from raft_ref.cluster.server.snapshot_format import (
+    DamagedSnapshot,
+    begins_snapshot,
+    blocks_of,
+    image_in,
+)
 from raft_ref.cluster.server.state_machine import MachineImage
 from raft_ref.cluster.server.storage import SnapshotFile
 from raft_ref.types import Index, NodeId
@@ -31,7 +36,7 @@ SYNC_EVERY = 2**23
 """A file is synced after each such number of bytes. If the kernel wrote a gigabyte at once, the
 writes of the log would wait behind it."""
 
-_NAME = re.compile(r"snapshot-(\d+)(-[0-9a-f]{16})?")
+_NAME = re.compile(r"snapshot-([1-9][0-9]*)(-[0-9a-f]{16})?")
 
 
 class SnapshotFiles(Protocol):
@@ -160,12 +165,26 @@ def load(file: SnapshotFile, files: SnapshotFiles) -> MachineImage:
     return image
 
 
+def written_after(last_index: Index, files: SnapshotFiles) -> list[str]:
+    """The snapshots that this server has written of entries after the end of its log.
+
+    No crash leaves one: a job begins only when its entries are durable and committed.
+    """
+    found = _snapshots(files)
+    return sorted(name for name, at, is_received in found if at > last_index and not is_received)
+
+
 def tidy(file: SnapshotFile | None, files: SnapshotFiles) -> None:
-    """At a start, delete all snapshots but ``file`` and later ones whose receipt can be resumed."""
+    """At a start, delete the snapshots that ``file`` and the log make redundant.
+
+    There must be none `written_after` the log. A file that has only the name of a snapshot stays.
+    """
     for name, index, is_received in _snapshots(files):
         is_resumable = is_received and index > (file.index if file else 0)
         if not is_resumable and (file is None or name != file.name):
-            files.remove(name)
+            with suppress(OSError):
+                if begins_snapshot(index, partial(files.read, name)):
+                    files.remove(name)
 
 
 def _run(job: FileJob, files: SnapshotFiles) -> JobResult:

@@ -9,10 +9,8 @@ refused until all servers have this release (see `replication`).
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Mapping, MutableMapping
 from functools import partial
-from math import isinf
 from typing import NamedTuple, TypeAlias, TypeVar, cast
 
 from raft_ref.cluster.server.commands import Words
@@ -24,6 +22,13 @@ from raft_ref.cluster.server.containers import (
     ListValue,
     SetValue,
     SortedSetValue,
+)
+from raft_ref.cluster.server.numbers import (
+    AS_REDIS,
+    BEFORE_PROTOCOL_10,
+    INTEGERS,
+    NO_INTEGER,
+    NumberRules,
 )
 from raft_ref.cluster.server.overlay import Overlay
 from raft_ref.cluster.server.replies import (
@@ -47,13 +52,7 @@ NOOP = (b"RAFT.NOOP",)
 
 DONE = Done()
 
-_LARGEST = 2**63 - 1
-"""Numbers are signed 64-bit integers."""
-
-_SCORE = re.compile(rb"[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|(inf(?:inity)?))", re.I)
-
 _WRONG_TYPE = Failed("WRONGTYPE", "Operation against a key holding the wrong kind of value")
-_NO_INTEGER = Failed("ERR", "value is not an integer or out of range")
 _TOO_LONG = Failed(
     "ERR", f"a reply has at most {MAX_ITEMS} items and {MAX_ITEMS_SIZE} bytes: ask for fewer"
 )
@@ -90,18 +89,6 @@ def is_query(name: bytes) -> bool:
     """Whether the command with this name only reads."""
     operation = OPERATIONS.get(name.upper())
     return operation is not None and operation.is_query
-
-
-def as_integer(word: bytes) -> int | None:
-    """The 64-bit integer that a word represents in decimal; None if it does not."""
-    if not word.removeprefix(b"-").isdigit() or len(word) > 20:
-        return None
-    number = int(word)
-    return number if _is_integer(number) else None
-
-
-def _is_integer(number: int) -> bool:
-    return -_LARGEST - 1 <= number <= _LARGEST
 
 
 def _items(found: tuple[bytes | None, ...]) -> Reply:
@@ -145,14 +132,16 @@ def _delete(store: Store, words: Words) -> Reply:
     return Count(sum(store.pop(key, None) is not None for key in words[1:]))
 
 
-def _increment(store: Store, words: Words) -> Reply:
-    added = as_integer(words[2]) if len(words) > 2 else 1
+def _increment(rules: NumberRules, store: Store, words: Words) -> Reply:
+    added = rules.integer(words[2]) if len(words) > 2 else 1
     if added is None:
-        return _NO_INTEGER
+        return NO_INTEGER
     stored = _string(store, words[1])
-    number = 0 if stored is None else as_integer(stored)
-    if number is None or not _is_integer(number + added):
-        return _NO_INTEGER
+    number = 0 if stored is None else rules.integer(stored)
+    if number is None:
+        return NO_INTEGER
+    if number + added not in INTEGERS:
+        return rules.overflow
     store[words[1]] = str(number + added).encode()
     return Count(number + added)
 
@@ -206,10 +195,12 @@ def _length(kind: type[Container], store: Store, words: Words) -> Reply:
     return Count(len(_found(store, words[1], kind).content))
 
 
-def _range(kind: type[ListValue | SortedSetValue], store: Store, words: Words) -> Reply:
-    first, last = as_integer(words[2]), as_integer(words[3])
+def _range(
+    rules: NumberRules, kind: type[ListValue | SortedSetValue], store: Store, words: Words
+) -> Reply:
+    first, last = rules.integer(words[2]), rules.integer(words[3])
     if first is None or last is None:
-        return _NO_INTEGER
+        return NO_INTEGER
     container = _found(store, words[1], kind)
     length = len(container.content)
     start = first if first >= 0 else max(0, length + first)
@@ -270,16 +261,12 @@ def _set_fields(found: HashValue, words: Words) -> Reply:
     return _add(found, zip(words[::2], words[1::2], strict=True))
 
 
-def _set_scores(store: Store, words: Words) -> Reply:
-    if not all(map(_is_score, words[2::2])):
+def _set_scores(rules: NumberRules, store: Store, words: Words) -> Reply:
+    scores = list(map(rules.score, words[2::2]))
+    if None in scores:
         return Failed("ERR", "value is not a valid float")
-    scored = zip(words[3::2], map(float, words[2::2]), strict=True)
+    scored = zip(words[3::2], scores, strict=True)
     return _changing(SortedSetValue, lambda found, _: _add(found, scored))(store, words)
-
-
-def _is_score(word: bytes) -> bool:
-    found = _SCORE.fullmatch(word)
-    return found is not None and isinf(float(word)) == bool(found[1])
 
 
 def _pop_lowest(found: SortedSetValue, _: Words) -> Reply:
@@ -300,12 +287,21 @@ def _at_least(count: int, step: int = 1) -> range:
 
 _query = partial(StoreOperation, is_query=True)
 
+
+def _with_numbers(rules: NumberRules) -> dict[bytes, StoreOperation]:
+    return {
+        b"INCR": StoreOperation(_exactly(2), partial(_increment, rules), is_basic=True),
+        b"INCRBY": StoreOperation(_exactly(3), partial(_increment, rules), is_basic=True),
+        b"LRANGE": _query(_exactly(4), partial(_range, rules, ListValue)),
+        b"ZADD": StoreOperation(_at_least(4, 2), partial(_set_scores, rules)),
+        b"ZRANGE": _query(_exactly(4), partial(_range, rules, SortedSetValue)),
+    }
+
+
 OPERATIONS: Mapping[bytes, StoreOperation] = {
     b"GET": _query(_exactly(2), _get, is_basic=True),
     b"SET": StoreOperation(_exactly(3), _set, is_basic=True),
     b"DEL": StoreOperation(_at_least(2), _delete, is_basic=True),
-    b"INCR": StoreOperation(_exactly(2), _increment, is_basic=True),
-    b"INCRBY": StoreOperation(_exactly(3), _increment, is_basic=True),
     b"CAS": StoreOperation(_exactly(4), _compare_and_set, is_basic=True),
     NOOP[0]: StoreOperation(_exactly(1), _noop, is_basic=True),
     b"EXISTS": _query(_at_least(2), _exists),
@@ -315,7 +311,6 @@ OPERATIONS: Mapping[bytes, StoreOperation] = {
     b"RPUSH": StoreOperation(_at_least(3), _changing(ListValue, _push_right)),
     b"LPOP": StoreOperation(_exactly(2), _changing(ListValue, _pop_left)),
     b"RPOP": StoreOperation(_exactly(2), _changing(ListValue, _pop_right)),
-    b"LRANGE": _query(_exactly(4), partial(_range, ListValue)),
     b"LLEN": _query(_exactly(2), partial(_length, ListValue)),
     b"SADD": StoreOperation(_at_least(3), _changing(SetValue, _add_members)),
     b"SREM": StoreOperation(_at_least(3), _changing(SetValue, _remove)),
@@ -326,10 +321,12 @@ OPERATIONS: Mapping[bytes, StoreOperation] = {
     b"HDEL": StoreOperation(_at_least(3), _changing(HashValue, _remove)),
     b"HGET": _query(_exactly(3), _field),
     b"HLEN": _query(_exactly(2), partial(_length, HashValue)),
-    b"ZADD": StoreOperation(_at_least(4, 2), _set_scores),
     b"ZREM": StoreOperation(_at_least(3), _changing(SortedSetValue, _remove)),
     b"ZPOPMIN": StoreOperation(_exactly(2), _changing(SortedSetValue, _pop_lowest)),
-    b"ZRANGE": _query(_exactly(4), partial(_range, SortedSetValue)),
     b"ZCARD": _query(_exactly(2), partial(_length, SortedSetValue)),
+    **_with_numbers(AS_REDIS),
 }
 """By name."""
+
+EARLIER_OPERATIONS = {**OPERATIONS, **_with_numbers(BEFORE_PROTOCOL_10)}
+"""The same, for the entries before `roster.PROTOCOL_ENTRY`."""

@@ -12,9 +12,15 @@ from __future__ import annotations
 
 import msgspec
 from msgspec import Struct
+from msgspec.structs import replace
 
+from raft_ref.cluster.server.frames import PREVIOUS_VERSION
 from raft_ref.cluster.server.indexed_log import IndexedLog
 from raft_ref.types import Command, Index, Members, NodeId
+
+PROTOCOL_ENTRY: Command = '{"protocol":10}'
+"""The payload that a leader appends once all members have that protocol. So all servers change
+their rules for `numbers` at the same index. From then on, earlier releases are refused."""
 
 
 class Announcement(Struct, frozen=True, forbid_unknown_fields=True):
@@ -45,18 +51,20 @@ def announced(payload: Command | None) -> Announcement | None:
         return None
 
 
-class Roster(Struct, frozen=True, forbid_unknown_fields=True):
+class Roster(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
     """A part of the state machine, and so of each snapshot."""
 
     addresses: dict[NodeId, str] = {}
     to_promote: tuple[NodeId, ...] = ()
     removed: tuple[NodeId, ...] = ()
+    protocol: int = PREVIOUS_VERSION
+    """Raised by `PROTOCOL_ENTRY`. Until then it is omitted, for the earlier release to read."""
 
     def with_announcement(self, new: Announcement) -> Roster:
         """The roster once an announcement is applied."""
         others = tuple(each for each in self.to_promote if each != new.server)
         to_promote = (*others, new.server) if new.promote else others
-        return Roster(self.addresses | new.addresses, to_promote, self.removed)
+        return replace(self, addresses=self.addresses | new.addresses, to_promote=to_promote)
 
     def with_members(self, old: Members, new: Members) -> Roster:
         """The roster once the configuration ``new`` is applied after ``old``."""
@@ -65,6 +73,7 @@ class Roster(Struct, frozen=True, forbid_unknown_fields=True):
             {server: each for server, each in self.addresses.items() if server not in gone},
             tuple(each for each in self.to_promote if each in new.learners),
             (*self.removed, *sorted(gone)),
+            self.protocol,
         )
 
     def contacts(self, log: IndexedLog, applied: Index) -> dict[NodeId, str | None]:

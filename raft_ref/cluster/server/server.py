@@ -92,6 +92,8 @@ class Server:
         self.handover = Handover(self.replica)
         self.has_lost_entries = False
         """Whether the leader has shown that this server lacks entries which it had acknowledged."""
+        self.protocols: Mapping[NodeId, int] = {}
+        """By server, this one included: the version of the protocol that it is known to have."""
         self._administration = Administration(self.replica, self._effects)
         self._requests = Requests(chance.getrandbits(53), persistent.current_term)
         self._reads = ReadBatches(timing, self._effects)
@@ -198,6 +200,7 @@ class Server:
         self._append_noop()
         if has_features := is_upgraded(replica.config):
             self.handover.advance()
+            self._administration.raise_protocol(self.protocols)
             self._administration.advance()
         self._dispatch_requests()
         if has_features:

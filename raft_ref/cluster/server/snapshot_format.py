@@ -89,6 +89,15 @@ def blocks_of(index: Index, image: MachineImage) -> Iterator[bytes]:
         yield _block(_PartsBlock(parts))
 
 
+def begins_snapshot(index: Index, read: Callable[[int, int], bytes]) -> bool:
+    """Whether a file begins as the snapshot at this index does; ``read`` as in `image_in`."""
+    length = min(int.from_bytes(read(0, _LENGTH_SIZE), "big"), MAX_BLOCK)
+    try:
+        return msgspec.msgpack.decode(read(_LENGTH_SIZE, length), type=_Head).index == index
+    except (msgspec.DecodeError, UnicodeDecodeError):
+        return False
+
+
 def image_in(file: SnapshotFile, read: Callable[[int, int], bytes]) -> MachineImage:
     """The content of a file, of which ``read`` gives the bytes at an offset, up to a length.
 

@@ -21,16 +21,26 @@ refused: it may repeat a call that was applied before the session was dropped.
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from zlib import crc32
 
+from msgspec.structs import replace
+
 from raft_ref.cluster.server.commands import InvalidCommand, Words, as_commands
 from raft_ref.cluster.server.containers import KeyContent
-from raft_ref.cluster.server.operations import DONE, OPERATIONS, Store, as_integer, execute
+from raft_ref.cluster.server.frames import VERSION
+from raft_ref.cluster.server.numbers import as_padded_integer
+from raft_ref.cluster.server.operations import (
+    DONE,
+    EARLIER_OPERATIONS,
+    OPERATIONS,
+    Store,
+    StoreOperation,
+)
 from raft_ref.cluster.server.overlay import Overlay
 from raft_ref.cluster.server.replies import Count, Done, Failed, Items, Reply, Value
-from raft_ref.cluster.server.roster import Roster, announced
+from raft_ref.cluster.server.roster import PROTOCOL_ENTRY, Roster, announced
 from raft_ref.types import Command
 
 MAX_SESSIONS = 10_000
@@ -66,8 +76,8 @@ def refusal_before_upgrade(words: Words) -> Failed | None:
 def _call_refusal(words: Words) -> Failed | None:
     if len(words) < 4:
         return _arity(CALL)
-    sequence = as_integer(words[2])
-    if as_integer(words[1]) is None or sequence is None or sequence < 0:
+    sequence = as_padded_integer(words[2])
+    if as_padded_integer(words[1]) is None or sequence is None or sequence < 0:
         return Failed("ERR", "session and sequence must be integers, the sequence from 0 on")
     if words[3].upper() not in OPERATIONS:
         return Failed("ERR", f"{_shown(words[3])} cannot be called in a session")
@@ -138,7 +148,9 @@ class StateMachine:
         try:
             commands = as_commands(entry)
         except InvalidCommand:
-            if (announcement := announced(entry)) is not None:
+            if entry == PROTOCOL_ENTRY:
+                self.roster = replace(self.roster, protocol=VERSION)
+            elif (announcement := announced(entry)) is not None:
                 self.roster = self.roster.with_announcement(announcement)
             return ()
         replies = tuple(map(self._apply, commands))
@@ -147,9 +159,16 @@ class StateMachine:
             self.digest = _checksum(reply, self.digest)
         return replies
 
+    @property
+    def _operations(self) -> Mapping[bytes, StoreOperation]:
+        return OPERATIONS if self.roster.protocol == VERSION else EARLIER_OPERATIONS
+
+    def _execute(self, words: Words) -> Reply:
+        return self._operations[words[0].upper()].apply(self.store, words)
+
     def _apply(self, words: Words) -> Reply:
         self._applied += 1
-        operation = OPERATIONS.get(words[0]) if words else None
+        operation = self._operations.get(words[0]) if words else None
         if operation is not None and len(words) in operation.words:
             return operation.apply(self.store, words)
         refused = refusal(words)
@@ -161,7 +180,7 @@ class StateMachine:
             case b"RAFT.CALL":
                 return self._call(int(words[1]), int(words[2]), words[3:])
             case _:
-                return execute(self.store, words)
+                return self._execute(words)
 
     def _open(self) -> Reply:
         number = self._applied
@@ -180,7 +199,7 @@ class StateMachine:
                 "OLDCALL", f"call {sequence} is older than the last one, {session.sequence}"
             )
         if sequence > session.sequence:
-            session.sequence, session.reply = sequence, execute(self.store, words)
+            session.sequence, session.reply = sequence, self._execute(words)
         return session.reply
 
 

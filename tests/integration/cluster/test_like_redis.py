@@ -9,8 +9,8 @@ import pytest
 
 from raft_ref.cluster.io.client import packed
 from raft_ref.cluster.io.local_cluster import wait_for
-from raft_ref.cluster.io.resp import RespConnection
-from raft_ref.cluster.server.operations import execute
+from raft_ref.cluster.io.resp import RespConnection, SendReply
+from raft_ref.cluster.server.operations import OPERATIONS, execute
 from tests.support.cluster_commands import NAMES, random_command
 
 COMMON = [name for name in NAMES if name not in (b"CAS", b"SPOP")]
@@ -53,3 +53,41 @@ def test_random_commands_have_the_same_replies(redis, version):
     for _ in range(3000):
         words = random_command(chance, COMMON)
         assert ours.encode(execute(store, words)) == reply_of(redis, *words), words
+
+
+def spelt(chance):
+    """A word that is a number, or nearly one."""
+    digits = ("", 0, 1, 7, 2**63 - 1, 2**63, 2**63 + 1, 2**64, "inf", "INFINITY", "nan", "\u0663")
+    before = ("", "", "", "-", "-", "+", "0", "-0", " ", "--", "0x", "-0X.", ".")
+    after = (
+        *[""] * 9,
+        " ",
+        "\n",
+        "\0",
+        ".",
+        ".0",
+        "_0",
+        "e2",
+        "e",
+        "e-320",
+        "e-999",
+        "e999",
+        "p9999",
+    )
+    return "".join(str(chance.choice(each)) for each in (before, digits, after)).encode()
+
+
+def test_numbers_are_parsed_alike(redis):
+    chance, store, ours = Random(0), {}, RespConnection()  # noqa: S311
+    script = b"SET k ?,INCR k,INCRBY k ?,GET k,INCRBY n ?,LRANGE l ? 1,LRANGE l 0 ?,ZADD z ? ?,"
+    script += b"ZRANGE z ? 2,ZRANGE z -3 ?,RPUSH l ?"
+    for line in script.split(b",") * 800:
+        words = tuple(spelt(chance) if each == b"?" else each for each in line.split())
+        assert ours.encode(execute(store, words)) == reply_of(redis, *words), words
+
+
+def test_wrong_arguments_are_refused_alike(redis):
+    short = [(name, *[b"1"] * (OPERATIONS[name].words[0] - 2)) for name in COMMON]
+    others = b"PING a b,ECHO,SELECT,SELECT 00,SELECT -0,SELECT 99,HELLO 02,HELLO x,HELLO 4"
+    for words in (*short, *map(bytes.split, others.split(b","))):
+        assert [*RespConnection().feed(packed(words))] == [SendReply(reply_of(redis, *words))]

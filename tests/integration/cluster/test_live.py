@@ -194,7 +194,7 @@ def test_the_reason_why_a_server_cannot_run_is_one_line(tmp_path: Path) -> None:
     member = cluster.members[1]
     with socket.create_server(member.settings.client):
         assert "address already in use" in fatal_problem(member.path)
-    member.settings.database_path.write_bytes(b"x" * 5000)
+    member.settings.database_path.write_bytes(b"x" * 50_000)
     assert "is damaged: file is not a database" in fatal_problem(member.path)
     assert "cannot read" in fatal_problem(tmp_path / "nowhere.toml")
     assert "unrecognized arguments: --port=1" in fatal_problem(member.path, "--port=1")

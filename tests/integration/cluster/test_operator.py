@@ -99,6 +99,7 @@ def an_older_copy_and_an_empty_directory_are_refused(it, capsys, tmp_path):
     for name, problem in (("copy", "an older copy"), ("empty", "another data directory")):
         assert problem in last_words(Member(directory.with_name(name) / "settings.toml"))
     member.start()
+    wait_for(member.info, "its start")
     assert it.count() == 32
 
 

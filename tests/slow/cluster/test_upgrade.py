@@ -1,4 +1,4 @@
-"""A cluster of release 2b9d725 is upgraded one server at a time, while it serves.
+"""A cluster of an earlier release is upgraded one server at a time, while it serves.
 
 The release is taken from the history of this repository.
 """
@@ -16,15 +16,16 @@ import pytest
 
 from model_check.cli.main import run
 from raft_ref.cluster.io.admin import AdminError
+from raft_ref.cluster.io.client import ClientError
 from raft_ref.cluster.io.local_cluster import LocalCluster, wait_for
 from raft_ref.cluster.io.session import SessionClient
 from tests.support.paths import ROOT
 
 
 @pytest.fixture(scope="module")
-def release(tmp_path_factory):
-    """Starts a server of that release, as `Member.launch`."""
-    command = ["git", "archive", "2b9d725", "raft_ref"]
+def release(request, tmp_path_factory):
+    """Starts a server of a release, by default 2b9d725, as `Member.launch`."""
+    command = ["git", "archive", getattr(request, "param", "2b9d725"), "raft_ref"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)  # noqa: S603
     if done.returncode:
         pytest.skip("this clone lacks the history")
@@ -76,6 +77,11 @@ def has(member, name, value):
     return (member.info() or {}).get(name) == value
 
 
+def status(cluster, capsys):
+    wait_for(lambda: run(["cluster", "status", "--dir", str(cluster.directory)]) == 0, "a leader")
+    return capsys.readouterr().out
+
+
 def old_cluster(directory, release, old=(1, 2, 3)):
     cluster = LocalCluster(directory, 3)
     for number in old:
@@ -93,6 +99,7 @@ def test_the_features_begin_once_all_servers_have_them(tmp_path, release, leader
         for member in first:
             upgrade(member)
             progress()
+            assert " leader " in status(cluster, capsys)
         assert all(
             has(each, "upgraded", "0") and has(each, "snapshot_index", "0") for each in first
         )
@@ -141,3 +148,29 @@ def test_new_servers_fall_back_to_found_a_cluster_with_an_old_one(tmp_path, rele
             progress()
     finally:
         cluster.stop()
+
+
+@pytest.mark.parametrize("release", ["fe6c759"], indirect=True)
+def test_all_servers_change_their_rules_for_integers_together(tmp_path, release, capsys):
+    with old_cluster(tmp_path, release) as cluster, SessionClient(cluster.addresses) as client:
+        *first, last = cluster.members.values()
+        for member in first:
+            upgrade(member)
+        cluster.admin().transfer(1)
+        last.stop()  # it will need a snapshot of this release
+        for _ in range(40):
+            client.call("INCRBY", "n", "01")
+        for member in first:  # which empties their queues for it
+            member.stop()
+        cluster.start()
+        wait_for(lambda: int((last.info() or {}).get("snapshot_index", 0)), "its snapshot")
+        wait_for(lambda: has(last, "digest", first[0].info()["digest"]), "the old server")
+        assert "it waits for S3 to run" in status(cluster, capsys)
+        upgrade(last)
+        wait_for(lambda: cluster.admin().status()[3].cluster_protocol == 10, "the upgrade")
+        assert "waits" not in status(cluster, capsys)
+        with pytest.raises(ClientError, match="not an integer"):
+            client.call("INCRBY", "n", "01")
+        for member in cluster.members.values():
+            with member.connect() as own:
+                assert own.call("GET", "n") == b"40"

@@ -1,0 +1,175 @@
+"""A data directory opens whole, or is refused and left as it is, however often it is started."""
+
+import os
+import shutil
+from contextlib import closing
+from random import Random
+
+import pytest
+
+from raft_ref import Entry, Members
+from raft_ref.cluster.io.settings import read_settings
+from raft_ref.cluster.io.snapshot_files import DirectoryFiles
+from raft_ref.cluster.io.startup import open_directory
+from raft_ref.cluster.server import jobs
+from raft_ref.cluster.server.state_machine import StateMachine
+from raft_ref.cluster.server.storage import Change, StorageError, StoredBase
+from tests.compatibility.stored_clusters import COMMITS, files_of, unpack
+from tests.support.cluster_power import SETTINGS
+
+WATERMARK = "raft.db-watermark"
+FILES = [
+    *(
+        (end, name)
+        for end in ("stopped", "killed")
+        for name in ("raft.db", WATERMARK, "snapshot-5")
+    ),
+    ("killed", "raft.db-wal"),
+]
+
+
+def start(directory):
+    return open_directory(read_settings(directory / "settings.toml"), Random(str(directory)))  # noqa: S311
+
+
+def write_snapshot(directory, index):
+    image = StateMachine(store={b"k": bytes(directory)}).freeze()
+    return jobs.run_job(jobs.WriteSnapshot(index, image), DirectoryFiles(directory)).result
+
+
+def live(root, server):
+    """Run a server twice, with a snapshot each time, and keep copies of its directory."""
+    directory = root / "stopped"
+    directory.mkdir(parents=True)
+    (directory / "settings.toml").write_text(SETTINGS.format(server))
+    for term, first in ((1, 1), (2, 5)):
+        with closing(start(directory)[0]) as storage:
+            storage.save_now(Change(term, 1, first, (Entry(term, "a" * 3000),) * 3), b"")
+            file = write_snapshot(directory, first)
+            base = StoredBase(first, term, Members.all_voting((1, 2, 3)), file)
+            storage.save_now(Change(term, 1, first + 3, (), base), b"")
+            jobs.run_job(jobs.RemoveOlder(file), DirectoryFiles(directory))
+            shutil.copytree(directory, root / f"running-{term}")
+            storage.save_now(Change(term, 1, first + 3, (Entry(term, "b"),)), b"")
+            if term == 2:
+                shutil.copytree(directory, root / "killed")
+        if term == 1:
+            shutil.copytree(directory, root / "stopped-1")
+
+
+@pytest.fixture(scope="module")
+def copies(tmp_path_factory):
+    """Those of a server, of another one, and of one with its number in a cluster of that name."""
+    root = tmp_path_factory.mktemp("copies")
+    for name, server in (("own", 1), ("peer", 2), ("twin", 1)):
+        live(root / name, server)
+    return root
+
+
+@pytest.fixture
+def fresh(copies, tmp_path):
+    def copy(end):
+        shutil.rmtree(tmp_path / "data", ignore_errors=True)
+        return shutil.copytree(copies / "own" / end, tmp_path / "data")
+
+    return copy
+
+
+def outcome(directory):
+    """The refusal of each of two starts, or "whole"."""
+    found = set()
+    for _ in range(2):
+        before = files_of(directory)
+        try:
+            storage, snapshot = start(directory)
+        except StorageError as error:
+            found.add(str(error))
+            assert files_of(directory) == before
+        else:
+            storage.close()
+            assert (storage.persistent.current_term, storage.persistent.log.last_index) == (2, 8)
+            assert snapshot[1].store[b"k"].endswith(b"own/stopped")
+            found.add("whole")
+    (only,) = found
+    return only
+
+
+@pytest.mark.parametrize("end", ["stopped", "killed"])
+def test_a_complete_copy_opens(fresh, end):
+    names = {name for each, name in FILES if each == end}
+    assert set(files_of(directory := fresh(end))) == {"settings.toml", *names}
+    assert outcome(directory) == "whole"
+
+
+@pytest.mark.parametrize(("end", "name"), FILES)
+def test_a_missing_file_is_named(fresh, end, name):
+    ((directory := fresh(end)) / name).unlink()
+    assert ("whole" if (end, name) == ("stopped", WATERMARK) else name) in outcome(directory)
+
+
+def test_the_main_file_of_a_running_server_is_refused_alone(fresh):
+    for path in (directory := fresh("killed")).glob("raft.db-*"):
+        path.unlink()
+    assert "was not stopped" in outcome(directory)
+
+
+@pytest.mark.parametrize(("end", "name"), FILES)
+def test_a_cut_file_is_called_damaged(fresh, end, name):
+    size = (fresh(end) / name).stat().st_size
+    for length in {0, 1, 32, size // 2, size - 1, *range(0, size, 4096), *range(32, size, 4120)}:
+        os.truncate((directory := fresh(end)) / name, length)
+        assert "is damaged" in outcome(directory), length
+
+
+@pytest.mark.parametrize(("end", "name"), [*FILES, ("stopped", "raft.db-wal")])
+def test_an_older_or_foreign_file_loses_nothing(fresh, copies, end, name):
+    outcomes = []
+    for other in sorted(copies.glob(f"*/*/{name.replace('5', '*')}")):
+        shutil.copy(other, (directory := fresh(end)) / name)
+        outcomes.append(outcome(directory))
+    assert any("is damaged" in each for each in outcomes)
+
+
+@pytest.mark.parametrize(("end", "name"), FILES)
+def test_files_with_swapped_names_are_refused(fresh, end, name):
+    for other in (each for at, each in FILES if at == end and each != name):
+        contents = files_of(directory := fresh(end))
+        (directory / name).write_bytes(contents[other])
+        (directory / other).write_bytes(contents[name])
+        assert "is damaged" in outcome(directory)
+
+
+def test_a_torn_watermark_is_no_damage(fresh):
+    path = fresh("killed") / WATERMARK
+    path.write_bytes(path.read_bytes()[:-10] + bytes(10))
+    assert outcome(path.parent) == "whole"
+
+
+def test_a_start_deletes_only_snapshots_that_are_redundant(fresh):
+    directory = fresh("stopped")
+    for name in ("snapshot-3", "snapshot-5.bak", "snapshot-05", "snapshot-99-" + "a" * 16, "notes"):
+        (directory / name).write_text("unknown")
+    kept = set(files_of(directory))
+    for index in (2, 8):
+        write_snapshot(directory, index)
+    assert (outcome(directory), set(files_of(directory))) == ("whole", kept)
+
+
+def test_a_renamed_database_is_not_overwritten(fresh):
+    directory = fresh("stopped")
+    (directory / "raft.db").rename(directory / "raft.db.new")
+    for name in (WATERMARK, "snapshot-5"):
+        (directory / name).unlink()
+    assert "it is missing, but raft.db.new is not" in outcome(directory)
+
+
+@pytest.mark.parametrize("commit", COMMITS)
+def test_a_database_of_a_release_is_refused_if_cut_or_behind_a_snapshot(tmp_path, commit):
+    leader = unpack(commit, tmp_path)["leader"]
+    directory = tmp_path / f"run/server-{leader}"
+    (directory / "settings.toml").write_text(SETTINGS.format(leader))
+    write_snapshot(directory, 99)
+    assert "before snapshot-99" in outcome(directory)
+    (directory / "snapshot-99").unlink()
+    os.truncate(directory / "raft.db", 6000)
+    assert "is damaged" in outcome(directory)
