@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from itertools import chain
 from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
@@ -12,8 +13,14 @@ from model_check.linearizability.clocks import HistoryClock
 from model_check.linearizability.format import AnyOperationLine
 from model_check.linearizability.jepsen import events
 from model_check.linearizability.jepsen.calls import JepsenCall, merged, paired
-from model_check.linearizability.jepsen.edn import as_text
-from model_check.linearizability.jepsen.operations import has_independent_keys, operations_of
+from model_check.linearizability.jepsen.edn_values import as_text
+from model_check.linearizability.jepsen.keys import (
+    as_pairs,
+    has_independent_keys,
+    has_keys_of_one_kind,
+    unread_key,
+)
+from model_check.linearizability.jepsen.operations import operations_of
 from model_check.linearizability.native import PAGE, read_lines
 from model_check.linearizability.values import unified
 from raft_ref.files.errors import InputError, NotText
@@ -111,6 +118,10 @@ class LoadedHistory(NamedTuple):
     """Whether the values were pairs of a key and a value."""
 
     calls: Sequence[JepsenCall] = ()
+    with_keys: Sequence[AnyOperationLine] = ()
+    """The operations if the values hold keys, where the history leaves that open."""
+    unread_key: events.JepsenEvent | None = None
+    """A read whose argument was ignored, although it may be a key."""
 
     @property
     def is_jepsens(self) -> bool:
@@ -128,9 +139,9 @@ class LoadedHistory(NamedTuple):
         ends = {(it, it.count) for it in self.files if it.format == "columns" and it.is_open_ended}
         for _, _, ok, time in self.calls if ends else ():
             if ok and time is not None and ok[6:] in ends:
-                text = as_text(ok[4]).strip('"')
+                text = as_text(ok[4]).strip("\"'")
                 written = {getattr(line, "value", None) for line in self.lines()} | {None, "false"}
-                known = (as_text(each).strip('"') for each in written)
+                known = (as_text(each).strip("\"'") for each in written)
                 is_last = ok[6].recent_line(ok[7]).endswith(text.encode(errors="replace"))
                 if is_last and any(each != text and each.startswith(text) for each in known):
                     yield time, ok
@@ -256,11 +267,35 @@ def _read_events(files: Sequence[HistoryFile], independent: bool | None) -> Load
     calls, failed, remarks = paired(chain(*parts) if is_one_log else merged(parts))
     for file in files:
         _require_whole(file)
+    history = LoadedHistory(files, (), len(failed), remarks, calls=calls)
+    return _with_operations(history, failed, independent)
+
+
+def _with_operations(
+    history: LoadedHistory, failed: list[events.JepsenEvent], independent: bool | None
+) -> LoadedHistory:
+    """The history with the operations of its calls, in each reading of keys that is possible."""
+    calls = history.calls
+    pairs, has_keys = calls if independent is False else as_pairs(calls), independent
     if independent is None:
-        independent = has_independent_keys([call[0] for call in calls] + failed)
-    lines = operations_of(calls, is_independent=independent)
-    whole = unified([lines], is_typed=True)
-    return LoadedHistory(files, whole, len(failed), remarks, independent, calls)
+        has_keys = has_independent_keys([call[0] for call in pairs] + failed * (pairs is calls))
+    if has_keys:
+        return history._replace(parts=[_lines(pairs, True)], is_independent=True)
+    if has_keys is None and has_keys_of_one_kind(pairs):
+        with suppress(InputError):
+            history = history._replace(with_keys=_lines(pairs, True))
+    elif independent is None:
+        history = history._replace(unread_key=unread_key(calls))
+    try:
+        return history._replace(parts=[_lines(calls, False)])
+    except InputError:
+        if not history.with_keys:
+            raise
+        return history._replace(parts=[history.with_keys], with_keys=(), is_independent=True)
+
+
+def _lines(calls: Sequence[JepsenCall], has_keys: bool) -> list[AnyOperationLine]:
+    return unified([operations_of(calls, is_independent=has_keys)], is_typed=True)[0]
 
 
 def _require_whole(file: HistoryFile) -> None:

@@ -101,7 +101,8 @@ def judge_history(
     """The verdict on a history; ``initial`` may have the value of each key at first.
 
     Raises:
-        InputError: if it would be accused only for an answer that may be cut off.
+        InputError: if it would be accused only for an answer that may be cut off, or the
+            verdict depends on how keys are read.
     """
     lines = history.lines()
     model = inferred_model(lines, initial, is_jepsens=history.is_jepsens)
@@ -117,7 +118,31 @@ def judge_history(
             cause = "the file ends without a line end, so the last value may be cut off"
             raise event_error([*answers.values()][-1], cause, "end the line, or remove it")
     pending = [line.responded for line in lines].count(None)
-    return JudgedHistory(history, model, found, len(lines), pending)
+    judged = JudgedHistory(history, model, found, len(lines), pending)
+    if history.unread_key and isinstance(found, RefutedLines):
+        raise event_error(
+            history.unread_key,
+            "the keys are ambiguous: as one register the history is not linearizable, but this "
+            "read may name a key",
+            "write all values as [key value], or give --no-independent for one register",
+        )
+    if not history.with_keys:
+        return judged
+    keyed = history._replace(parts=[history.with_keys], with_keys=(), is_independent=True)
+    return _agreed(judged, judge_history(keyed, budget, initial, on_progress))
+
+
+def _agreed(register: JudgedHistory, keyed: JudgedHistory) -> JudgedHistory:
+    """The verdict of both readings. Raises `InputError` if they differ."""
+    one, other = (verdict_of(each).replace("-", " ") for each in (register, keyed))
+    if one != other:
+        raise InputError(
+            f"the keys are ambiguous: the history is {one} as one register, and {other} if each "
+            "value holds a key",
+            "give --independent if the values hold keys, and --no-independent if not",
+            file=register.history.files[0].name,
+        )
+    return register
 
 
 def _unanswered(line: AnyOperationLine) -> AnyOperationLine:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import Any, NamedTuple
@@ -19,6 +20,7 @@ from model_check.linearizability.format import (
     StoredValue,
     TransactionLine,
 )
+from model_check.linearizability.jepsen.edn_values import content, string
 from raft_ref.files.errors import InputError
 
 _VALUES: dict[type, tuple[str, ...]] = {
@@ -45,7 +47,7 @@ def unified(parts: list[list[Any]], *, is_typed: bool) -> list[list[AnyOperation
         keys = {type(key) for part in parts for key in set(map(attrgetter("key"), part))}
         is_mixed = not values.isdisjoint((int, float)) and (str in values or AppendLine in kinds)
         if is_mixed or (TransactionLine in kinds and not is_typed) or keys >= {int, str}:
-            parts = [[_with_texts(line) for line in part] for part in parts]
+            parts = [[_with_texts(line, is_typed) for line in part] for part in parts]
     if TransactionLine in kinds and len(kinds) > 1:
         parts = [[_as_transaction(line, is_typed) for line in part] for part in parts]
     return parts
@@ -69,8 +71,9 @@ def as_text(value: Any) -> Any:
     return str(value) if type(value) is int or type(value) is float else value
 
 
-def _with_texts(line: Any) -> Any:
-    texts = {name: as_text(getattr(line, name)) for name in ("key", *_VALUES.get(type(line), ()))}
+def _with_texts(line: Any, is_typed: bool) -> Any:
+    names = _VALUES.get(type(line), ()) + (() if is_typed else ("key",))
+    texts = {name: as_text(getattr(line, name)) for name in names}
     if type(line) is TransactionLine:
         texts["value"] = tuple(tuple(map(as_text, step)) for step in line.value)
     return replace(line, **texts)
@@ -134,8 +137,7 @@ def inferred_model(
         else:
             name = "key-value store" + " with append" * (AppendLine in kinds)
     for value in given:
-        is_text = AppendLine in kinds or _is_written_as_text(value, lines)
-        initial = as_text(value) if is_text else value
+        initial = as_text(content(value)) if AppendLine in kinds else _as_written(value, lines)
     return InferredModel(name, initial)
 
 
@@ -144,11 +146,16 @@ def _read_in_transactions(lines: Sequence[TransactionLine]) -> Iterator[StoredVa
     return (value for line in answered for kind, _, value in line.value if kind == "r")
 
 
-def _is_written_as_text(value: StoredValue, lines: Sequence[Any]) -> bool:
+def _as_written(value: StoredValue, lines: Sequence[Any]) -> StoredValue:
+    """The value of an option, which was read as EDN, in the type that the history has for it."""
     values = {getattr(line, name) for line in lines for name in _VALUES.get(type(line), ())}
     if lines and type(lines[0]) is TransactionLine:
         values = set(_read_in_transactions(lines))
-    return value not in values and as_text(value) in values
+    text = as_text(content(value))
+    forms = [value, text, text and string(text)]
+    if isinstance(value, str) and re.fullmatch(r"-?[0-9]+\.0", value):
+        forms += [float(value), value[:-2]]
+    return next((each for each in forms if each in values), value)
 
 
 def _writes_empty(lines: Sequence[Any]) -> bool:

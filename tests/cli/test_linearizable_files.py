@@ -16,7 +16,8 @@ from jsonschema import Draft202012Validator
 from model_check.cli import linearizable
 from model_check.cli.main import run
 from model_check.linearizability.files import find_runs, read_history
-from model_check.linearizability.jepsen.edn import as_text, first_form
+from model_check.linearizability.jepsen.edn import first_form
+from model_check.linearizability.jepsen.edn_values import as_text
 from model_check.linearizability.judging import judge_history, verdict_of
 from model_check.present.text.linearizable import outcome_lines
 from raft_ref.files import sources
@@ -120,7 +121,8 @@ def test_every_form_gives_the_same_history(form, last, code, judge):
         (["write 1", "cas [1 2] -> fail [1 2]", "read nil -> ok 1"], 0),
         (["write 1 -> info 1", "read nil -> ok nil", "read nil -> ok 1"], 0),
         (["cas [nil 1]", "delete nil", "read nil -> ok nil"], 0),
-        (["write [1 2]", "write [3 4]", "read nil -> ok [1 2]"], 1),
+        (["write [1 2]", "write [3 4]", "read nil -> ok [1 2]"], 2),
+        (["write [1 2]", "read nil -> ok nil"], 1),
         (["write [1 2]", "cas [[1 2] [3 4]]", "read nil -> ok (3, 4)"], 0),
         (["write [1 2]", "cas [3 [nil 4]]", "read nil -> ok [1 2]"], 0),
         (["write {:a #{1 2}, :b 1}", "read nil -> ok {:b 1, :a #{2 1}}"], 0),

@@ -8,6 +8,7 @@ from random import Random
 import msgspec
 import pytest
 
+from model_check.linearizability.stores.check import OrderedLines, check_lines
 from model_check.wiretap.corrections import FieldCorrections, corrections_text, read_corrections
 from model_check.wiretap.maelstrom.clients import LinKvClients
 from model_check.wiretap.maelstrom.dialect import NodeDialect
@@ -126,8 +127,10 @@ def asked(kind):
         ("read", {"type": "read_ok", "value": [1]}, ["[1]"]),
         ("read", {"code": 20}, [None]),
         ("read", {"code": 0}, []),
-        ("cas", {"code": 22}, [0]),
-        ("cas", {"code": 20}, [0]),
+        ("cas", {"code": 22}, [0, 0]),
+        ("read", {"type": "read_ok", "value": "1"}, ['"1"']),
+        ("read", {"type": "read_ok", "value": 1.0}, ["1.0"]),
+        ("cas", {"code": 20}, [None]),
         ("write", {"type": "write_ok"}, ["OK"]),
         *[("write", {"code": code}, []) for code in (1, 10, 11, 12, 14, 20, 21, 22, 30)],
         *[("write", {"code": code}, [msgspec.UNSET]) for code in (0, 13, 1000, "11", [], None)],
@@ -141,3 +144,12 @@ def test_an_answer_is_a_result_a_failure_or_unknown(kind, reply, history):
     clients.receive(message | {"body": message["body"] | reply}, 5)
     assert [each.result for each in clients.history()] == history
     assert bool(clients.oddities) == ("type" in reply and history == [msgspec.UNSET])
+
+
+@pytest.mark.parametrize("code", [20, 22])
+@pytest.mark.parametrize(("stored", "due"), [(None, 20), (-1, 22)])
+def test_the_error_of_a_cas_says_whether_its_key_exists(code, stored, due):
+    clients, request = asked("cas")
+    clients.receive(answer(request, "error", code=code), 5)
+    found = check_lines(list(clients.history()), stored, None)
+    assert isinstance(found, OrderedLines) == (code == due)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
-from model_check.linearizability.jepsen.edn import as_text
+from model_check.linearizability.jepsen.edn_values import as_text
 from model_check.linearizability.jepsen.events import NEMESIS, JepsenEvent
 from raft_ref.files.errors import InputError
 from raft_ref.files.text import shortened
@@ -96,6 +96,8 @@ def _time(event: JepsenEvent) -> int | float:
     time = event[5]
     if isinstance(time, bytes) and time.isdigit() and len(time) < 100:
         return int(time)
+    if isinstance(time, str) and time.endswith(".0") and time[:-2].isdecimal():
+        return float(time)
     if not isinstance(time, int | float):
         cause = "the files have different processes, and this event has no whole number as :time"
         raise event_error(event, cause, "add the times, or leave out --merge")

@@ -3,36 +3,36 @@
 The library ``edn_format`` does not fit: it takes 0.2 ms for each of Jepsen's maps and 0.16 s to
 start, needs the whole text at once, and refuses tags such as ``#object`` that it was not told of.
 
-Keywords and symbols become their text, vectors and lists tuples, and maps dictionaries. A set
-becomes a text that is the same for equal sets. Tags are dropped.
+`edn_values` says how values are represented. Metadata is dropped, as is the tag of an event.
 
->>> first_form('#jepsen.history.Op{:f :cas, :value [1 ("a" nil)]} ; a comment')
+>>> first_form('{:f :cas, :value [1 ("a" nil)]} ; a comment')
 {':f': ':cas', ':value': (1, ('a', None))}
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from contextlib import suppress
+from collections.abc import Iterable, Iterator
 from typing import Any
 
+from model_check.linearizability.jepsen.edn_values import as_text, atom, string, tagged
 from raft_ref.files.errors import TOO_DEEP
 from raft_ref.files.limits import MAX_LINE, MAX_NESTING, size
 
 _TOKEN = re.compile(
     r"""[\s,\x1a]*+(
-        "(?:[^"\\]++|\\.)*+(?:"|\\?$) | ;.* | \#[{_] | \#<[^>]*> | \\.\w*
-        | [^\s,\x1a"();\[\]{}]++ | .
+        "(?:[^"\\]++|\\.)*+(?:"|\\?$) | ;.* | \#[{_] | \#<[^>]*> | \\.\w* | \^
+        | [^\s,\x1a"();\[\]{}\\]++ | . | \Z
     )""",
     re.VERBOSE | re.DOTALL,
 )
 _STRING = re.compile(r'"(?:[^"\\]++|\\.)*+"', re.DOTALL)
-_ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
-_ESCAPED = dict(zip("ntrbf", "\n\t\r\b\f", strict=True))
+_ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|[0-7]{1,3}|.)", re.DOTALL)
+_ESCAPED = dict(zip('ntrbf"\\', '\n\t\r\b\f"\\', strict=True))
 _CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
 _ATOMS = "##", "#<", "#'"
 """Other tokens that begin with # are tags, as is that before a regular expression."""
+_DROPPING = "#_", "^"
 _DISCARD = object()
 
 
@@ -49,14 +49,19 @@ class EdnParser:
         """The bracket that will close the vector or list; empty once it has."""
         self.unfinished: list[tuple[str, list[Any]]] = []
         """The collections that are open, and a string that goes on in the next line."""
-        self._discards: list[int] = []
-        """The depth of each ``#_`` whose form is still to come."""
+        self._prefixes: list[tuple[int, str]] = []
+        """Each tag, ``#_`` or ``^`` whose form is still to come, after its depth."""
         self._length = 0
 
     @property
     def is_between_forms(self) -> bool:
         """Whether the next line can be read without this parser."""
-        return not self.unfinished and not self._discards and self.wrapper != ""
+        return not self.unfinished and not self._prefixes and self.wrapper != ""
+
+    @property
+    def is_in_string(self) -> bool:
+        """Whether the next line continues a string."""
+        return bool(self.unfinished) and self.unfinished[-1][0] == '"'
 
     def feed(self, line: str) -> Iterator[Any]:
         """The forms that end in the next line.
@@ -69,18 +74,24 @@ class EdnParser:
         if self._length > MAX_LINE:
             cause = f"the record is longer than {size(MAX_LINE)}, which is the limit"
             raise NotEdn(cause, "look for a bracket or a quote that is not closed")
-        if unfinished and unfinished[-1][0] == '"':
+        if self.is_in_string:
             line = '"\n' + line
-        for token in _TOKEN.findall(line.rstrip(" \t,\x1a")):
+        for token in filter(None, _TOKEN.findall(line)):
             value = token if token[0] == ":" else self._value(token)
+            while self._prefixes and value is not _DISCARD and self._prefix:
+                value = _prefixed(self._prefixes.pop()[1], value)
             if value is _DISCARD:
                 continue
-            if self._discards and self._discards[-1] == len(unfinished):
-                self._discards.pop()
-            elif unfinished:
+            if unfinished:
                 unfinished[-1][1].append(value)
             else:
                 yield value
+
+    @property
+    def _prefix(self) -> str:
+        """The innermost prefix of the next form; empty if it has none."""
+        depth, prefix = self._prefixes[-1] if self._prefixes else (0, "")
+        return prefix if depth == len(self.unfinished) else ""
 
     def _value(self, token: str) -> Any:
         """The value that ends with a token, or `_DISCARD` if none does."""
@@ -91,14 +102,17 @@ class EdnParser:
             return self._close(token)
         elif first == '"':
             return self._string(token)
-        elif token == "#_":  # noqa: S105 - no password
-            self._discards.append(len(self.unfinished))
-        elif first != ";" and not first.isspace() and (first != "#" or token[:2] in _ATOMS):
+        elif first in "#^" and token[:2] not in _ATOMS:
+            if len(self._prefixes) >= MAX_NESTING:
+                raise NotEdn(*TOO_DEEP)
+            if self.unfinished or not self._is_wrapped or token in _DROPPING:
+                self._prefixes.append((len(self.unfinished), token))
+        elif first != ";":
             return atom(token)
         return _DISCARD
 
     def _open(self, bracket: str) -> None:
-        if self._is_wrapped and not self.unfinished and not self._discards:
+        if self._is_wrapped and not self.unfinished and not self._prefixes:
             if self.wrapper == "":
                 raise NotEdn("a second history begins here", "put each run in a file of its own")
             if self.wrapper is None and bracket in "[(":
@@ -109,6 +123,8 @@ class EdnParser:
         self.unfinished.append((bracket, []))
 
     def _close(self, bracket: str) -> Any:
+        if self._prefixes and self._prefix:
+            raise NotEdn(f"it is not valid EDN: no value follows {self._prefix}", "add it")
         if not self.unfinished and bracket == self.wrapper:
             self.wrapper = ""
             return _DISCARD
@@ -116,19 +132,20 @@ class EdnParser:
             raise NotEdn(f"it is not valid EDN: {bracket} does not match", "correct the brackets")
         opening, items = self.unfinished.pop()
         if opening == "#{":
-            return f"#{{{' '.join(sorted(map(as_text, items)))}}}"
+            return f"#{{{' '.join(sorted(set(map(as_text, items))))}}}"
         if opening != "{":
             return tuple(items)
         if len(items) % 2:
             raise NotEdn("it is not valid EDN: a key of a map has no value", "add it")
-        keys = (each if type(each) is str else as_text(each) for each in items[::2])
-        return dict(zip(keys, items[1::2], strict=True))
+        return _map(
+            [e if type(e) is str and e[:1] == ":" else as_text(e) for e in items[::2]], items[1::2]
+        )
 
     def _string(self, token: str) -> Any:
-        is_open = bool(self.unfinished) and self.unfinished[-1][0] == '"'
-        parts = self.unfinished.pop()[1] if is_open else []
+        parts = self.unfinished.pop()[1] if self.is_in_string else []
         if _STRING.fullmatch(token):
-            return _unescaped("".join(parts) + token[1:-1])
+            text = "".join(parts) + token[1:-1]
+            return string(text if self._prefix == "#" else _unescaped(text))
         parts.append(token[1:])
         self.unfinished.append(('"', parts))
         return _DISCARD
@@ -136,7 +153,10 @@ class EdnParser:
 
 def _unescaped(text: str) -> str:
     def character(found: re.Match[str]) -> str:
-        return chr(int(found[1][1:], 16)) if found[1][1:] else _ESCAPED.get(found[1], found[1])
+        escape = found[1]
+        if escape[0] in "01234567":
+            return chr(int(escape, 8))
+        return chr(int(escape[1:], 16)) if escape[1:] else _ESCAPED.get(escape, found[0])
 
     if "\\" not in text:
         return text
@@ -144,18 +164,26 @@ def _unescaped(text: str) -> str:
     return units.decode("utf-16", "surrogatepass")  # which joins the halves of a character
 
 
-def atom(token: str) -> Any:
-    """The value of a number or of nil; the text of anything else."""
-    if token == "nil":  # noqa: S105 - no password
-        return None
-    if token[0] in "0123456789+-":
-        try:
-            return int(token.removesuffix("N"))
-        except ValueError:
-            with suppress(ValueError):
-                number = float(token.removesuffix("M"))
-                return number if abs(number) < float("inf") else token
-    return token
+def _map(keys: list[str], values: Iterable[Any]) -> dict[str, Any]:
+    found = dict(zip(keys, values, strict=True))
+    if len(found) < len(keys):
+        raise NotEdn("it is not valid EDN: a map has a key twice", "remove one")
+    return found
+
+
+def _prefixed(prefix: str, value: Any) -> Any:
+    if prefix in _DROPPING:
+        return _DISCARD
+    if prefix.startswith("#:") and type(value) is dict:
+        return _map([_qualified(prefix[2:], key) for key in value], value.values())
+    return tagged(prefix, value)
+
+
+def _qualified(namespace: str, key: str) -> str:
+    """A key of ``#:namespace{...}``. The namespace ``_`` stands for none."""
+    if key[0] not in ":'":
+        return key
+    return key[0] + (key[1:].removeprefix("_/") if "/" in key[2:] else f"{namespace}/{key[1:]}")
 
 
 def first_form(text: str) -> Any:
@@ -167,14 +195,3 @@ def first_form(text: str) -> Any:
     for value in EdnParser().feed(text):
         return value
     raise NotEdn("the value is missing or cut off", "complete the line, or remove it")
-
-
-def as_text(value: object) -> str:
-    """A value as EDN. Equal values have equal texts."""
-    if isinstance(value, tuple):
-        return f"[{' '.join(map(as_text, value))}]"
-    if isinstance(value, dict):
-        return f"{{{', '.join(sorted(f'{key} {as_text(each)}' for key, each in value.items()))}}}"
-    if isinstance(value, str) and value[:1] not in (":", "#") and value not in ("true", "false"):
-        return f'"{value}"'
-    return "nil" if value is None else str(value)

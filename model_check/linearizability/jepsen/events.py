@@ -11,7 +11,8 @@ from typing import Any, TypeAlias
 
 import msgspec
 
-from model_check.linearizability.jepsen.edn import EdnParser, NotEdn, atom, first_form
+from model_check.linearizability.jepsen.edn import EdnParser, NotEdn, first_form
+from model_check.linearizability.jepsen.edn_values import as_text, atom, content, double, string
 from raft_ref.files.loggers import cleaned, piece_of_object
 from raft_ref.files.records import Loose, RecordFormat, Skipped, records
 from raft_ref.files.sources import InputFile, decoded
@@ -29,7 +30,7 @@ _TYPES = {
 _FIELDS = (":process", ":type", ":f", ":key", ":value", ":time")
 _SECOND_RUN = "a second run begins here", "put each run in a file of its own"
 _WORD = re.compile(rb":?[a-z][a-z-]*")
-_FLAT = re.compile(rb'\[[^"\[\](){};#\\]*\]')
+_FLAT = re.compile(rb'\[[^"\[\](){};#^\\]*\]')
 
 
 class _Values(dict[bytes, Any]):
@@ -40,7 +41,7 @@ class _Values(dict[bytes, Any]):
         if text.isdigit() or _WORD.fullmatch(text):
             value = atom(text.decode())
         elif text[:1] == b'"' and text.find(b'"', 1) == len(text) - 1 and b"\\" not in text:
-            value = decoded(text[1:-1])
+            value = string(decoded(text[1:-1]))
         elif _FLAT.fullmatch(text):
             value = tuple(map(atom, decoded(text[1:-1]).replace(",", " ").split()))
         else:
@@ -104,7 +105,7 @@ def edn_events(  # noqa: C901 - for speed
     seen: Counter[tuple[str, ...]] = Counter()
     known: dict[bytes, tuple[Any, str, Any, Any, Any, Any, InputFile]] = {}
     """Lines without a time, many of which come again."""
-    number, line, is_between = 0, b"", True
+    number, parsed, line, is_between = 0, 0, b"", True
     try:
         for number, line in lines:
             if known and line in known and is_between:
@@ -120,6 +121,9 @@ def edn_events(  # noqa: C901 - for speed
                     yield event + (number,)  # noqa: RUF005 - that is slower
                     break
             else:
+                for blank in range(parsed + 1, number) if parser.is_in_string else ():
+                    yield from parser.feed(decoded(source.recent_line(blank)))
+                parsed = number
                 is_logged = is_between and not parser.wrapper and _LOGGED.match(line)
                 text = _map_in(line) if is_logged else line
                 if is_logged and not text and not _OF_MAP.search(line):
@@ -146,7 +150,7 @@ def _event_of_map(form: object, source: InputFile, number: int, *, is_first: boo
     if missing := [each for each in _FIELDS[:3] if each not in form]:
         raise NotEdn(f"a map has no {missing[0]}", remedy)
     process, kind, f, key, value, time = map(form.get, _FIELDS)
-    if not isinstance(kind, str) or kind.lower() not in _TYPES:
+    if not isinstance(kind := content(kind), str) or kind.lower() not in _TYPES:
         raise NotEdn(f"the type {kind} is unknown", "write invoke, ok, fail or info")
     if form.get(":index") == 0 and not is_first:
         raise NotEdn(*_SECOND_RUN)
@@ -214,8 +218,16 @@ def _as_edn(value: Any) -> Any:
     if isinstance(value, list):
         return tuple(map(_as_edn, value))
     if isinstance(value, dict):
-        return {f":{key.removeprefix(':')}": _as_edn(each) for key, each in value.items()}
-    return str(value).lower() if isinstance(value, bool) or value != value else value
+        return {_as_key(key): _as_edn(each) for key, each in value.items()}
+    if isinstance(value, float):  # JSON has one kind of numbers
+        return int(value) if value.is_integer() else double(value)
+    if isinstance(value, bool):
+        return str(value).lower()
+    return string(value) if isinstance(value, str) else value
+
+
+def _as_key(name: str) -> str:
+    return f":{name}" if name.isidentifier() else as_text(string(name))
 
 
 def json_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
@@ -226,8 +238,9 @@ def json_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
     """
     form = RecordFormat(_decode_event, _is_event, re.compile(r"""["']f\\*["']\s*:"""))
     for count, (number, record) in enumerate(records(source, form, skipped)):
-        fields = _as_edn(record.value if isinstance(record, Loose) else record)
-        if fields.get(":process") == "nemesis":
+        given = record.value if isinstance(record, Loose) else record
+        fields = {f":{name.removeprefix(':')}": _as_edn(each) for name, each in given.items()}
+        if content(fields.get(":process")) in ("nemesis", NEMESIS):
             fields[":process"] = NEMESIS
         try:
             yield _event_of_map(fields, source, number, is_first=not count)

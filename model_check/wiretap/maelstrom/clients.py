@@ -123,9 +123,9 @@ class LinKvClients:
         kind, code = call.body["type"], body.get("code")
         if body.get("type") == "error":
             code = code if type(code) is int else None
-            if kind == "read" and code == NO_SUCH_KEY:
+            if kind != "write" and code == NO_SUCH_KEY:
                 call.responded = now
-            elif kind == "cas" and code in (NO_SUCH_KEY, PRECONDITION_FAILED):
+            elif kind == "cas" and code == PRECONDITION_FAILED:
                 call.responded, call.result = now, 0
             else:
                 call.refusal = code if code in DEFINITE else None
@@ -137,7 +137,8 @@ class LinKvClients:
             self._latest[call.body["key"]] = _written(call)
             self.writes_done, self.last_success = self.writes_done + 1, now
         elif "value" in body:
-            is_plain = type(body["value"]) in (int, float, str, type(None))
+            # Only integers are written. A history would take "1" and 1.0 for 1.
+            is_plain = type(body["value"]) in (int, type(None))
             call.responded = now
             call.result = body["value"] if is_plain else json.dumps(body["value"])
         else:
@@ -158,7 +159,11 @@ class LinKvClients:
         }
 
     def history(self) -> Iterator[AnyOperationLine]:
-        """The operations that have, or may have had, an effect or a result; in milliseconds."""
+        """The operations that have, or may have had, an effect or a result; in milliseconds.
+
+        A cas with error 20 has read that the key has no value. One with error 22 also says that the
+        key exists, as a failed cas from nil does.
+        """
         for call in self._calls.values():
             body = call.body
             line = {"client": call.client, "key": body["key"], "invoked": _ms(call.invoked)}
@@ -166,12 +171,20 @@ class LinKvClients:
                 line |= {"responded": _ms(call.responded), "result": call.result}
             elif call.refusal is not None or body["type"] == "read":
                 continue
-            if body["type"] == "read":
+            if body["type"] == "read" or (call.responded is not None and call.result is None):
                 yield GetLine(**line)
             elif body["type"] == "write":
                 yield SetLine(**line, value=body["value"])
             else:
                 yield CompareAndSetLine(**line, expected=body["from"], value=body["to"])
+                if call.result == 0:
+                    yield CompareAndSetLine(**line, expected=None, value=body["to"])
+
+    @property
+    def has_failed_cas(self) -> bool:
+        """Whether a cas has got error 20 or 22."""
+        answered = (each for each in self._calls.values() if each.responded is not None)
+        return any(each.body["type"] == "cas" and not each.result for each in answered)
 
     def refused_but_read(self) -> str:
         """Names a write that the history lacks, and that a client has seen; empty if none."""

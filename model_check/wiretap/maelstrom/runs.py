@@ -191,6 +191,11 @@ class _NodesRun:
             wire = replace(wire, hints=[each for each in wire.hints if each.kind not in OF_STALLS])
         if overflow := cluster.network.counts["overflow"]:
             notes.append(f"{overflow:,} messages were lost since their link was overloaded")
+        if history and verdict_of(history) == "not-linearizable" and clients.has_failed_cas:
+            notes.append(
+                "in the history, a cas with error 20 (no such key) is a GET of nil, and one with "
+                "error 22 (another value) is also a failed CAS from nil"
+            )
         odd = clients.oddities | cluster.notes
         notes += [f"{what}, such as {example}" for what, example in odd.items()]
         reached = cluster.steering.reached

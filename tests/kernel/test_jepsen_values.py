@@ -1,0 +1,103 @@
+"""Jepsen's values compare as in EDN, and keys are found or called ambiguous."""
+
+import json
+from itertools import combinations
+
+import pytest
+
+from model_check.linearizability.files import find_runs, read_history
+from model_check.linearizability.jepsen.edn import NotEdn, first_form
+from model_check.linearizability.judging import judge_history, verdict_of
+from raft_ref.files.errors import InputError
+from tests.cli.test_linearizable_files import columns, maps
+
+CLASSES = r"""
+1 = +1 = 1N = 2/2 = 0x1 | 1.0 = 1e0 = 10E-1 | 1M = 1.00M | "1" | "1.0" | "1M" | 0 = -0 | 0.0 = -0.0
+0.5 | 1/2 = 2/4 | 0.5M = 5e-1M | "0.5" | "1/2" | 10 | 1_0 | 8 = 010 | ##Inf = 1e999 | "##Inf"
+0.1000000000000000000000000000000001M | 0.1000000000000000000000000000000002M | ##-Inf | ##NaN
+a | "a" = "\u0061" = "\141" | \a = \u0061 | :a | ":a" | "\\a" | "'a" | "\":a\"" | \space = \u0020
+true | "true" | nil | "nil" | [] = () | {} | #{} | "[]" | "#{}" | ["a" "b"] | ["a\" \"b"] | \,
+[1] = (1) = [#_ 2 1] = [#_ #a/b 2 1] = ^{:m 1} [1] = [^:m 1] | {1 2} | {"1" 2} | {a 1} | {"a" 1}
+#:a{:x 1, :_/y 2, :b/z 3, s 4} = {:y 2, :a/x 1, :b/z 3, a/s 4} | #:b{:x 1} | {:x 1} | #a.R{:x 1}
+#a/b 1 = #a/b #_ 2 1 | #a/c 1 | #"\d" | #"d" | "d" | #{1 :a} = #{:a 1} | #{1 ":a"}
+#inst "2020-01-01T01:00:00.000+01:00" = #inst "2020-01-01T00:00:00Z" = #inst "2020" | "2020"
+#inst "2020-01-01T00:00:00.000000001-00:00" | #uuid "1E-AB" = #uuid "1e-ab" | "1e-ab"
+"""
+VALUES = [
+    (number, text)
+    for number, group in enumerate(CLASSES.strip().replace("\n", " | ").split(" | "))
+    for text in group.split(" = ")
+]
+
+
+@pytest.fixture
+def read(tmp_path):
+    def history(text, independent=None):
+        (tmp_path / "history").write_text(text)
+        return read_history(find_runs([tmp_path / "history"])[0], independent)
+
+    return history
+
+
+@pytest.mark.parametrize("form", [str, maps])
+@pytest.mark.parametrize("shape", ["%s", "[%s]", "#{%s}", "{%s 0}", "{0 %s}"])
+def test_only_equal_values_and_keys_are_equal(read, form, shape):
+    calls = (f"write [{shape % text} {shape % text}]" for _, text in VALUES)
+    keyed = read(form(columns(*calls)), True).lines()
+    plain = read(form(columns(*(f"write {shape % text}" for _, text in VALUES))), False).lines()
+    assert [each.value for each in keyed] == [each.value for each in plain]
+    for (one, first), (other, second) in combinations(zip(VALUES, keyed, strict=True), 2):
+        found = {first.key == second.key, first.value == second.value}
+        assert found == {one[0] == other[0]}, (one, other)
+
+
+def test_a_string_keeps_its_lines(read):
+    text = "a, \n\n  \n b"
+    assert read(maps(columns("write X")).replace("X", f'"{text}"')).lines()[0].value == text
+
+
+def test_values_in_json_keep_their_types(read):
+    values = [[1], [1.0], "[1]", True, "true", {"a": 1}, {":a": 1}]
+    events = (
+        {"process": n, "type": "invoke", "f": ":write", "value": e} for n, e in enumerate(values)
+    )
+    first, *others = (each.value for each in read("\n".join(map(json.dumps, events))).lines())
+    assert (first, len(set(others))) == (others[0], 6)
+
+
+@pytest.mark.parametrize("text", ["{:a 1 :a 2}", "[1 #_]", "[#a/b]", "#:a{:x 1 :a/x 2}"])
+def test_invalid_edn_is_refused(text):
+    with pytest.raises(NotEdn, match="not valid EDN"):
+        first_form(text)
+
+
+def test_appended_texts_are_joined_and_their_keys_stay_apart(read):
+    calls = 'append [1 ":"]', 'append ["1" "b"]', 'append [1 "a"]', 'get [1 nil] -> ok [1 ":a"]'
+    assert verdict_of(judge_history(read(columns(*calls)))) == "linearizable"
+
+
+def two_keys(shape, asked, value=5):
+    writes = (f"write {shape % each}" for each in ((1, 5), (2, 6)))
+    return columns(*writes, f"read {asked} -> ok {shape % (1, value)}")
+
+
+@pytest.mark.parametrize(
+    ("shape", "asked"),
+    [
+        *(("[%d %d]", "1"), ("[%d %d]", "[1]"), ("{%d %d}", "{1 nil}")),
+        *(("{:key %d :value %d}", "1"), ("{:id %d :v %d}", "{:id 1 :v nil}")),
+    ],
+)
+def test_a_read_shows_where_the_key_is(read, shape, asked):
+    found = [verdict_of(judge_history(read(two_keys(shape, asked, each)))) for each in (5, 6)]
+    assert found == ["linearizable", "not-linearizable"]
+
+
+@pytest.mark.parametrize(
+    ("shape", "asked"),
+    [("[%d %d]", "nil"), ("[%d %d]", "[1 5]"), ("{:k %d :v %d}", "nil"), ("[:t %d %d]", "[:t 1]")],
+)
+def test_ambiguous_keys_name_the_option(read, shape, asked):
+    with pytest.raises(InputError, match=r"keys are ambiguous.*--no-independent"):
+        judge_history(read(two_keys(shape, asked)))
+    assert verdict_of(judge_history(read(two_keys(shape, asked), False))) == "not-linearizable"
