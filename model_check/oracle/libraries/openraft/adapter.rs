@@ -126,7 +126,9 @@ impl Node {
 
     fn deliver(&mut self, from: Id, payload: &str) {
         match serde_json::from_str(payload).expect("the payload is one of this adapter") {
-            Payload::Response { call, response } => self.host.get().calls.resolve(from, call, response),
+            Payload::Response { call, response } => {
+                self.host.get().calls.resolve(from, call, response)
+            }
             Payload::Request { call, round, request } => {
                 if let Request::Snapshot(chunk) = &request {
                     self.catch_up();
@@ -155,17 +157,13 @@ impl Node {
     fn finish_event(&mut self) -> Effects {
         self.executor.run();
         let raft = self.raft.clone();
-        let core = self
+        self.core = self
             .executor
             .attempt(async move { raft.with_raft_state(RaftState::clone).await })
             .expect("RaftCore answers")
             .unwrap_or_else(|error| panic!("RaftCore has stopped: {error}"));
-        let before = mem::replace(&mut self.core, core);
 
         let host = &mut *self.host.get();
-        if before.vote_ref().leader_id.term > 0 && before.vote_ref().leader_id != self.core.vote_ref().leader_id {
-            host.reads.round = 0;
-        }
         host.machine.lags = host.settings.apply_thread;
         host.machine.arriving = None;
         host.calls.waiting.retain(|_, caller| !caller.is_canceled());
@@ -179,7 +177,8 @@ impl Node {
 
     /// Whether the lease of the known leader runs. Every advance of the clock outlasts it.
     fn refuses_votes(&self) -> bool {
-        self.core.vote_ref().committed && self.core.vote_last_modified() == Some(self.executor.now())
+        self.core.vote_ref().committed
+            && self.core.vote_last_modified() == Some(self.executor.now())
     }
 
     /// Counted votes, the progress of followers and the queues of tasks are private.

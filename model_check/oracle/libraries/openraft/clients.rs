@@ -11,19 +11,23 @@ impl Node {
         let raft = self.raft.clone();
         let result = self.executor.attempt(async move { raft.client_write(command).await });
         if let Some(Err(error)) = result {
-            self.host.get().effects.redirect = error.forward_to_leader().and_then(|it| it.leader_id);
+            self.host.get().effects.redirect =
+                error.forward_to_leader().and_then(|it| it.leader_id);
         }
     }
 
+    /// The client gives up when the term ends. openraft may still confirm the read by answers of
+    /// the old term. That is safe, but the rules count only answers of the current one.
     pub fn read(&mut self, read: u64) {
+        let term = self.host.get().term();
         let (raft, host) = (self.raft.clone(), self.host.clone());
         host.get().reads.round += u64::from(self.core.server_state.is_leader());
         host.get().reads.pending.insert(read);
         self.executor.start(async move {
             let result = raft.ensure_linearizable().await;
             let mut host = host.get();
-            host.reads.pending.remove(&read);
-            if result.is_ok() {
+            let is_awaited = host.term() == term && host.reads.pending.remove(&read);
+            if is_awaited && result.is_ok() {
                 let index = index(host.machine.applied);
                 host.effects.read_ready.push(AnsweredRead { read, index });
             }

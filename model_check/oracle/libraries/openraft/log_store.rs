@@ -1,6 +1,7 @@
 //! The log store. Every method but `append` returns only once its write is durable.
 
 use crate::host::SharedHost;
+use crate::protocol::Reads;
 use crate::runtime::{idle, SteppedRuntime};
 use crate::types::{members, Entry, LogId, StorageResult, Types, Vote};
 use openraft::entry::RaftPayload;
@@ -9,7 +10,10 @@ use openraft::{AsyncRuntime, LogState, RaftLogReader};
 use std::{mem, ops::RangeBounds};
 
 impl RaftLogReader<Types> for SharedHost {
-    async fn try_get_log_entries<R: RangeBounds<u64>>(&mut self, range: R) -> StorageResult<Vec<Entry>> {
+    async fn try_get_log_entries<R: RangeBounds<u64>>(
+        &mut self,
+        range: R,
+    ) -> StorageResult<Vec<Entry>> {
         Ok(self.get().disk.cached.log.range(range).map(|(_, entry)| entry.clone()).collect())
     }
 }
@@ -28,6 +32,9 @@ impl RaftLogStorage<Types> for SharedHost {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> StorageResult {
+        if self.get().disk.cached.vote.leader_id != vote.leader_id {
+            self.get().reads = Reads::default(); // rounds and reads end with their term
+        }
         self.write(|stored| stored.vote = *vote).await;
         Ok(())
     }

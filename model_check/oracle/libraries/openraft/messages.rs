@@ -82,7 +82,11 @@ impl Host {
 
     /// Most responses have neither a term nor an index. The caller takes them from its request.
     pub fn describe_response(&self, request: &Request, round: u64, response: &Response) -> Meaning {
-        let ack = |last, round| Body::AppendEntriesReply { success: true, match_index: index(last), round };
+        let ack = |last, round| Body::AppendEntriesReply {
+            success: true,
+            match_index: index(last),
+            round,
+        };
         let refusal = |round| Body::AppendEntriesReply { success: false, match_index: 0, round };
         match (request, response) {
             (_, &Response::Vote(VoteResponse { vote, vote_granted, .. })) => {
@@ -97,7 +101,9 @@ impl Host {
                     AppendEntriesResponse::HigherVote(vote) => (vote, refusal(0)),
                 }
             }
-            (Request::Snapshot(request), Response::Snapshot(response)) if request.done && response.vote <= request.vote => {
+            (Request::Snapshot(request), Response::Snapshot(response))
+                if request.done && response.vote <= request.vote =>
+            {
                 (request.vote, ack(request.meta.last_log_id, 0))
             }
             _ => (self.disk.cached.vote, refusal(0)), // a stale snapshot, or only a chunk

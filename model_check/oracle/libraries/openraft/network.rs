@@ -62,21 +62,33 @@ impl Client {
 }
 
 impl RaftNetwork<Types> for Client {
-    async fn vote(&mut self, request: VoteRequest<Id>, _: RPCOption) -> CallResult<VoteResponse<Id>> {
+    async fn vote(
+        &mut self,
+        request: VoteRequest<Id>,
+        _: RPCOption,
+    ) -> CallResult<VoteResponse<Id>> {
         match self.call(Request::Vote(request)).await {
             Ok(Response::Vote(response)) => Ok(response),
             other => unreachable!("{other:?} answers a VoteRequest"),
         }
     }
 
-    async fn append_entries(&mut self, request: AppendEntriesRequest<Types>, _: RPCOption) -> CallResult<AppendEntriesResponse<Id>> {
+    async fn append_entries(
+        &mut self,
+        request: AppendEntriesRequest<Types>,
+        _: RPCOption,
+    ) -> CallResult<AppendEntriesResponse<Id>> {
         match self.call(Request::Append(request)).await {
             Ok(Response::Append(response)) => Ok(response),
             other => unreachable!("{other:?} answers an AppendEntriesRequest"),
         }
     }
 
-    async fn install_snapshot(&mut self, request: InstallSnapshotRequest<Types>, _: RPCOption) -> CallResult<InstallSnapshotResponse<Id>, InstallSnapshotError> {
+    async fn install_snapshot(
+        &mut self,
+        request: InstallSnapshotRequest<Types>,
+        _: RPCOption,
+    ) -> CallResult<InstallSnapshotResponse<Id>, InstallSnapshotError> {
         match self.call(Request::Snapshot(request)).await {
             Ok(Response::Snapshot(response)) => Ok(response),
             Ok(Response::WrongChunk(error)) => {
