@@ -12,12 +12,14 @@ mod runtime;
 mod settings;
 mod types;
 
+use futures::future::RemoteHandle;
 use host::SharedHost;
 use messages::{Payload, Request};
 use openraft::ServerState;
 use protocol::{About, Disk, Effects, Event, Id, Init, PendingWrite, Role, Server, State};
 use runtime::Executor;
 use settings::Settings;
+use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::{io, mem, rc::Rc, sync::Arc};
 use types::{index, members, Raft, RaftState};
@@ -30,6 +32,8 @@ struct Node {
     raft: Raft,
     executor: Executor,
     host: SharedHost,
+    /// The clients that read. Dropping a handle cancels its read.
+    readers: BTreeMap<u64, RemoteHandle<()>>,
     /// A copy of the core's state after the last event.
     core: RaftState,
     /// A digest of all state that the adapter can see.
@@ -121,7 +125,16 @@ impl Node {
             .expect("Raft::new returns")
             .unwrap_or_else(|error| panic!("Raft::new fails: {error}"));
         let core = RaftState::default();
-        Self { raft, executor, host, core, visible: 0, history: 0, has_received_chunks: false }
+        Self {
+            raft,
+            executor,
+            host,
+            core,
+            readers: BTreeMap::new(),
+            visible: 0,
+            history: 0,
+            has_received_chunks: false,
+        }
     }
 
     fn deliver(&mut self, from: Id, payload: &str) {
@@ -157,11 +170,13 @@ impl Node {
     fn finish_event(&mut self) -> Effects {
         self.executor.run();
         let raft = self.raft.clone();
-        self.core = self
+        let core = self
             .executor
             .attempt(async move { raft.with_raft_state(RaftState::clone).await })
             .expect("RaftCore answers")
             .unwrap_or_else(|error| panic!("RaftCore has stopped: {error}"));
+        let before = mem::replace(&mut self.core, core);
+        self.cancel_outdated_reads(&before);
 
         let host = &mut *self.host.get();
         host.machine.lags = host.settings.apply_thread;

@@ -1,7 +1,6 @@
 //! The log store. Every method but `append` returns only once its write is durable.
 
 use crate::host::SharedHost;
-use crate::protocol::Reads;
 use crate::runtime::{idle, SteppedRuntime};
 use crate::types::{members, Entry, LogId, StorageResult, Types, Vote};
 use openraft::entry::RaftPayload;
@@ -33,7 +32,7 @@ impl RaftLogStorage<Types> for SharedHost {
 
     async fn save_vote(&mut self, vote: &Vote) -> StorageResult {
         if self.get().disk.cached.vote.leader_id != vote.leader_id {
-            self.get().reads = Reads::default(); // rounds and reads end with their term
+            self.get().reads.round = 0; // each term counts its own
         }
         self.write(|stored| stored.vote = *vote).await;
         Ok(())
