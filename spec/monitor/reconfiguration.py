@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from raft_ref.events import ClientRequest, Output, Send
-from raft_ref.messages import TimeoutNow
+from raft_ref.events import ClientRequest, HeartbeatTimeout, Output, Send
+from raft_ref.messages import AppendEntries, TimeoutNow
 from raft_ref.types import Index, Leader, Log, NodeState
 from spec.observation.observed_step import ObservedStep, observe
 
@@ -21,7 +21,9 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
         return ()
     has_committed = after.commit_index > before.commit_index
     if step.steps_down and not step.is_restart and not step.after.members.is_voter(step.after.id):
-        has_acted = has_committed or any(step.applied)
+        has_acted = has_committed or any(step.applied) or any(step.sent(AppendEntries))
+        if isinstance(step.event, HeartbeatTimeout):
+            step = replace(step, event=ClientRequest(""))  # or the first part breaks REMOVED-LEADER
         return _split(step, replace(after, role=before.role), step.outputs) if has_acted else ()
     new = step.new_configurations
     if not step.leads or not (new or step.before.members != step.after.members):
