@@ -19,7 +19,11 @@ from raft_ref.types import NodeState
 from spec.describe import DISCARDED
 from spec.extensions.disk.evidence import holds_base
 from spec.extensions.snapshots.compaction import before_compaction
-from spec.extensions.snapshots.rules import snapshot_truthful, with_current_snapshots
+from spec.extensions.snapshots.rules import (
+    snapshot_truthful,
+    with_current_snapshots,
+    without_discarded_heartbeats,
+)
 from spec.monitor.conditions import StepCondition
 from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.reconfiguration import split_at_reconfiguration, unreported
@@ -28,9 +32,15 @@ from spec.observation.evidence import EXPIRING_EVIDENCE, READ_EVIDENCE
 from spec.observation.observed_step import ObservedStep, ShutDown, observe
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import rules_of
+from spec.rules.append import append_truthful
 from spec.rules.message import message_well_formed, with_unknown_log
 
 _NO_RULES = frozenset[str]()
+_DECIDABLE_PART = {
+    snapshot_truthful.id: with_current_snapshots,
+    append_truthful.id: without_discarded_heartbeats,
+}
+"""By rule, the part of a step that can be judged without the discarded entries."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,10 +99,9 @@ class RuleChecker:
             if rule.serves_liveness and isinstance(step.after.state.role, ShutDown):
                 continue
             verdict = rule.check(step, self.unobserved, self.reported, self.incomplete)
-            if verdict and rule is snapshot_truthful and DISCARDED in self.unobserved:
-                verdict = rule.check(with_current_snapshots(step), self.unobserved) or NotDecidable(
-                    (DISCARDED,)
-                )
+            if verdict and rule.id in _DECIDABLE_PART and DISCARDED in self.unobserved:
+                part = _DECIDABLE_PART[rule.id](step)
+                verdict = rule.check(part, self.unobserved) or NotDecidable((DISCARDED,))
             if self.profile.departures:
                 verdict = self.profile.amended(
                     rule, step, verdict, self.unobserved, self.incomplete

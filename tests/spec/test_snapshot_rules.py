@@ -9,6 +9,8 @@ from functools import reduce
 import pytest
 
 from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
     Apply,
     ClientRequest,
     Compact,
@@ -35,6 +37,7 @@ from spec.properties import (
 from spec.properties.figure_3 import CommitHistory, CommittedEntry, ElectedLeader
 from spec.property_forms import Step
 from spec.rule_forms import Mismatch, NotDecidable
+from spec.rules.append import append_truthful
 from tests.spec.test_feature_rules import History, violations
 from tests.support.observed_steps import (
     LEADER,
@@ -164,6 +167,32 @@ def test_only_an_earlier_snapshot_is_undecidable_without_the_discarded_entries(
     assert isinstance(strict, Mismatch)
     verdict = RuleChecker(unobserved=frozenset({DISCARDED})).check(snapshot_truthful, steps)
     assert verdict == (NotDecidable((DISCARDED,)) if may_be_true else strict)
+
+
+@pytest.mark.parametrize(
+    ("acknowledged", "term", "entries", "may_be_true"),
+    [
+        (1, 1, (), True),
+        (0, 1, (), False),
+        (1, 0, (), False),
+        (1, 3, (), False),
+        (1, 1, (C,), False),
+    ],
+)
+def test_a_heartbeat_may_name_a_discarded_entry_that_was_acknowledged(
+    acknowledged: int, term: int, entries: tuple[Entry, ...], may_be_true: bool
+) -> None:
+    leader = compacted(server(3, 1, LEADER, (A, C, C), commit=3), 2)
+    reply = AppendEntriesReply(
+        source=2, destination=1, term=3, success=True, match_index=acknowledged
+    )
+    sent = AppendEntries(
+        source=1, destination=2, term=3, prev_log_index=1, prev_log_term=term, entries=entries,
+        leader_commit=3,
+    )  # fmt: skip
+    steps = [step(leader, Receive(reply), leader, sent)]
+    verdict = RuleChecker(unobserved=frozenset({DISCARDED})).check(append_truthful, steps)
+    assert isinstance(verdict, NotDecidable if may_be_true else Mismatch)
 
 
 INSTALL: RaftStep = Step(1, HELD, Receive(LATER), INSTALLED, (Restore(2, 2),))

@@ -13,7 +13,7 @@ from dataclasses import replace
 from raft_ref import role_name
 from raft_ref.events import Output, Send
 from raft_ref.extensions import snapshots
-from raft_ref.messages import InstallSnapshot
+from raft_ref.messages import AppendEntries, InstallSnapshot
 from raft_ref.types import Leader
 from spec.describe import base_text, entry_at, members_text, term_text
 from spec.extensions.disk.evidence import last_common_index
@@ -175,6 +175,26 @@ def with_current_snapshots(step: ObservedStep) -> ObservedStep:
                 return output
 
     return replace(step, outputs=tuple(map(current, step.outputs)))
+
+
+def without_discarded_heartbeats(step: ObservedStep) -> ObservedStep:
+    """The step without heartbeats that name an acknowledged entry before the base.
+
+    A leader may remember the term of that entry with the follower's progress, as openraft does. The
+    two logs match up to there, so even a wrong term would confirm nothing false.
+    """
+    log, match_index = step.after.state.log, step.after.evidence.match_index
+
+    def is_discarded(output: Output) -> bool:
+        match output:
+            case Send(AppendEntries(entries=()) as sent):
+                last = min(log.snapshot_index - 1, match_index.get(sent.destination, 0))
+                is_possible = 0 < sent.prev_log_term <= log.snapshot_term
+                return is_possible and 0 < sent.prev_log_index <= last
+            case _:
+                return False
+
+    return replace(step, outputs=tuple(each for each in step.outputs if not is_discarded(each)))
 
 
 def _lost_on_disk(step: ObservedStep) -> Mismatch | None:
