@@ -40,6 +40,7 @@ from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.play.catch_up import catch_up
 from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.similarity import Similarity, most_similar, shifted
+from model_check.oracle.play.terms import TermMap
 from model_check.oracle.wire.messages import (
     FIGURE_2_KINDS,
     MESSAGE_TYPES,
@@ -95,11 +96,16 @@ class Translation:
         self._run = run
         self._first_term = first_term
         self._first_index = run.servers.initial(1).log.last_index
+        self._terms = TermMap()
         self._slow_disks = slow_disks
         self._is_literal = is_literal
 
     def actions_for(self, action: RaftAction) -> Iterator[ForeignAction]:
         """The actions that correspond to ``action``, each followed by the writes that are due."""
+        if isinstance(action, Deliver):
+            self._terms.note_delivery(action.message)
+        if not isinstance(action, Occur):
+            action = type(action)(self._terms.translated(action.message))
         if self._first_index and not isinstance(action, Occur):
             action = type(action)(shifted(action.message, self._first_index))
         for each in self._events_for(action):
@@ -179,6 +185,8 @@ class Translation:
             case _:
                 yield Occur(node, event)
         if isinstance(event, ElectionTimeout):
+            states = before, self._run.nodes[node - 1]
+            self._terms.note_timeout(node, *(it.current_term - self._first_term for it in states))
             yield from self._until_votes_requested(node, start)
         if isinstance(event, ClientRequest) and not self._leads(node):
             yield from self._unknown_until(lambda: False, lambda _, sent: sent == start + 1)
