@@ -63,6 +63,7 @@ TO_ONE, LEARNS = change("123>1"), change("12+3")
 OF_TWO = replace(snapshot(1, 1), members=configuration("12"))
 UNAPPLIED: History = (server(), append(TWO, commit=1), server(log=(TWO,), commit=1))
 REMOVED = server(log=(OTHERS,), commit=1)
+STEPPED_DOWN = server(1, 1, log=(OTHERS,), commit=1)
 
 ON_APPEND_CASES: list[tuple[str, History]] = [
     ("MEMBERS-ADJACENT", (leading(A, commit=1), ASKED, leading(A, ONE, commit=1))),
@@ -98,6 +99,8 @@ ON_APPEND_CASES: list[tuple[str, History]] = [
     ("", (REMOVED, append(prev=(1, 1)), request_vote(2, (1, 1)))),
     ("REMOVED-LEADER", (leading(OTHERS, commit=1), TICK, [append(source=1)])),
     ("", (leading(OTHERS), TICK, [append(source=1)])),
+    ("", (leading(OTHERS, commit=1), TICK, STEPPED_DOWN, [append(source=1)])),
+    ("APPEND-LEADER", (STEPPED_DOWN, TICK, [append(source=1)])),
 ]
 """Each with the only rule that it breaks, if any."""
 
