@@ -1,0 +1,47 @@
+"""The shipped adapter of openraft, and the bugs that it shows."""
+
+from __future__ import annotations
+
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.support.libraries import LIBRARIES, report_on, require_tools, run_on
+
+RUNS = LIBRARIES / "openraft"
+FEATURES = "snapshots", "membership", "reads", "slow_disk", "apply_thread"
+
+
+@pytest.mark.parametrize("off", [(), FEATURES], ids=["default", "plain"])
+def test_the_adapter_passes_its_self_test(off: tuple[str, ...]) -> None:
+    done = run_on("openraft", "adapter", "test", *(f"--option={each}=false" for each in off))
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(
+    ("name", "finding"),
+    [
+        ("deposed-leader-sends", "violates: LogMatching"),
+        ("joint-left-both-ways", "violates: LeaderCompleteness"),
+        ("purge-before-snapshot", "Raft::new fails"),
+        ("read-after-restart", "violates: LinearizableReads"),
+    ],
+)
+def test_a_known_bug_is_replayed(name: str, finding: str) -> None:
+    done = run_on("openraft", "conform", "replay", RUNS / f"{name}.txt")
+    assert done.returncode == 1, done.stderr
+    assert finding in done.stdout
+
+
+def test_save_committed_prevents_the_stale_read() -> None:
+    run = RUNS / "read-after-restart.txt"
+    report = report_on("openraft", "schedule", run, "--option=save_committed=true")
+    assert report["verdict"] == "played"
+
+
+def test_the_bugs_show_without_raft_ref(tmp_path: Path) -> None:
+    require_tools("openraft")
+    command = ["cargo", "test", "--locked", f"--target-dir={tmp_path}"]
+    done = subprocess.run(command, cwd=RUNS, capture_output=True, text=True, check=False)  # noqa: S603
+    assert "4 passed; 0 failed" in done.stdout, done.stdout + done.stderr
