@@ -28,7 +28,7 @@ from spec.property_forms import Step
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 
 MonitoredStep: TypeAlias = Step[NodeState, ObservedEvent, Output | Released]
-CheckedStep: TypeAlias = tuple[MonitorState, list[tuple[Rule, Mismatch | NotDecidable]]]
+StepVerdicts: TypeAlias = tuple[MonitorState, list[tuple[Rule, Mismatch | NotDecidable]]]
 """A server after a step, and the verdicts on that step."""
 
 _REPORTABLE = frozenset({RequestVoteReply.__name__, AppendEntriesReply.__name__})
@@ -85,7 +85,7 @@ class RunMonitor:
                 self.undecided.setdefault(rule.id, verdict.unobserved)
         return tuple(broken)
 
-    def _checked(self, server: MonitorState, step: MonitoredStep) -> CheckedStep:
+    def _checked(self, server: MonitorState, step: MonitoredStep) -> StepVerdicts:
         observed = observe(server, step.event, step.after, step.outputs, disk_of(step.after))
         return observed.after, [*self._checker.verdicts(observed)]
 

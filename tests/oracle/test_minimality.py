@@ -23,7 +23,7 @@ from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.player import Player
 from model_check.oracle.setup import schedule_of
 from model_check.raft.runs.stored import recorded_runs
-from raft_ref import ElectionTimeout, Restart
+from raft_ref import ContactLost, ElectionTimeout, LeaseExpired, Restart
 from tests.oracle.test_healing import LOST_ENTRY, NO_RETRY, START, opaque, played
 from tests.support.conversations import conversations, setup_of
 
@@ -102,3 +102,21 @@ def test_the_servers_try_the_removals_that_the_memory_has_rejected(forgotten_vot
 def test_a_run_does_not_count_as_minimal_after_too_many_hangs(forgotten_vote, monkeypatch):
     monkeypatch.setattr(shortening, "MOST_HANGS", 0)
     assert shortened_within(forgotten_vote, Deadline()) == (forgotten_vote, False)
+
+
+def test_a_played_run_keeps_the_expiry_of_a_lease_that_bounded_clock_drift_demands():
+    setup = setup_of("core reads=lease")
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        run = player.play(recorded_runs()["lease-not-protected"]).run
+        actions = [
+            *(it.action for it in run.moments),
+            *(Occur(n, ContactLost()) for n in (1, 2, 3)),
+        ]
+        actions = [each for each in actions if not is_expiry(each)]
+        for expires in (False, True):
+            moments = player.take(actions, expires_leases=expires).run.moments
+            assert any(is_expiry(each.action) for each in moments) == expires
+
+
+def is_expiry(action):
+    return isinstance(action, Occur) and isinstance(action.event, LeaseExpired)

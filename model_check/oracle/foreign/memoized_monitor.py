@@ -12,7 +12,7 @@ from functools import lru_cache
 from model_check.oracle.wire.cache import BoundedCache
 from raft_ref import NodeState
 from spec.monitor.checker import RuleChecker
-from spec.monitor.run import CheckedStep, MonitoredStep, RunMonitor
+from spec.monitor.run import MonitoredStep, RunMonitor, StepVerdicts
 from spec.observation.monitor_state import MonitorState
 
 MOST_STEPS = 1 << 13
@@ -25,7 +25,7 @@ class MemoizedMonitor(RunMonitor):
         super().__init__(initial, checker)
         self._known = _checked_steps(checker)
 
-    def _checked(self, server: MonitorState, step: MonitoredStep) -> CheckedStep:
+    def _checked(self, server: MonitorState, step: MonitoredStep) -> StepVerdicts:
         own = server.id, len(self._servers), server.state, server.evidence
         key = own, step.event, step.after, step.outputs, self._checker.reported
         if (checked := self._known.get(key)) is None:
@@ -35,5 +35,5 @@ class MemoizedMonitor(RunMonitor):
 
 
 @lru_cache(maxsize=2)
-def _checked_steps(_checker: RuleChecker) -> BoundedCache[Hashable, CheckedStep]:
+def _checked_steps(_checker: RuleChecker) -> BoundedCache[Hashable, StepVerdicts]:
     return BoundedCache(most=MOST_STEPS)
