@@ -40,10 +40,11 @@ from model_check.oracle.foreign.step import ForeignStep, outcome_of, step_in_out
 from model_check.oracle.learn.table import LocalEvent
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.setup import ForeignSetup, schedule_of
-from model_check.oracle.wire.messages import ForeignMessage
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.check import Setup
 from raft_ref import (
     Apply,
+    Members,
     NodeId,
     PersistentState,
     ReadReady,
@@ -52,10 +53,38 @@ from raft_ref import (
     RoleName,
     role_name,
 )
+from raft_ref.disk import AsyncDisk, Write
 from spec.monitor.profiles import PROFILES, Profile
 from spec.observation.observed_step import BARE_ROLES
 
 DIRECTORY = Path(__file__).with_name("findings")
+
+
+class FindingDisk(Struct):
+    """An asynchronous disk."""
+
+    durable: PersistentState
+    waiting: tuple[ForeignMessage, ...]
+    writes: list[tuple[PersistentState, list[int]]]
+    """Each with the places in `waiting` of the messages that the rules can read."""
+
+    @staticmethod
+    def of(state: ObservedState) -> FindingDisk | None:
+        """The disk of ``state``; None if it is synchronous."""
+        if state.disk is None:
+            return None
+        place = [*map(understood, state.waiting)].index
+        writes = [(each.persistent, [*map(place, each.messages)]) for each in state.disk.writes]
+        return FindingDisk(state.disk.durable, state.waiting, writes)
+
+    def added_to(self, state: ObservedState) -> ObservedState:
+        """``state`` with this disk."""
+        read = [*map(understood, self.waiting)]
+        writes = tuple(
+            Write(stored, tuple(filter(None, (read[each] for each in places))))
+            for stored, places in self.writes
+        )
+        return replace(state, disk=AsyncDisk(self.durable, writes), waiting=self.waiting)
 
 
 class FindingStep(Struct, omit_defaults=True):
@@ -71,10 +100,13 @@ class FindingStep(Struct, omit_defaults=True):
     restored: Restore | None = None
     answers: tuple[ReadReady, ...] = ()
     reads: ReadProgress = NO_READS
+    disk: FindingDisk | None = None
+    members: Members | None = None
+    """Only in a run that ends in a broken rule on members. Nothing else reads them."""
 
 
 class FindingRecord(Struct, omit_defaults=True):
-    """A run of an implementation with a synchronous disk."""
+    """A run of an implementation."""
 
     name: str
     profile: str
@@ -95,6 +127,7 @@ def finding_files() -> dict[str, Path]:
 
 def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignReplay) -> bytes:
     """The recording of a run of the implementation ``name``."""
+    needs_members = run.violation is not None and run.violation.property.startswith("MEMBERS-")
 
     def recorded(step: ForeignStep) -> FindingStep:
         return FindingStep(
@@ -108,6 +141,8 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
             step.restored,
             step.answers,
             step.state.reads,
+            FindingDisk.of(step.state),
+            step.state.members if needs_members else None,
         )
 
     recording = FindingRecord(
@@ -199,8 +234,15 @@ def _learnt(step: FindingStep, number: int) -> ForeignStep:
     """States may differ where nobody can see it, so each has the number of its step."""
     role = BARE_ROLES[step.role]
     state = ObservedState(
-        step.persistent, role, step.commit_index, fingerprint=str(number), reads=step.reads
+        step.persistent,
+        role,
+        step.commit_index,
+        fingerprint=str(number),
+        reads=step.reads,
+        members=step.members,
     )
+    if step.disk is not None:
+        state = step.disk.added_to(state)
     return ForeignStep(
         state, step.messages, step.applied, step.redirect, step.restored, step.answers
     )
