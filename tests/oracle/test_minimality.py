@@ -19,6 +19,7 @@ from model_check.oracle.guided.retaking import Retaking
 from model_check.oracle.guided.run import Run
 from model_check.oracle.guided.search import GuidedSearch
 from model_check.oracle.guided.shortening import shortened_within
+from model_check.oracle.play import campaign
 from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.player import Player
 from model_check.oracle.setup import schedule_of
@@ -65,11 +66,14 @@ def test_a_run_whose_progress_stops():
     assert [*needless(setup, confirmed(setup, shortest))] == []
 
 
-def test_a_played_run_in_which_each_action_is_followed_by_writes():
-    bug = "follower-commit-falls"
+def test_a_played_run_in_which_each_action_is_followed_by_writes(monkeypatch):
+    bug = "truncate-without-conflict"
     setup = setup_of(f"core disk=async mutant={bug}")
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
         finding = confirmed_finding(player, recorded_runs()[bug])
+        monkeypatch.setattr(campaign, "minimal_finding", lambda _player, found, *_: found)
+        as_played = confirmed_finding(player, recorded_runs()[bug])
+    assert next(needless(setup, as_played), None) is not None
     assert [*needless(setup, finding)] == []
 
 
