@@ -1,0 +1,58 @@
+"""The shipped adapter for raft-rs, and the bugs that it shows."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.support.libraries import LIBRARIES, project, run_on
+
+FILES = LIBRARIES / "raft_rs"
+
+
+def replayed(name: str, *options: str) -> tuple[int, str]:
+    done = run_on("raft-rs", "conform", "replay", FILES / f"{name}.txt", *options)
+    return done.returncode, " ".join((done.stdout + done.stderr).split())
+
+
+@pytest.mark.parametrize("options", [(), ("--option=only=",)])
+def test_the_adapter_passes_its_self_test(options: tuple[str, ...]) -> None:
+    done = run_on("raft-rs", "adapter", "test", *options)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_an_unknown_switch_is_named() -> None:
+    code, text = replayed("repeated-read", "--option=without=prevote")
+    assert code > 1
+    assert "no switch prevote; use pre_vote" in text
+
+
+@pytest.mark.parametrize(
+    ("name", "finding"),
+    [
+        ("reads-at-a-removed-leader", "violates: LinearizableReads"),
+        ("repeated-read", "violates: LinearizableReads"),
+        ("leads-a-term-twice", "violates: LogMatching"),
+        ("panics-at-a-removed-leader", "raft.rs:943: called `Option::unwrap()` on a `None` value"),
+        ("campaigns-during-a-snapshot", "unexpected error getting unapplied entries"),
+        ("forwarded-command", "violates: READ-REPLY"),
+        ("auto-leave-during-a-transfer", "at worst, the transfer fails"),
+    ],
+)
+def test_a_schedule_shows_its_finding(name: str, finding: str) -> None:
+    code, text = replayed(name)
+    assert (code, finding in text) == (1, True), text
+
+
+@pytest.mark.parametrize("name", ["reads-at-a-removed-leader", "panics-at-a-removed-leader"])
+def test_deposing_a_removed_leader_avoids_its_bugs(name: str) -> None:
+    assert replayed(name, "--option=with=step_down")[0] == 0
+
+
+def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
+    assert replayed("commits-by-pre-vote")[0] == 0
+    assert "violates: COMMIT-CLAIMED" in replayed("commits-by-pre-vote", "--profile=paper")[1]
+
+
+def test_the_bugs_show_without_raft_ref() -> None:
+    with project("raft-rs", {"tests/bugs.rs": FILES / "bugs.rs"}) as cargo:
+        assert "4 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")

@@ -1,0 +1,161 @@
+//! The bugs of raft-rs 0.7.0 on its public API, without raft-ref. A test passes if its bug exists.
+
+use protobuf::Message as _;
+use raft::{prelude::*, storage::MemStorage};
+
+type Node = RawNode<MemStorage>;
+
+fn start(id: u64, storage: MemStorage) -> Node {
+    RawNode::new(&Config::new(id), storage, &slog::Logger::root(slog::Discard, slog::o!())).unwrap()
+}
+
+#[derive(Default)]
+struct Cluster {
+    nodes: Vec<Node>,
+    in_flight: Vec<Message>,
+    reads: Vec<ReadState>,
+    /// The server whose writes reach only its cache.
+    stalled_disk: Option<u64>,
+}
+
+impl Cluster {
+    fn new(voters: &[u64], learners: &[u64]) -> Self {
+        let storage = || MemStorage::new_with_conf_state((voters.to_vec(), learners.to_vec()));
+        let nodes = voters.iter().chain(learners).map(|&id| start(id, storage())).collect();
+        Self { nodes, ..Self::default() }
+    }
+
+    fn node(&mut self, id: u64) -> &mut Node {
+        &mut self.nodes[id as usize - 1]
+    }
+
+    fn process_readies(&mut self, id: u64) {
+        let node = &mut self.nodes[id as usize - 1];
+        while node.has_ready() {
+            let mut ready = node.ready();
+            node.store().wl().append(ready.entries()).unwrap();
+            if let Some(hard_state) = ready.hs() {
+                node.store().wl().set_hardstate(hard_state.clone());
+            }
+            self.reads.extend(ready.take_read_states());
+            self.in_flight.extend(ready.take_messages());
+            if self.stalled_disk == Some(id) {
+                node.advance_append_async(ready);
+                continue;
+            }
+            self.in_flight.extend(ready.take_persisted_messages());
+            let committed = ready.take_committed_entries();
+            let mut light = node.advance_append(ready);
+            self.in_flight.extend(light.take_messages());
+            for entry in committed.iter().chain(light.committed_entries()) {
+                if entry.entry_type == EntryType::EntryConfChange {
+                    let change = ConfChange::parse_from_bytes(&entry.data).unwrap();
+                    node.apply_conf_change(&change).unwrap();
+                }
+            }
+            node.advance_apply();
+        }
+    }
+
+    /// Delivers the messages between these servers until none is left.
+    fn settle(&mut self, ids: &[u64]) {
+        loop {
+            ids.iter().for_each(|&id| self.process_readies(id));
+            let is_inside = |m: &Message| ids.contains(&m.from) && ids.contains(&m.to);
+            let Some(at) = self.in_flight.iter().position(is_inside) else { return };
+            let message = self.in_flight.remove(at);
+            let _ = self.node(message.to).step(message);
+        }
+    }
+
+    fn elect(&mut self, id: u64, reachable: &[u64]) {
+        self.node(id).campaign().unwrap();
+        self.settle(reachable);
+    }
+
+    fn remove_leader(&mut self, node_id: u64) {
+        let change_type = ConfChangeType::RemoveNode;
+        let change = ConfChange { node_id, change_type, ..Default::default() };
+        self.node(node_id).propose_conf_change(vec![], change).unwrap();
+    }
+
+    /// Proposes a command, and returns its index once it is committed.
+    fn write(&mut self, id: u64, reachable: &[u64]) -> u64 {
+        self.node(id).propose(vec![], b"kept".to_vec()).unwrap();
+        self.settle(reachable);
+        let log = &self.node(id).raft.raft_log;
+        assert_eq!(log.committed, log.last_index());
+        log.committed
+    }
+
+    /// The last message that a server has sent.
+    fn last_from(&mut self, id: u64) -> Message {
+        self.process_readies(id);
+        self.in_flight.iter().rfind(|m| m.from == id).unwrap().clone()
+    }
+
+    fn index_of_read(&mut self, id: u64, context: &[u8]) -> u64 {
+        self.process_readies(id);
+        self.reads.iter().find(|read| read.request_ctx == context).unwrap().index
+    }
+}
+
+#[test]
+fn a_removed_leader_answers_a_stale_read() {
+    let mut cluster = Cluster::new(&[1, 2], &[]);
+    cluster.elect(1, &[1, 2]);
+    cluster.remove_leader(1);
+    cluster.settle(&[1, 2]);
+    cluster.elect(2, &[2]);
+    let written = cluster.write(2, &[2]);
+    cluster.node(1).read_index(b"read".to_vec());
+    assert!(cluster.index_of_read(1, b"read") < written);
+}
+
+#[test]
+#[should_panic(expected = "called `Option::unwrap()` on a `None` value")]
+fn a_removed_leader_panics_when_it_commits() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    cluster.elect(1, &[1, 2, 3]);
+    cluster.remove_leader(1);
+    cluster.write(1, &[1, 2, 3]);
+}
+
+#[test]
+fn a_repeated_read_request_confirms_a_newer_read() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    cluster.elect(1, &[1, 2, 3]);
+    cluster.node(2).read_index(b"old".to_vec());
+    let request = cluster.last_from(2);
+    cluster.settle(&[1, 2]);
+    let heartbeat = cluster.in_flight.pop().unwrap();
+    cluster.node(3).step(heartbeat).unwrap();
+    let late_answer = cluster.last_from(3);
+
+    cluster.elect(2, &[2, 3]);
+    let written = cluster.write(2, &[2, 3]);
+    cluster.node(1).read_index(b"new".to_vec());
+    cluster.node(1).step(request).unwrap();
+    cluster.node(1).step(late_answer).unwrap();
+    assert!(cluster.index_of_read(1, b"new") < written);
+}
+
+#[test]
+fn a_learner_applies_a_command_that_its_sole_voter_has_lost() {
+    let mut cluster = Cluster::new(&[1], &[2]);
+    cluster.stalled_disk = Some(1);
+    cluster.elect(1, &[1, 2]);
+    cluster.node(1).propose(vec![], b"lost".to_vec()).unwrap();
+    cluster.settle(&[1, 2]);
+
+    // Server 1 crashes with nothing on its disk.
+    *cluster.node(1) = start(1, MemStorage::new_with_conf_state(([1], [2])));
+    cluster.stalled_disk = None;
+    cluster.elect(1, &[1, 2]);
+    let index = cluster.write(1, &[1, 2]);
+    for (id, command) in [(1, "kept"), (2, "lost")] {
+        let log = &cluster.node(id).raft.raft_log;
+        assert_eq!(log.applied, index);
+        assert_eq!(log.all_entries()[index as usize - 1].data, command);
+    }
+}
