@@ -273,7 +273,8 @@ def conform_command(options: _ConformOptions, /) -> int:
         return adapter_failed(failed, setup, sinks, github=options.github)
     failure = subject.failure
     error = None if failure is None else describe_failure(text_of_failure(setup, failure))
-    write_junit(as_junit(result, describe_finding, error))
+    if options.ladder.junit_path is not None:  # its detection power takes a second
+        write_junit(as_junit(result, describe_finding, error))
     if failure is not None and not result.faults:
         return adapter_failed(failure, setup, sinks, github=options.github)
     text = with_baseline(text_of_foreign_ladder(result, subject), result.known, known)

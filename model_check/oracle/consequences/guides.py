@@ -144,6 +144,9 @@ def known_guides(
 ) -> list[Guide]:
     """The runs of the catalogue's bugs that break one of ``rules`` first, need no other
     ``features``, and are not ``withheld``."""
+    # A smaller quorum may overlap all majorities but those after a change that its leader lacks.
+    if "COMMIT-QUORUM" in rules:
+        rules = {*rules, "MEMBERS-OWN-TERM"}
     bugs = (MUTANTS[name] for name in known_bugs(features) if name not in withheld)
     return [_known_guide(each.id) for each in bugs if each.breaks in rules]
 

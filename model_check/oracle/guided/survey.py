@@ -22,7 +22,7 @@ from model_check.oracle.guided.search import GuidedSearch
 from model_check.oracle.guided.servers import M, Servers
 from model_check.oracle.situations import Detailed
 from raft_ref import NodeState
-from spec.monitor.run import MonitoredStep
+from spec.monitor.run import MonitoredStep, RunMonitor
 
 KEPT_AFTER_KNOWN = 0.2
 """The chance that a run is kept for extension once it has met a known cause that other runs avoid.
@@ -36,7 +36,8 @@ class SurveyJudge(Judge):
     def __init__(self, servers: Servers[M], signatures: set[Signature]) -> None:
         checks = servers.checks
         checker = replace(checks.checker, ignored=checks.checker.ignored - servers.setup.ignored)
-        super().__init__(replace(checks, checker=checker), servers.initial)
+        # Too few steps of random runs recur for a monitor that remembers its verdicts.
+        super().__init__(replace(checks, checker=checker, monitor=RunMonitor), servers.initial)
         self.broken = self.earlier = frozenset[str]()
         """The rules that the run has broken; and those before the last step with a violation."""
         self.names: Sequence[str] = ()
