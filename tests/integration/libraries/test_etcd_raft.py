@@ -36,6 +36,10 @@ def test_the_adapter_passes_its_self_test(library: str, off: str) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def test_a_joint_configuration_is_left_with_either_transition() -> None:
+    assert report_on(NEW, "conform", "replay", FILES / "joint.txt")["verdict"] == "played"
+
+
 def test_the_adapter_has_the_options_of_its_manifest() -> None:
     known = re.search(r"no option other; there are ([\w, ]+)", refusal_of(other="1"))[1]
     assert {*known.split(", ")} == {*choose(NEW).library.options}

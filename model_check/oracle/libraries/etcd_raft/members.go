@@ -36,14 +36,23 @@ func (s *server) change(wanted Members) {
 	checkStep(s.node.ProposeConfChange(change))
 }
 
+// jointTransition varies with the server and the change, so that each kind occurs.
 func (s *server) jointTransition(changes int) pb.ConfChangeTransition {
 	switch {
-	case !s.autoLeaves:
+	case !s.autoLeaves || (int(s.config.ID)+changes)%2 == 1:
 		return pb.ConfChangeTransitionJointExplicit
 	case changes == 1:
 		return pb.ConfChangeTransitionJointImplicit
 	}
 	return pb.ConfChangeTransitionAuto
+}
+
+// leaveExplicitJoint ends a joint configuration that the library leaves to the application.
+func (s *server) leaveExplicitJoint() {
+	conf, last := s.machine.conf, s.inMemory().membersAt(math.MaxUint64)
+	if len(conf.VotersOutgoing) > 0 && !get(conf.AutoLeave) && len(last.Outgoing) > 0 {
+		checkStep(s.node.ProposeConfChange(&pb.ConfChangeV2{}))
+	}
 }
 
 // placeOf returns the kind of change that gives a server its place among these members.

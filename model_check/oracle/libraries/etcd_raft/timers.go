@@ -30,7 +30,15 @@ func (s *server) heartbeatTimeout() {
 	}
 	s.node.Tick()
 	*s.electionElapsed() = 0
-	// A snapshot that was sent in full may still be lost, so either report is true of an unanswered one.
+	s.reportSnapshots()
+	if s.autoLeaves {
+		s.leaveExplicitJoint()
+	}
+}
+
+// reportSnapshots ends the wait for unanswered snapshots. One that was sent in full may still be lost,
+// so either report is true.
+func (s *server) reportSnapshots() {
 	status := raft.SnapshotFailure
 	if s.config.ID%2 == 0 {
 		status = raft.SnapshotFinish
