@@ -14,7 +14,7 @@ from tempfile import mkdtemp
 
 import click
 
-from model_check.cli.options.verbose import is_verbose
+from model_check.cli.verbose import is_verbose
 from model_check.kernel.user_cache import user_cache
 from model_check.present.text.answer import ShortAnswer
 from model_check.present.text.layout import INDENT, WIDTH, command_lines, fitted_answer

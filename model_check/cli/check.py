@@ -38,7 +38,6 @@ from model_check.cli.options.settings import (
     settings_field,
 )
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import (
     STARTING,
     live_progress,
@@ -46,6 +45,7 @@ from model_check.cli.output import (
     usable,
     write_json,
 )
+from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
 from model_check.kernel.means import Means

@@ -42,10 +42,10 @@ from model_check.cli.options.settings import (
     settings_field,
 )
 from model_check.cli.options.usage import given
-from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import STARTING, live_progress, live_status, require_writable
 from model_check.cli.saving import prepare_saving, save_findings
 from model_check.cli.sinks import Sinks
+from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of

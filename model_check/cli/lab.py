@@ -13,8 +13,8 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, readable, require_writable, usable, write_json
+from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.wiretap.corrections import read_corrections
 from model_check.wiretap.lab.answer import lab_answer

@@ -21,9 +21,9 @@ from model_check.cli.options.groups import (
     pass_options,
 )
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.options.verbose import is_verbose
 from model_check.cli.output import described_bar, prepare_explorer, require_writable, usable
 from model_check.cli.spreading import Spreading
+from model_check.cli.verbose import is_verbose
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.machine import cores

@@ -13,8 +13,8 @@ from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import json_option, note_hidden
-from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.linearizability.check import MOST_STATES, SearchBudget
 from model_check.linearizability.files import HistoryFile, find_runs, read_history

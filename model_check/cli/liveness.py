@@ -25,9 +25,9 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.settings import settings_field
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.options.verbose import is_verbose, verbose_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.spreading import Spreading
+from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.kernel.explore import Budget
 from model_check.kernel.option import options_of
 from model_check.liveness import text

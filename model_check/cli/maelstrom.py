@@ -13,8 +13,8 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import json_option
 from model_check.cli.options.values import CountOption, DurationOption
-from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
 from model_check.wiretap.maelstrom.answer import maelstrom_answer
 from model_check.wiretap.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromPlan, judge_nodes

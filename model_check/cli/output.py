@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, TypeVar
 import click
 
 from model_check.cli.adjustments import adjustments
-from model_check.cli.options.verbose import is_verbose
+from model_check.cli.verbose import is_verbose
 from model_check.kernel.deadline import COMPILING, RESUMING, Deadline, enforced
 from raft_ref.files.text import shortened
 

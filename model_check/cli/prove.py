@@ -13,7 +13,6 @@ from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option, only_known
-from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.prove_core import (
     SolverChoice,
@@ -29,6 +28,7 @@ from model_check.cli.prove_core import (
     subject_of,
 )
 from model_check.cli.subcommands import subcommand_follows
+from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.proof.core.answer import theorem_answer
 from model_check.proof.core.scope import FIXED_FEATURES, PROVED_FEATURES

@@ -12,8 +12,8 @@ from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
-from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline
 from model_check.proof.core.answer import core_answer
 from model_check.proof.core.path_questions import (

@@ -17,9 +17,9 @@ from model_check.cli.options.groups import (
     pass_options,
 )
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import readable
 from model_check.cli.sinks import Sinks
+from model_check.cli.verbose import verbose_option
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule

@@ -18,8 +18,8 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, json_option
 from model_check.cli.options.profile import profile_option
 from model_check.cli.options.usage import given
-from model_check.cli.options.verbose import verbose_option
 from model_check.cli.output import live_bar, require_writable, write_json
+from model_check.cli.verbose import verbose_option
 from model_check.compat.files.traces import with_note_on_claims
 from model_check.kernel.deadline import enforced
 from model_check.oracle.traces.fallbacks import judge_with_fallbacks

@@ -205,7 +205,8 @@ def _limits(result: Climb[F]) -> Iterator[AnswerRow]:
         yield "limits", f"no proof: such a search finds {found} of {found + missed} known bugs"
     elif result.left:
         why = result.stopped_by or "a finding"
-        yield "limits", f"{len(result.left)} of {len(result.planned)} searches stopped by {why}"
+        left = f"{len(result.left)} of {len(result.planned)}"
+        yield "limits", f"{left} searches not finished: stopped by {why}"
     reasons = (it.incomplete if it.is_skipped else it.remark for it in result.results)
     for reason, number in Counter(filter(None, reasons)).items():
         yield "limits", f"{count(number, 'search', 'searches')}: {plain(reason)}"

@@ -220,16 +220,14 @@ def test_what_was_not_asked_is_told_and_not_explained(capsys: pytest.CaptureFixt
     assert "counterexample" not in out
 
 
-def test_without_z3_no_counterexample_is_looked_for(
-    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_without_z3_no_counterexample_is_looked_for(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         command, "missing", lambda solvers: [each for each in solvers if each == "z3"]
     )
     question = ProofQuestion("a", "lemma", "", "a", "", "")
     proof = ProofResult((question.result("cvc5", "unknown", attempts=1),), 1, 0.1)
-    command._show_counterexample(proof, Theory(), Deadline())
-    assert "z3 would search for a counterexample" in capsys.readouterr().out
+    lines = command._counterexample_lines(proof, Theory(), Deadline())
+    assert "z3 would search for a counterexample" in "".join(lines)
 
 
 def test_what_follows_from_other_rules_is_proved_without_the_one_that_says_it() -> None:
