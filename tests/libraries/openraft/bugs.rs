@@ -71,7 +71,9 @@ async fn the_log_is_purged_before_the_snapshot_is_stored() {
 
     store.data().installs_slowly = false;
     cluster.start(3).await;
-    cluster.elect(2).await;
+    pass(1000).await;
+    cluster.raft(3).trigger().elect().await.unwrap();
+    pass(1).await;
     let state = cluster.raft(3).metrics().borrow().running_state.clone();
     assert!(matches!(state, Err(Fatal::StorageError(_))), "{state:?}");
 }
@@ -88,4 +90,23 @@ async fn a_restarted_leader_reads_a_reverted_state_machine() {
     cluster.start(1).await;
     cluster.raft(1).ensure_linearizable().await.unwrap();
     assert_eq!(cluster.applied(1), "");
+}
+
+#[tokio::test(start_paused = true)]
+async fn nobody_is_elected_after_a_leader_restarts_during_its_removal() {
+    let cluster = Cluster::new(2, 2).await;
+    cluster.connect(|_, _, last_entry| last_entry < 3);
+    let first = cluster.raft(1);
+    tokio::spawn(async move { first.change_membership([2], false).await });
+    pass(1).await;
+    cluster.raft(1).shutdown().await.unwrap();
+    cluster.start(1).await;
+
+    cluster.connect(|_, _, _| true);
+    for id in [1, 2] {
+        cluster.raft(id).runtime_config().tick(true);
+    }
+    pass(60_000).await;
+    assert!(cluster.raft(2).metrics().borrow().current_term > 10);
+    assert!(!cluster.write(1, "a").await && !cluster.write(2, "a").await);
 }

@@ -26,6 +26,7 @@ def test_the_adapter_passes_its_self_test(off: tuple[str, ...]) -> None:
         ("joint-left-both-ways", "violates: LeaderCompleteness"),
         ("purge-before-snapshot", "Raft::new fails"),
         ("read-after-restart", "violates: LinearizableReads"),
+        ("removed-leader-restarts", "violates: Progress"),
     ],
 )
 def test_a_known_bug_is_replayed(name: str, finding: str) -> None:
@@ -44,4 +45,4 @@ def test_the_bugs_show_without_raft_ref(tmp_path: Path) -> None:
     require_tools("openraft")
     command = ["cargo", "test", "--locked", f"--target-dir={tmp_path}"]
     done = subprocess.run(command, cwd=RUNS, capture_output=True, text=True, check=False)  # noqa: S603
-    assert "4 passed; 0 failed" in done.stdout, done.stdout + done.stderr
+    assert "5 passed; 0 failed" in done.stdout, done.stdout + done.stderr
