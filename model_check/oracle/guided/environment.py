@@ -26,11 +26,14 @@ from raft_ref import (
     Leader,
     NodeId,
     QuorumCheck,
+    ReadRequest,
+    Receive,
     Restart,
     TransferRequest,
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
+from raft_ref.messages import ReadIndex
 from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
 
@@ -40,6 +43,8 @@ LONGEST_TAIL = 6
 """A server with so many uncommitted entries rarely gets a request: more only cost time."""
 RARE = 2
 """A step whose situation has occurred less often is worth interrupting a run for."""
+RESENT, MOST_RESENT = 0.3, 6
+"""The chance that old messages are resent after a read begins, and their number."""
 
 _OF_LEADERS = "heartbeat", "read", "compact", "change", "transfer"
 
@@ -68,6 +73,8 @@ class Environment(Generic[M]):
         self._aimed: tuple[NodeId, Reaction] | None = None
         self._watched: NodeId | None = None
         """The server that has just had a moment, or taken a rare step."""
+        self._resent: tuple[Sending[M], ...] = ()
+        """Delivered messages that arrive again next."""
         self._failed_elections = 0
         self.set_rates(rates)
 
@@ -86,13 +93,8 @@ class Environment(Generic[M]):
     def moves(self) -> Iterator[RunMove[M]]:
         """The next few moves; perhaps none. Take each before asking for the next."""
         run, rates, draw = self.run, self._rates, self._chance.random
-        if self._watched is not None:
-            node, self._watched = self._watched, None
-            if rare := self._rare_move(node):
-                return self._followed_up(rare)
-        if self._aimed is not None:
-            aimed, self._aimed = self._aimed, None
-            return self._react(*aimed)
+        if (planned := self._planned()) is not None:
+            return planned
         writing = [node for node, each in enumerate(run.stances, 1) if "write" in each.pending]
         if writing and draw() < rates.writing:
             return run.moves_for(self._chance.choice(writing), WriteCompleted())
@@ -112,11 +114,27 @@ class Environment(Generic[M]):
             return self._elect()
         return self._happen(self._chance.choices(self._happenings, cum_weights=self._weights)[0])
 
+    def _planned(self) -> Iterator[RunMove[M]] | None:
+        """The moves that `notice` has prepared, if any."""
+        if self._resent:
+            resent, self._resent = self._resent, ()
+            return map(_delivery, resent)
+        if self._watched is not None:
+            node, self._watched = self._watched, None
+            if rare := self._rare_move(node):
+                return self._followed_up(rare)
+        if self._aimed is not None:
+            aimed, self._aimed = self._aimed, None
+            return self._react(*aimed)
+        return None
+
     def notice(self, step: MonitoredStep, count: float) -> None:
         """Aim the next move at the server of ``step``, if it has done something for that. Steps
         like it have occurred ``count`` times before."""
         if step.after is step.before:
             return
+        if isinstance(step.event, ReadRequest) and isinstance(step.after.role, Leader):
+            self._resend(step.node)
         moments = [*self._moments(step)]
         if (moments or count < RARE) and self._chance.random() < self._rates.curiosity:
             self._watched = step.node
@@ -315,6 +333,23 @@ class Environment(Generic[M]):
         for old in filter(None, (run.delayed, run.delivered or run.deliverable())):
             drawn += chance.choices(old[-chance.choice((6, 20, 60, len(old))) :], k=count // 2)
         return [*map(_delivery, drawn)]
+
+    def _resend(self, leader: NodeId) -> None:
+        """Perhaps let a follower's request and the messages after it arrive again, in order, as
+        from a transport that reconnects. Single repetitions hardly ever make up a whole exchange.
+        """
+        run = self.run
+        if run.servers.is_transparent:  # the reads of a core are explored within bounds
+            return
+        inbox = [each for each in run.delivered if each.link[1] == leader]
+        arrivals = enumerate(each.arrival for each in inbox)
+        starts = [
+            at
+            for at, it in arrivals
+            if isinstance(it, Receive) and isinstance(it.message, ReadIndex)
+        ]
+        if starts and self._chance.random() < RESENT:
+            self._resent = tuple(inbox[self._chance.choice(starts[-3:]) :][:MOST_RESENT])
 
     def _companions(self) -> int:
         """How many servers are cut off together with one; the others remain a majority."""
