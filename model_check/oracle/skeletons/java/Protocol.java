@@ -44,6 +44,7 @@ final class Protocol {
     final List<String> reports = new ArrayList<>();
     final List<String> features = new ArrayList<>();
     final List<String> requires = new ArrayList<>();
+    final List<String> harmlessKinds = new ArrayList<>();
     private final String name;
     private final IntFunction<Server> newServer;
 
@@ -241,7 +242,8 @@ final class Protocol {
     }
     return fields("name", adapter.name, "unobservable", adapter.unobservable,
         "unsupported", adapter.unsupported, "reports", adapter.reports,
-        "features", adapter.features, "requires", adapter.requires, "states", states);
+        "features", adapter.features, "requires", adapter.requires,
+        "harmless_kinds", adapter.harmlessKinds, "states", states);
   }
 
   private Map<String, Object> step(Request request) {

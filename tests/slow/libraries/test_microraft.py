@@ -1,0 +1,74 @@
+"""The shipped adapter for MicroRaft, and the bugs that it shows."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from model_check.oracle.libraries.catalogue import choose
+from model_check.oracle.libraries.maven import Maven
+from tests.support.libraries import LIBRARIES, adapter_command, report_on, run_on
+
+NAME = "microraft"
+FILES = LIBRARIES / NAME
+FEATURES = ("transfer", "snapshots", "membership", "reads", "slow_disk")
+
+
+@pytest.mark.parametrize("off", [(), FEATURES])
+def test_the_adapter_passes_its_test(off: tuple[str, ...]) -> None:
+    done = run_on(NAME, "adapter", "test", *(f"--option={each}=false" for each in off))
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("option", ["reads", "batch_size"])
+def test_a_bad_value_is_refused(option: str) -> None:
+    done = run_on(NAME, "adapter", "test", f"--option={option}=0")
+    assert done.returncode != 0
+    assert f"option {option} must be" in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("schedule", sorted(FILES.glob("*.txt")), ids=lambda path: path.stem)
+def test_a_schedule_shows_the_finding_that_it_names(schedule: Path) -> None:
+    named = schedule.read_text("utf-8").removeprefix("# ").partition(":")[0]
+    assert report_on(NAME, "conform", "replay", schedule)["finding"]["property"] == named
+
+
+@pytest.mark.parametrize(("membership", "start"), [("false", "played"), ("true", "violates")])
+def test_half_of_the_voters_may_commit_only_if_they_never_change(
+    membership: str, start: str, tmp_path: Path
+) -> None:
+    (schedule := tmp_path / "run.txt").write_text("servers 4\ntimeout 1\nsettle\n")
+    done = run_on(NAME, "conform", "replay", schedule, f"--option=membership={membership}")
+    assert done.stdout.startswith(start), done.stdout + done.stderr
+    assert "COMMIT-QUORUM" in done.stdout.splitlines()[0]
+
+
+def output_of(tool: str, *arguments: str | Path) -> str:
+    command = [Maven.find_tool(tool), *arguments]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def compiled(sources: Path, output: Path) -> str:
+    """Compile without a warning, and return the class path."""
+    command = adapter_command(NAME)
+    paths = f"{output}{os.pathsep}{command[command.index('-cp') + 1]}"
+    output_of("javac", "-Xlint:all", "-Werror", "-cp", paths, "-d", output, *sources.glob("*.java"))
+    return paths
+
+
+def test_the_adapter_compiles_without_warnings(tmp_path: Path) -> None:
+    compiled(choose(NAME).library.directory, tmp_path)
+    assert (tmp_path / "Adapter.class").exists()
+
+
+def test_the_safety_bugs_show_on_the_public_api(tmp_path: Path) -> None:
+    assert output_of("java", "-cp", compiled(FILES, tmp_path), "SafetyBugs").splitlines() == [
+        "half quorum: at 3, S4 applied x and S2 no-op",
+        "own vote: S3 follows S2 in term 2, and S4 follows S1 in term 2",
+        "suffix: a snapshot of term 2 precedes an entry of term 1",
+    ]
