@@ -110,16 +110,18 @@ def test_a_schedule_on_a_control(
 def test_a_ladder_combines_what_its_workers_have_cleared() -> None:
     acks = RungFault(("ACK-CONFIRMED",), 3, ACKS)
     stays = RungFault(("REMOVED-LEADER",), 3, "removed-leader-stays")
-    half = RungFault(("COMMIT-QUORUM",), 3, "half-commits")
+    empty = RungFault(("FOLLOWER-SPLICE-CONFLICT",), 3, "empty-request-truncates")
     subject, faults = Prepared(), []
-    for fault in (acks, stays, half):
+    for fault in (acks, stays, empty):
         copy = Prepared()
         assert copy.clears(fault)
         faults += subject.adopted(RungResult(rung=PLAIN[0]), copy).faults
-    assert (subject.profile.name, faults) == (f"{ACKS}+removed-leader-stays", [half])
+    assert (subject.profile.name, faults) == (f"{ACKS}+removed-leader-stays", [empty])
     (note,) = notes_on_uncombined(subject)
-    assert note.startswith("note: COMMIT-QUORUM is broken in a way that is known to be safe")
-    assert f'includes = ["{ACKS}", "half-commits"]' in note
+    assert note.startswith(
+        "note: FOLLOWER-SPLICE-CONFLICT is broken in a way that is known to be safe"
+    )
+    assert f'includes = ["{ACKS}", "empty-request-truncates"]' in note
 
 
 @pytest.fixture

@@ -98,7 +98,7 @@ def test_a_departure_comes_with_the_promises_beside_which_it_was_explored() -> N
 
 
 def test_nothing_is_chosen_that_was_not_explored() -> None:
-    assert chosen("half-commits", ACKS) is None
+    assert chosen("half-commits", "commits-what-all-hold") is None
     assert chosen("commits-what-all-hold", features=frozenset({"single_server_changes"})) is None
     assert chosen("sole-voter-commits-older-entries", features=MEMBERSHIP) is None
     assert chosen("half-commits", features=MEMBERSHIP) is None
