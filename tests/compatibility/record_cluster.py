@@ -126,7 +126,9 @@ def described(storage, machine):
         for each in state.log.between(0, state.log.last_index)
     ]
     replies = [
-        getattr(reply, "code", repr(reply)) for _, text in entries for reply in machine.apply(text)
+        getattr(reply, "code", repr(reply))
+        for _, text in entries
+        for reply in machine.apply(text or "")
     ]
     return {
         "term": state.current_term,
@@ -177,7 +179,7 @@ def record_run(directory):
         assert replies_to(leader.settings.client, [[w.encode() for w in call]]) == [":1\r\n"]
         killed.kill()
         with socket.create_connection(leader.settings.client) as server:
-            server.sendall(packed([b"GET", b"uncommitted"]))
+            server.sendall(packed([b"DEL", b"uncommitted"]))
             trace = leader.settings.trace_path  # written after the entry is durable
             local.wait_for(lambda: b"uncommitted" in trace.read_bytes(), "the entry")
             leader.kill()

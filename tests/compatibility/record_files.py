@@ -48,7 +48,7 @@ OPENING = [
     "vectors check vectors",
 ]
 WRITING_SINCE_2B9D725 = [
-    "check --mutant vote-not-persisted --budget 20s --stop-at-first --json ladder.report",
+    "check --mutant vote-not-persisted --workers 1 --stop-at-first --json ladder.report",
     f"{PLAY} --option bug=forgets-vote --save-schedule played.schedule {ADAPTER}",
     "check --servers 2 --restarts --workers 1 --checkpoint checkpoint --max-states 50",
 ]

@@ -478,7 +478,10 @@ def test_a_server_with_a_wrong_certificate_is_refused(
         async with started(settings) as one, started(other_settings) as other:
             one.transport.send(2, frame(1))
             other.transport.send(1, frame(2))
-            await asyncio.sleep(0.4)
+            for _ in range(25):
+                await asyncio.sleep(0.4)
+                if all(is_logged(caplog, each) for each in INTRUDERS[intruder]):
+                    break
             assert other.received == []
             assert refusals(one) + refusals(other) > 0
 
