@@ -406,4 +406,6 @@ MOVED: dict[str, Homes] = {
         "model_check.raft.mutants.leaders",
     ),
     "model_check.raft.mutants.controls": "model_check.raft.mutants.log_controls",
+    # --- after fe6c759 ---
+    "model_check.oracle.guided.situations": "model_check.oracle.situations",
 }

@@ -380,7 +380,7 @@ def _can_subclass(line):
 def _shown(value):
     """A default, in a form that is the same in every process, and after a class has grown."""
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        fields = ((each, getattr(value, each.name)) for each in dataclasses.fields(value))
+        fields = ((it, getattr(value, it.name)) for it in dataclasses.fields(value) if it.init)
         changed = [f"{each.name}={_shown(now)}" for each, now in fields if now != each.default]
         return f"({', '.join(changed)})" if changed else "its defaults"
     if isinstance(value, list | tuple):
