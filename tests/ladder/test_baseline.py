@@ -192,3 +192,10 @@ def test_a_search_for_consequences_may_meet_another_cause():
         culprits.add(each)
     assert {*culprits.of(removed)} == {"READ-CONFIRMED"} != {*culprits.of(repeated)}
     assert culprits.of(other_way) == ("VOTE-ONCE",)
+
+
+def test_a_run_with_the_conditions_of_two_causes_joins_only_one():
+    needs = "duplicate ReadIndex", "leader without a vote"
+    both = signature("READ-LEADER", *needs)
+    culprits = Culprits([both, *(signature("READ-CONFIRMED", each) for each in needs)])
+    assert {*culprits.of(both)} == {"READ-LEADER", "READ-CONFIRMED"}

@@ -44,6 +44,17 @@ _UNUSUAL = frozenset(
         *(DUPLICATE + each for each in ("ReadIndex", "ReadIndexReply", "TimeoutNow")),
     }
 )
+OF_ELECTIONS = frozenset(
+    {
+        RESTART,
+        TRANSFER,
+        *(
+            DUPLICATE + each
+            for each in ("PreVote", "PreVoteReply", "RequestVote", "RequestVoteReply")
+        ),
+    }
+)
+"""Shortcuts to a new leader, which shortened runs tend to keep."""
 
 
 def unusual(conditions: Iterable[str]) -> frozenset[str]:

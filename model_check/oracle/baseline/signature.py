@@ -7,7 +7,14 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from model_check.oracle.baseline.conditions import OF_STEPS, essential, unusual, without_background
+from model_check.kernel.monitor import TOTALITY
+from model_check.oracle.baseline.conditions import (
+    OF_ELECTIONS,
+    OF_STEPS,
+    essential,
+    unusual,
+    without_background,
+)
 
 ENOUGH = 12
 """A kind of step counts as a condition once violations with this many histories all had it."""
@@ -65,6 +72,8 @@ class Signature:
             alike = filter(replace(wider, needs=rare).covers, observed)
             needs = self.needs.intersection(*(each.needs for each in alike))
             wider = replace(wider, needs=without_background(needs))
+        elif self.violates == TOTALITY and essential(self.needs - OF_ELECTIONS):
+            wider = replace(wider, needs=self.needs - OF_ELECTIONS)  # its text says enough
         similar = [self, *filter(wider.covers, observed)]
         most = {"role": 1} if essential(self.needs) else {"role": 1, "event": MOST_EVENTS}
         if len({each.needs for each in similar}) >= ENOUGH:

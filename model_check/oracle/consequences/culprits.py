@@ -42,7 +42,10 @@ class Culprits:
         cause = min(fitting or own, key=lambda each: len(each.needs - needs), default=None)
         if cause is None:
             return (name,)
-        alike = (it for it in self._related(name) if unusual(it.needs) == unusual(cause.needs))
+        # A run with two unusual conditions mostly needs just one, and must not join two causes.
+        shared = (it.needs for it in self._related(name) if it.needs <= cause.needs)
+        least = min(shared, key=len, default=None)
+        alike = (each for each in self._related(name) if each.needs == least)
         return self._name(name, cause), *(self._name(each.violates, each) for each in alike)
 
     def rivals(self, culprits: Collection[str]) -> list[Signature]:

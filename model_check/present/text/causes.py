@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.adapter.process import NO_ANSWER
-from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE, essential
+from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE, essential, unusual
 from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost
 from model_check.oracle.describe import AnyReplay
 from model_check.oracle.foreign.step import kind_of_failure
@@ -87,12 +87,14 @@ class ExplainedRun:
         else:
             parts = [self.harm, f"breaks {rules}" if rules else title]
         needs = self._needs()
+        # A shortened run may have a restart or a snapshot where something else would do.
+        label = "needs" if self.cost and len(unusual(self.cost.needs)) == 1 else "seen with"
         details = "; ".join(filter(None, parts[1:]))
         return AnswerCause(
             severity=severity_of(names, self.harmful),
             title=title,
-            summary=f"{parts[0]}{needs and f' (needs {needs})'}: {details}",
-            rows=[*self._rows(), ("needs", needs), ("harm", self._search())],
+            summary=f"{parts[0]}{needs and f' ({label} {needs})'}: {details}",
+            rows=[*self._rows(), (label, needs), ("harm", self._search())],
             steps=story(self.run, self.breach, self._marks()),
         )
 
