@@ -72,3 +72,11 @@ def test_the_safety_bugs_show_on_the_public_api(tmp_path: Path) -> None:
         "own vote: S3 follows S2 in term 2, and S4 follows S1 in term 2",
         "suffix: a snapshot of term 2 precedes an entry of term 1",
     ]
+
+
+def test_only_its_timeout_abandons_a_transfer(tmp_path: Path) -> None:
+    (schedule := tmp_path / "run.txt").write_text(
+        "timeout 1\nsettle\ntransfer 1 -> 2\nheartbeat 1 x6\nrequest 1\nexpect last 1 = 1\n"
+        "transfer-timeout 1\nrequest 1\nexpect last 1 = 2\n"
+    )
+    assert report_on(NAME, "conform", "replay", schedule)["verdict"] == "played"

@@ -54,7 +54,7 @@ final class Adapter implements Protocol.Server {
       if (event.type.equals("restart")) start();
       else if (event.type.equals("persist")) persist();
       else if (!isShutDown()) dispatch(event);
-      timers.noteRole();
+      timers.afterEvent();
       while (!settings.slowDisk && isWriting()) persist();
     });
   }
@@ -72,7 +72,7 @@ final class Adapter implements Protocol.Server {
     node = (RaftNodeImpl) builder.build();
     timers = new Timers(node, executor, clock);
     node.start();
-    timers.noteRole();
+    timers.afterEvent();
     out.restored = null; // only a leader's snapshot is reported
   }
 

@@ -19,6 +19,7 @@ final class Timers {
   private final ManualClock clock;
   private final long periodSeconds, timeoutSeconds;
   private boolean leads;
+  private int transferRetries;
 
   Timers(RaftNodeImpl node, SteppedExecutor executor, ManualClock clock) {
     this.executor = executor;
@@ -35,7 +36,6 @@ final class Timers {
   void electionTimeout() {
     if (leads) return;
     contactLost();
-    executor.fire(TransferLeadershipTask.class); // left over from its leadership
     if (state.role() == RaftRole.CANDIDATE) executor.fire(LeaderElectionTimeoutTask.class);
     else if (state.preCandidateState() != null) executor.fire(PreVoteTimeoutTask.class);
     else executor.fire(HeartbeatTask.class);
@@ -48,7 +48,12 @@ final class Timers {
       executor.fire(LeaderBackoffResetTask.class);
     }
     executor.fire(HeartbeatTask.class);
-    executor.fire(TransferLeadershipTask.class);
+    // The last retry abandons the transfer, and so belongs to transferTimeout.
+    boolean isLast = (transferRetries + 2) * periodSeconds >= timeoutSeconds;
+    if (state.leadershipTransferState() != null && !isLast) {
+      transferRetries++;
+      executor.fire(TransferLeadershipTask.class);
+    }
   }
 
   /** Half a timeout passes, so only the answers since the previous check are recent enough. */
@@ -58,11 +63,13 @@ final class Timers {
     executor.fire(HeartbeatTask.class);
   }
 
-  /** An election counts as an answer of all followers, which must be too old at the first check. */
-  void noteRole() {
+  void afterEvent() {
     boolean led = leads;
     leads = state.role() == RaftRole.LEADER;
+    // An election counts as an answer of all followers, which must be too old at the first check.
     if (leads && !led) passHalfTimeout();
+    if (led && !leads) executor.fire(TransferLeadershipTask.class); // it finds nothing to do
+    if (state.leadershipTransferState() == null) transferRetries = 0;
   }
 
   /** A transfer ends when it has used up its attempts. */
