@@ -44,7 +44,7 @@ from raft_ref.cluster.server.frames import (
 )
 from raft_ref.cluster.server.replies import Reply
 from raft_ref.config import Config
-from raft_ref.messages import InstallSnapshot, Message
+from raft_ref.messages import InstallSnapshot, Message, PreVote, PreVoteReply
 from raft_ref.schema import (
     Array,
     Kind,
@@ -152,7 +152,7 @@ def _members(found: _Members | None) -> Members | None:
     return Members(found.voters, found.outgoing, found.learners) if found else None
 
 
-_NEVER_SET = {(InstallSnapshot, "round")}
+_NEVER_SET = {(InstallSnapshot, "round"), (PreVote, "committed"), (PreVoteReply, "committed")}
 """The core leaves these fields at their defaults, and the protocol has no place for them."""
 
 
