@@ -6,7 +6,9 @@ import shlex
 from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
+from typing import cast
 
+from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.pages.captions import alarms_of
 from model_check.pages.diagram import diagram
@@ -58,7 +60,7 @@ def _actions(
 ) -> Iterator[tuple[RunRow, str, tuple[str, ...]]]:
     """For each action: what happened, the fields that the server showed after it, and what is wrong
     with it."""
-    run, alarms = finding.run, alarms_of(finding.run, finding.breach)
+    run, alarms = cast(ForeignReplay, finding.run), alarms_of(finding.run, finding.breach)
     for number, (moment, row) in enumerate(zip(run.moments, rows_of(run), strict=True), start=1):
         then = "" if moment.outcome is None else describe_state(moment.outcome.state, hidden)
         yield row, then, alarms.get(number, ())

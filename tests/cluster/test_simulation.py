@@ -94,7 +94,7 @@ def test_the_config_for_settled_members_changes_no_step(monkeypatch: pytest.Monk
         return other
 
     monkeypatch.setattr(SettledMembers, "config_for", comparing)
-    assert not simulate(0, replace(EVERYTHING, traces=False)).errors
+    assert not simulate(1, replace(EVERYTHING, traces=False)).errors
     assert len(compared) > 100
     assert all(compared)
 

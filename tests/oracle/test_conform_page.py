@@ -154,7 +154,7 @@ def test_the_step_and_the_message_that_break_the_rule_are_marked(explored: Judge
     assert page.having("path", "alarming") == 2
     # In the list of causes, the decisive steps, both diagrams, and the table.
     assert page.text.count("breaks VOTE-UP-TO-DATE") == 5
-    assert page.text.count("violates LeaderCompleteness") == 3
+    assert page.text.count("violates LeaderCompleteness") == 4
 
 
 def test_the_actions_and_the_last_states_are_shown(explored: Judgement) -> None:

@@ -248,7 +248,7 @@ BUGS: dict[str, Bug] = {
     "snapshot lacks sessions": Bug("NOSESSION", SnapshotLacksSessions, scale=EVERYTHING),
     "snapshot is not atomic": Bug("stores differ|got Count", SnapshotIsNotAtomic, scale=EVERYTHING),
     "snapshot is not synced": Bug(
-        "DamagedSnapshot|FileNotFound", new_driver=SnapshotIsNotSynced, scale=EVERYTHING
+        "DamagedSnapshot|FileNotFound", new_driver=SnapshotIsNotSynced, scale=EVERYTHING, since=6
     ),
     "snapshot lacks members": Bug(
         "SNAPSHOT-MEMBERS|RESTART-LOG", new_driver=SnapshotLacksMembers, scale=EVERYTHING

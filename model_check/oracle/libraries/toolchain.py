@@ -25,7 +25,7 @@ DEEPEST_PACKAGE = 3
 class CompileError(LibraryError):
     """The build failed, but may succeed with the adapter's files for another API."""
 
-    def __init__(self, message: str, output: str) -> None:
+    def __init__(self, message: str, output: str = "") -> None:
         super().__init__(message)
         self.output = output
 

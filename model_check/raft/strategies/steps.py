@@ -126,7 +126,7 @@ def _messages(
     if kind is RequestVoteReply:
         return RequestVoteReply(**common, vote_granted=draw(st.booleans()), committed=None)
     if kind is PreVoteReply:
-        return PreVoteReply(**common, vote_granted=draw(st.booleans()))
+        return PreVoteReply(**common, vote_granted=draw(st.booleans()), committed=None)
     if kind in (TimeoutNow, ReadIndex, ReadIndexReply):
         numbers = {"id": st.integers(1, MAX_ROUND), "index": indexes}
         own = {each.name: numbers[each.name] for each in fields(kind) if each.name in numbers}
@@ -159,7 +159,7 @@ def _messages(
             committed=None,
         )
     if kind is PreVote:
-        return PreVote(**common, last_log_index=index, last_log_term=index_term)
+        return PreVote(**common, last_log_index=index, last_log_term=index_term, committed=None)
     some = draw(with_noops(config, draw(runs_of_entries(index_term, term, max_length))))
     return AppendEntries(
         **common,
