@@ -147,10 +147,9 @@ class CheckOptions:
         callback=_mutant,
         is_eager=True,  # before the options whose defaults it changes
         metavar="ID|FILE.py:FUNCTION",
-        help="Explore the core with a bug: one of raft-ref mutants list, with the bounds that show "
-        "it, or with --depth on the ladder; or with a function of your own in place of the "
-        "function of the core that has the same name (raft-ref rules names the function that obeys "
-        "each rule).",
+        help="Explore the core with a bug. An ID from raft-ref mutants list sets bounds that show "
+        "the bug, unless --depth is given. Your own FUNCTION replaces the core's function of that "
+        "name; raft-ref rules names the function for each rule.",
     )
     without: str | None = option_field(
         "--without",

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from model_check.cli.answers import show_answer
 from model_check.cli.exit_codes import exit_code
 from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
 from model_check.cli.output import (
@@ -13,11 +14,13 @@ from model_check.cli.output import (
     require_writable,
     write_json,
 )
+from model_check.cli.verbose import verbose_option
 from model_check.kernel.counterexample import replay
 from model_check.oracle.guided.replay import replay_healed
 from model_check.present.json.check import parse_report, replay_report
 from model_check.present.json.healing import StallPart
 from model_check.present.pytest_file import as_pytest
+from model_check.present.text.check_answer import check_replay_answer
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.summary import (
     describe_unreproduced,
@@ -33,6 +36,7 @@ from raft_ref.files.text import printable
 
 @click.command("check replay")
 @click.argument("path", metavar="REPORT", type=click.Path(dir_okay=False, path_type=Path))
+@verbose_option
 @show_option
 @json_option
 def check_replay_command(*, path: Path, show: Rendering, json_path: Path | None) -> int:
@@ -50,7 +54,12 @@ def check_replay_command(*, path: Path, show: Rendering, json_path: Path | None)
     else:
         run = replay_healed(setup, actions[: healing.begins], healing.down)
     if write_json(replay_report(run), json_path):
-        _show_replay(setup, run, show)
+        if run.violation is None:
+            click.echo(describe_unreproduced(run), err=show != "table")
+        else:
+            show_answer(
+                lambda: check_replay_answer(setup, run), lambda: _show_violation(setup, run, show)
+            )
     return exit_code(is_wrong=run.violation is not None)
 
 
@@ -75,14 +84,11 @@ def report_in(data: bytes, path: Path) -> tuple[Setup, list[AnyDiskAction], Stal
         ) from None
 
 
-def _show_replay(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:
-    is_beside = rendering != "table"
-    if run.violation is not None:
-        words = f"violated: {run.violation.property}: {run.violation.explanation}"
-        click.echo(printable(words), err=is_beside)
-        show_run(setup, run, rendering)
-    else:
-        click.echo(describe_unreproduced(run), err=is_beside)
+def _show_violation(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:
+    assert run.violation is not None
+    words = f"violated: {run.violation.property}: {run.violation.explanation}"
+    click.echo(printable(words), err=rendering != "table")
+    show_run(setup, run, rendering)
 
 
 def show_run(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:

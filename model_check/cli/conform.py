@@ -244,9 +244,9 @@ def conform_command(options: _ConformOptions, /) -> int:
     adapter new writes one. For etcd raft, raft-rs, MicroRaft and openraft, --library builds one.
 
     The adapter is tested first. Then a ladder runs: a fixed plan of known runs, guided random runs
-    and small explorations (see raft-ref check rungs --of adapter). Every violated property and rule
-    is shown with a run to it, and with its consequence, such as a lost commit; the worst comes
-    first. The verdict is conforms only if the whole plan was done, and every declared feature and
+    and small explorations (see raft-ref check rungs --of adapter). The worst finding is shown with
+    a run to it and its consequence, such as a lost commit; --verbose shows the runs of all. The
+    verdict is conforms only if the whole plan was done, and every declared feature and
     event had an effect.
 
     With --schedules, --walks, --servers, --voters, --property or --no-rules, and with --seed but no

@@ -65,10 +65,11 @@ class LadderOptions:
         type=click.Choice(DEPTHS),
         default="standard",
         help="The amount of work: each depth is a fixed plan. On the reference core and two "
-        "processors, they take about 15 s, a minute, and a quarter of an hour.",
+        "processors, they take about 15 s, a minute, and a quarter of an hour. Through an "
+        "adapter, they take longer.",
     )
     stop_at_first: bool = option_field(
-        "--stop-at-first", is_flag=True, help="End the ladder at its first finding."
+        "--stop-at-first", is_flag=True, help="Stop at the first finding."
     )
     fail_on: FailOn = option_field(
         "--fail-on",

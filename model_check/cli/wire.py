@@ -60,7 +60,7 @@ def wire_command(
     """Judge an unchanged Raft by its recorded messages.
 
     Each FILE is one run of a new cluster, as its network saw it; see spec/formats/wire_format.md.
-    - is standard input. Fields are recognised by their names, and the reading is printed. A finding
+    - is standard input. Fields are recognised by their names; --verbose shows how. A finding
     names the rule, and shows the messages that prove it.
 
     Exit codes: 0 conforms, 1 violates, 2 usage or malformed input, 4 inconclusive.

@@ -51,7 +51,8 @@ REASONS: Mapping[str, str] = {
     f"stay if, and only if, the log has that entry (§7). {_OR_MISSTATES}: by a snapshot that was "
     "installed wrongly or not persisted, or by a late AppendEntries.",
     "RESTART-LOG": "A server stores entries before it acknowledges them, and keeps them across a "
-    f"restart (§5.3, Figure 2). {_OR_MISSTATES}, in the restart or before it.",
+    f"restart (§5.3, Figure 2). {_OR_MISSTATES}: they were not persisted, or a late "
+    "AppendEntries has truncated the log, before or after the restart.",
     "VOTE-UP-TO-DATE": "A server votes only for a log that is at least as up-to-date as its own "
     "(§5.4.1). This one compares the logs wrongly, or has lost entries that it acknowledged.",
     "StateMachineSafety": "All servers apply the same command at an index (§5.4.3). These state "

@@ -166,7 +166,8 @@ class PromiseChecks:
         counts_heartbeats = self._checks_heartbeats and not self.unchecked_heartbeat
         found = [
             PromisedEntry(
-                (index, last), ((asked, f"a request up to {index}"), (line, "it acknowledges that"))
+                (index, last),
+                ((asked, f"a request up to entry {index}"), (line, "it acknowledges that")),
             )
             for has_entries, (index, last, asked, line) in pledges.acknowledged.items()
             if has_entries or counts_heartbeats
@@ -236,10 +237,11 @@ class PromiseChecks:
             rule = "SNAPSHOT-KEEPS"
             proof.append((vote.snapshot.request.line, "a snapshot, which reaches it"))
         if self._loss is None or line < self._loss[1]:
-            proof.append((line, f"it stands with {ends}"))
+            proof.append((line, f"it asks for votes with {ends}"))
             late = vote.accepted.call.request if vote.accepted else None
             is_cut_there = late and (late.end, late.end_term) == (request.index, request.index_term)
             is_since = vote.accepted and vote.accepted.line > since
             if late and is_cut_there and is_since and sum(map(bool, proof)) < _MOST_CITATIONS:
-                proof.append((late.line, f"a request up to {late.end}, which it accepts last"))
-            self._loss = rule, line, f"{must} it stands with {ends}", proof
+                remark = f"a request up to entry {late.end}, the last that server {server} accepts"
+                proof.append((late.line, remark))
+            self._loss = rule, line, f"{must} it asks for votes with {ends}", proof

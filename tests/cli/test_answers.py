@@ -40,14 +40,21 @@ def test_a_pass_of_check_has_its_bounds_and_saves_nothing(answer, tmp_path):
     assert not [*tmp_path.iterdir()]
 
 
-def test_a_failure_of_check_marks_the_step_that_breaks_the_rule(answer, capsys):
+def test_a_failure_of_check_marks_the_step_that_breaks_the_rule(answer):
     text = answer(1, TWO_LEADERS)
     assert text.startswith("violated: ElectionSafety after 6 actions: elects two leaders")
     assert "VOTE-ONCE (§5.2)" in text
     assert "> 3  S2 gets a vote request" in text
     assert "what the server puts out" in details_in(text)
-    assert run(replay_in(text)) == 1
-    assert capsys.readouterr().out.startswith("violated: ElectionSafety")
+    again = answer(1, "", *replay_in(text))
+    assert again.startswith(text.split("  replay ")[0])
+    assert "what the server puts out" in details_in(again)
+
+
+def test_a_stopped_exploration_has_its_bounds_and_a_next_step(answer):
+    text = flat(answer(4, "check --mutant vote-not-persisted --engine reference --max-states 5"))
+    assert "a message, at most 1 restart, replayable network" in text
+    assert "smaller bounds" in text
 
 
 def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
@@ -84,6 +91,7 @@ def test_known_findings_are_a_pass(answer, tmp_path):
 def test_trace(answer):
     text = answer(1, "trace", ROOT / "tests/traces/raftos.ndjson")
     assert "S2 crashes and restarts ^ breaks RESTART-VOTE" in flat(text)
+    assert "Raft allows only these changes here: follower; or no change" in text
     answer(1, "", *replay_in(text))
     unsure = answer(4, "trace", ROOT / "tests/traces/cases/c11_learner_listed.ndjson")
     assert "a missing line may explain this" in unsure

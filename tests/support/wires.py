@@ -110,7 +110,7 @@ def accusations(subject, verdict):
     def is_assumed(finding):
         remarks = " ".join(each.remark for each in finding.messages)
         if subject == "general-free":
-            return re.search(r"votes for itself|begins term \d+ again|it stands with", remarks)
+            return re.search(r"votes for itself|begins term \d+ again|for votes with", remarks)
         return subject in CHANGE_THEIR_VOTE and "votes for itself" in remarks
 
     return [each for each in verdict.findings if not is_assumed(each)]

@@ -12,7 +12,7 @@ from model_check.present.text.answer import ShortAnswer
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.summary import check_headline, check_notes, count, describe_bounds
 from model_check.present.text.wording import note_rows
-from model_check.raft.check import CheckResult
+from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import rule_violations
@@ -25,6 +25,8 @@ def check_answer(result: CheckResult) -> ShortAnswer:
     checks = count(len(names), "property", "properties") if names[2:] else ", ".join(names)
     checks += f" and {len(setup.bounds.checker.rules)} rules" * setup.rules
     advice = {"holds": "raft-ref check without bounds tries longer runs, with all features"}
+    if found.stopped_by:
+        advice["inconclusive"] = "let it run to its end, or choose smaller bounds"
     answer = ShortAnswer(
         headline=check_headline(result),
         is_pass=found.verdict == "holds",
@@ -47,7 +49,7 @@ def with_core_causes(
     if not worst:
         return answer
     harmful = harmful_rules(cost for _, cost in worst)
-    explained = [_explained(*each, harmful) for each in worst]
+    explained = [_explained(it.setup, it.counterexample, cost, harmful) for it, cost in worst]
     return replace(
         answer,
         headline=explained[0].headline("violated"),
@@ -57,8 +59,20 @@ def with_core_causes(
     )
 
 
-def _explained(result: CheckResult, cost: Cost | None, harmful: frozenset[str]) -> ExplainedRun:
-    run, setup = result.counterexample, result.setup
+def check_replay_answer(setup: Setup, run: RaftReplay) -> ShortAnswer:
+    """The verdict on a saved run that still has a violation."""
+    explained = _explained(setup, run, None, frozenset())
+    return ShortAnswer(
+        headline=explained.headline("violated"),
+        is_pass=False,
+        causes=[explained.cause()],
+        checked=f"{core_name(setup.core, setup.mutant)}: one run",
+    )
+
+
+def _explained(
+    setup: Setup, run: RaftReplay | None, cost: Cost | None, harmful: frozenset[str]
+) -> ExplainedRun:
     assert run is not None
     checker = replace(setup.bounds.checker, profile=profile_named(setup.profile))
     breaches = [*rule_violations(run.initial, core_steps(run.moments), checker)]

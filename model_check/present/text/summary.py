@@ -131,7 +131,8 @@ def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = 
     if has_disk or bounds.disk == "async":
         writes = count(bounds.max_writes, "outstanding write")
         parts.append(f"asynchronous disks with {writes}")
-    parts.append("any restarts" if bounds.restarts else "no restarts")
+    if not bounds.restarts or bounds.max_restarts is None:
+        parts.append("any restarts" if bounds.restarts else "no restarts")
     if not bounds.heartbeats:
         parts.append("no heartbeats")
     if bounds.redirects:
@@ -139,7 +140,7 @@ def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = 
     if bounds.only_timeout:
         parts.append(f"only {' and '.join(map(server_name, bounds.only_timeout))} timing out")
     parts += [
-        f"{limit.most} {limit.name.removeprefix('max_').replace('_', ' ')} at most"
+        "at most " + count(limit.most, " ".join(limit.name.split("_")[1:]).removesuffix("s"))
         for limit in bounds.limits
         if isinstance(limit, AtMost)
     ]

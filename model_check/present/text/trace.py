@@ -88,6 +88,7 @@ def trace_answer(verdict: TraceVerdict, replay: Sequence[str]) -> ShortAnswer:
 def _cause(violation: TraceViolation) -> AnswerCause:
     name, step = violation.name, violation.step
     is_known = name in RULES_BY_ID or name in SAFETY
+    allowed = "; or ".join(violation.allowed)
     steps = [
         *(
             KeyStep("or" if at else "before", it, weight=-at)
@@ -100,7 +101,7 @@ def _cause(violation: TraceViolation) -> AnswerCause:
     return AnswerCause(
         severity=severity_of([name]),
         title=risk_of([name]) if is_known else "no run of Raft explains this line",
-        rows=[rule_row(name), *(("Raft allows", each) for each in violation.allowed)],
+        rows=[rule_row(name), ("Raft allows", allowed and f"only these changes here: {allowed}")],
         steps=[each for each in steps if each.text],
     )
 
