@@ -211,7 +211,7 @@ class CheckOptions:
 @verbose_option
 @pass_options(CheckOptions)
 def check_command(options: CheckOptions, /) -> int:
-    """Explore the reference core exhaustively within bounds.
+    """Check the reference core, by a fixed plan of searches or exhaustively within bounds.
 
     Without bounds, it runs a ladder: a fixed plan of guided random runs and small explorations
     (see raft-ref check rungs), with all features, properties and rules. It says holds only if the
