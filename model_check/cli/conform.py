@@ -217,7 +217,8 @@ def _play(options: PlayOptions) -> int:
             )
 
     def check(setup: ForeignSetup) -> Campaign:
-        setup = replace(setup, baseline=known, escalates=not options.baseline.update_baseline)
+        # An exploration for the harm of a new breach could show that of a known one.
+        setup = replace(setup, baseline=known, escalates=options.baseline.baseline_path is None)
         # Each pass ends at its first finding, so an update needs many.
         return options.baseline.checked(
             setup, _tolerantly(play, options), entries_of_runs, deadline, most_updates=50

@@ -199,3 +199,9 @@ def test_a_run_with_the_conditions_of_two_causes_joins_only_one():
     both = signature("READ-LEADER", *needs)
     culprits = Culprits([both, *(signature("READ-CONFIRMED", each) for each in needs)])
     assert {*culprits.of(both)} == {"READ-LEADER", "READ-CONFIRMED"}
+
+
+def test_a_candidate_that_forgets_its_vote_hides_no_follower_that_does(conform, known):
+    entry = signature("RESTART-VOTE", "restart", role="candidate").generalized([])
+    extend_baseline(known, [NewEntry(entry)])
+    assert conform("forgets-vote", "--schedules=mutants")[0] == 1

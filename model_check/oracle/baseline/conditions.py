@@ -18,6 +18,7 @@ from raft_ref import (
     Restart,
     Send,
     TransferRequest,
+    role_name,
 )
 from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import MonitoredStep
@@ -136,7 +137,7 @@ def _of_log(step: MonitoredStep) -> Iterator[str]:
 def of_step(step: MonitoredStep, servers: int) -> frozenset[tuple[str, str]]:
     """The values of `OF_STEPS` for a step in a cluster of this size."""
     state = step.before
-    role = "leader" if isinstance(state.role, Leader) else "non-leader"
+    role = role_name(state.role)
     _, event, term, entry, _ = situation_of(Stance(role, ()), state, step.event)
     if isinstance(step.event, Receive):
         event = type(step.event.message).__name__

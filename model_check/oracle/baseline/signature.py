@@ -18,8 +18,8 @@ from model_check.oracle.baseline.conditions import (
 
 ENOUGH = 12
 """A kind of step counts as a condition once violations with this many histories all had it."""
-MOST_EVENTS = 3
-"""A violation that occurs on more kinds of events is taken to occur on any."""
+MOST_VALUES = 3
+"""A violation that occurs in more roles, or on more kinds of events, is taken to occur in any."""
 
 
 @dataclass(frozen=True)
@@ -75,9 +75,13 @@ class Signature:
         elif self.violates == TOTALITY and essential(self.needs - OF_ELECTIONS):
             wider = replace(wider, needs=self.needs - OF_ELECTIONS)  # its text says enough
         similar = [self, *filter(wider.covers, observed)]
-        most = {"role": 1} if essential(self.needs) else {"role": 1, "event": MOST_EVENTS}
+        most = {"role": MOST_VALUES, "event": MOST_VALUES}
         if len({each.needs for each in similar}) >= ENOUGH:
-            most = dict.fromkeys(OF_STEPS, 1) | {"event": MOST_EVENTS}
+            most = dict.fromkeys(OF_STEPS, 1) | most
+        elif rare or (self.violates == TOTALITY and essential(self.needs)):
+            most = {}  # the entry is narrow already, and few steps are known
+        elif essential(self.needs):
+            del most["event"]  # it may be a write that is completed, or the step before it
         step: set[tuple[str, str]] = set()
         for name, limit in most.items():
             each = [it.values(name) for it in similar]
