@@ -21,6 +21,12 @@ from model_check.present.text.summary import count
 from model_check.present.text.wording import plain
 from raft_ref import Follower, role_name
 
+_HARDER = "--servers, --flaky and --max-losses try harder environments"
+_REMEDY = (
+    "with dead links, Raft needs pre-vote, leader stickiness and check-quorum "
+    "together; raft-ref liveness --features all shows that for the core"
+)
+
 
 def liveness_answer(table: LivenessTable) -> ShortAnswer:
     """The verdict with its assumptions, and one example of each kind of failure."""
@@ -31,7 +37,7 @@ def liveness_answer(table: LivenessTable) -> ShortAnswer:
         causes=[_cause(table, *each) for each in examples],
         checked=f"{count(len(table.cells), 'case')} of {table.subject}",
         caveats=[*_caveats(table)],
-        advice="--servers, --flaky and --max-losses try harder environments" * is_pass,
+        advice=_HARDER if is_pass else _REMEDY * any(map(_has_dead_links, examples[:1])),
         replay=shlex.split(examples[0][0].command) if examples else (),
     )
 
@@ -45,6 +51,10 @@ def failure_examples(table: LivenessTable) -> list[tuple[LivenessCell, LivenessF
     for cell, failure in found:
         first.setdefault(failure.kind, (cell, failure))
     return [*first.values()]
+
+
+def _has_dead_links(example: tuple[LivenessCell, LivenessFailure]) -> bool:
+    return example[0].result.assumptions.dead != "none"
 
 
 def _caveats(table: LivenessTable) -> Iterator[AnswerRow]:
@@ -80,6 +90,8 @@ def _cause(table: LivenessTable, cell: LivenessCell, failure: LivenessFailure) -
 
 def _steps(lasso: Lasso, dead: str) -> Iterator[KeyStep]:
     before, steps = lasso.run.initial, (*lasso.stem, *lasso.cycle)
+    cycle = f"the run repeats from step {len(lasso.stem) + 1}, for ever"
+    cycle += f": a cycle of {count(len(lasso.cycle), 'step')}"
     words = {"tick": "time passes", "the links change": f"the dead links are now: {dead}"}
     for number, step in enumerate(steps, start=1):
         effects = [
@@ -90,7 +102,7 @@ def _steps(lasso: Lasso, dead: str) -> Iterator[KeyStep]:
         ]
         cause, comma, lost = describe_step(step).partition(",")
         text = "; ".join([words.get(cause, cause) + comma + lost, *effects])
-        mark = f"the run repeats from step {len(lasso.stem) + 1}, for ever" * (number == len(steps))
+        mark = cycle * (number == len(steps))
         weight = 2 * bool(effects) + (number > len(lasso.stem)) + 4 * (step.stimulus[0] == "change")
         yield KeyStep(str(number), text, mark, weight)
         before = step.states
