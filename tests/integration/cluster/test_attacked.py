@@ -93,10 +93,9 @@ def taken_over(member: Member) -> Introduction:
     """Kill a server, which would replace the connection, and begin a run in its place."""
     member.kill()
     with closing(SqliteStorage(member.settings.database_path, member.settings.identity)) as storage:
-        storage.update_record(epoch=storage.record.epoch + 1)
-    return Introduction(
-        ServerRun(storage.record.directory, storage.record.epoch, 0), "upgraded", ""
-    )
+        run = ServerRun(storage.record.directory, storage.record.epoch + 1, 0)
+        storage.begin_run(run, is_upgraded=True)
+    return Introduction(run, "upgraded", "")
 
 
 def as_server(member: Member, source: int, said: Introduction, content: bytes) -> None:
@@ -105,7 +104,9 @@ def as_server(member: Member, source: int, said: Introduction, content: bytes) -
     settings, own = member.settings, member.number
     assert settings.secret is not None
     identity = type(settings.identity)(source, settings.cluster, settings.identity.members)
-    connecting = Connecting(identity, own, read_secret(settings.secret), said)
+    connecting = Connecting(
+        identity, own, read_secret(settings.secret), said, has_had=lambda _: True
+    )
     with socket.create_connection(settings.servers[own], 5) as connection:
         answer: bytes | None = connecting.hello
         while answer is not None:

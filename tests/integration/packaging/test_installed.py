@@ -55,6 +55,7 @@ def tool(repository, tmp_path_factory):
 
 
 def test_the_examples_of_the_readme_run_in_an_empty_directory(tool, tmp_path):
+    tool = tool | {"RAFT_REF_VERBOSE": "0"}
     shown = [each for each in examples(README) if isinstance(each, Shown)]
     assert len(shown) >= 3
     problems = (each.problem(attempt(each.command, tmp_path, **tool)) for each in shown)
