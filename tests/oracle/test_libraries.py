@@ -18,7 +18,7 @@ from model_check.oracle.libraries.catalogue import LibraryError, choose, librari
 from model_check.oracle.libraries.checkout import mirror, read_files
 from model_check.oracle.libraries.go import Go
 from model_check.oracle.libraries.toolchain import CompileError
-from spec.monitor.profiles import PROFILES
+from spec.monitor.profiles import profile_named
 from tests.oracle.test_conform import TOY
 
 MANIFEST = b"""
@@ -66,7 +66,7 @@ def of_fork():
 
 @pytest.mark.parametrize("library", libraries().values(), ids=libraries())
 def test_a_shipped_adapter_is_complete_and_listed(library, capsys):
-    assert library.profile in PROFILES
+    assert profile_named(library.profile).departures
     assert library.marker
     for files in adapter_variants(library):
         assert files.keys() & {"go.sum", "Cargo.lock", "pom.xml"}

@@ -70,9 +70,10 @@ def test_a_played_run_in_which_each_action_is_followed_by_writes(monkeypatch):
     bug = "truncate-without-conflict"
     setup = setup_of(f"core disk=async mutant={bug}")
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        as_played = player.play(recorded_runs()[bug]).finding
+        # Only the second stage, which leaves out the implementation's own actions.
+        monkeypatch.setattr(campaign, "shorten", lambda whole, *_, **__: whole)
         finding = confirmed_finding(player, recorded_runs()[bug])
-        monkeypatch.setattr(campaign, "minimal_finding", lambda _player, found, *_: found)
-        as_played = confirmed_finding(player, recorded_runs()[bug])
     assert next(needless(setup, as_played), None) is not None
     assert [*needless(setup, finding)] == []
 

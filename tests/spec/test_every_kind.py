@@ -100,7 +100,10 @@ LEFT_OUT: Mapping[str, Reasons] = {
         **FOLLOWER_READS,
     },
     "tla": {"*.committed": DEPARTURE, **FOLLOWER_READS},
-    "wire": {"InstallSnapshot.round": "the core never sends one"},
+    "wire": dict.fromkeys(
+        ("InstallSnapshot.round", "PreVote.committed", "PreVoteReply.committed"),
+        "the core never sends one",
+    ),
     "wellformed": {
         "*.vote_granted": EITHER,
         "RequestVote.by_transfer": EITHER,

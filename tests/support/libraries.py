@@ -8,14 +8,15 @@ from __future__ import annotations
 import json
 import os
 import subprocess
-import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from io import StringIO
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from model_check.cli.main import run
 from model_check.oracle.libraries.build import TOOLCHAINS, adapter_variants, built
 from model_check.oracle.libraries.cache import BuildCache
 from model_check.oracle.libraries.catalogue import LibraryError, choose
@@ -45,8 +46,10 @@ def adapter_command(library: str, source: Path | None = None) -> tuple[str, ...]
 def run_on(library: str, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
     """Run ``raft-ref ARGUMENTS --library LIBRARY``."""
     require_tools(library)
-    command = [sys.executable, "-m", "model_check", *arguments, "--library", library]
-    return subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
+    words = [*map(str, arguments), "--library", library]
+    with redirect_stdout(StringIO()) as out, redirect_stderr(StringIO()) as err:
+        code = run(words)  # starting Python would take longer than most commands
+    return subprocess.CompletedProcess(words, code, out.getvalue(), err.getvalue())
 
 
 def report_on(library: str, *arguments: str | Path) -> dict[str, Any]:
