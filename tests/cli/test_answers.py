@@ -13,6 +13,7 @@ from model_check.cli import answers, ladder, maelstrom, output
 from model_check.cli.main import run
 from model_check.ladder.plan import RUNGS
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.raft.runs.stored import recorded_runs
 from model_check.wiretap.maelstrom.runs import judge_nodes
 from spec import formats
 from tests.ladder.test_baseline import KNOWN
@@ -80,7 +81,10 @@ def test_a_pass_of_conform_names_the_allowed_deviations(answer):
     assert "\n  allowed " in text
 
 
-def test_known_findings_are_a_pass(answer, tmp_path):
+def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
+    bugs = "vote-not-persisted", "truncate-without-conflict"
+    runs = {each: recorded_runs()[each] for each in bugs}
+    monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
     (tmp_path / "known.toml").write_text(KNOWN)
     words = "conform --schedules mutants --option bug=votes-twice --baseline"
     text = answer(0, words, tmp_path / "known.toml", *TOY)

@@ -205,3 +205,8 @@ def test_a_candidate_that_forgets_its_vote_hides_no_follower_that_does(conform, 
     entry = signature("RESTART-VOTE", "restart", role="candidate").generalized([])
     extend_baseline(known, [NewEntry(entry)])
     assert conform("forgets-vote", "--schedules=mutants")[0] == 1
+
+
+def test_an_entry_leaves_out_the_way_to_a_single_voter():
+    found = signature("VOTE-REQUEST-DURABLE", "single voter", "membership change", "learner")
+    assert found.generalized([]).needs == {"single voter"}

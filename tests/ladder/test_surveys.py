@@ -192,3 +192,9 @@ def test_a_run_with_two_bugs_joins_them_only_if_neither_does_as_much_harm_alone(
     assert all_causes(blames) == [((one, other), [0, 1, 2])]
     blames.append(Blame("StateMachineSafety", (other,)))
     assert all_causes(blames) == [((one,), [0]), ((other,), [1, 2, 3])]
+
+
+def test_a_stale_read_is_blamed_on_a_rule_on_reads_if_one_is_broken():
+    run = breaches((1, 1, "VOTE-REQUEST-DURABLE"), (5, 2, "READ-CONFIRMED"))
+    assert blamed("LinearizableReads", run, ()) == ("READ-CONFIRMED",)
+    assert blamed("LinearizableReads", run[:1], ()) == ("VOTE-REQUEST-DURABLE",)

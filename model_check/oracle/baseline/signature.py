@@ -9,8 +9,10 @@ from typing import TypeAlias
 
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.baseline.conditions import (
+    CHANGE,
     OF_ELECTIONS,
     OF_STEPS,
+    SINGLE_VOTER,
     essential,
     unusual,
     without_background,
@@ -72,6 +74,8 @@ class Signature:
             alike = filter(replace(wider, needs=rare).covers, observed)
             needs = self.needs.intersection(*(each.needs for each in alike))
             wider = replace(wider, needs=without_background(needs))
+        elif SINGLE_VOTER in self.needs:  # by a change, or from the start
+            wider = replace(wider, needs=without_background(self.needs) - {CHANGE})
         elif self.violates == TOTALITY and essential(self.needs - OF_ELECTIONS):
             wider = replace(wider, needs=self.needs - OF_ELECTIONS)  # its text says enough
         similar = [self, *filter(wider.covers, observed)]

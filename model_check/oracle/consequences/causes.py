@@ -108,6 +108,8 @@ def blamed(
     elif name in SAFETY or (after_harm and not occurs_alone):
         of_safety = [each for each in breaches if not each.rule.serves_liveness]
         found = [each for each in of_safety if each.rule.id not in routine] or of_safety
+        if name == "LinearizableReads":  # a broken rule on reads explains it alone
+            found = [each for each in found if each.rule.group == "read"] or found
     else:  # a healing phase, or the way to a crash, may break the rules of other causes, too
         found = [each for each in breaches if each.rule.id not in routine][:1]
         found = [] if occurs_alone and not serve_liveness(it.rule.id for it in found) else found

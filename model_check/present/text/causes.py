@@ -86,7 +86,7 @@ class ExplainedRun:
             parts = [self.harm, title, rules and f"breaks {rules}"]
         else:
             parts = [self.harm, f"breaks {rules}" if rules else title]
-        needs = self._needs()
+        needs = self._needs() if severity_of(names, self.harmful) != "safe" else ""
         # A shortened run may have a restart or a snapshot where something else would do.
         label = "needs" if self.cost and len(unusual(self.cost.needs)) == 1 else "seen with"
         details = "; ".join(filter(None, parts[1:]))

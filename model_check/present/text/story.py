@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from model_check.kernel.actions import Deliver, Occur
+from model_check.oracle.cost import DAMAGE
 from model_check.oracle.describe import (
     AnyMessage,
     AnyMoment,
@@ -82,7 +83,8 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
     moments: tuple[AnyMoment, ...] = run.moments
     origins, repeats = _deliveries(moments)
     sent = {origins[at]: moments[at - 1].action for at in marks if at in origins}
-    steps = []
+    is_harm = run.violation is not None and run.violation.property in DAMAGE
+    steps, at_stake = [], _last_commit(moments) if is_harm else None
     for number, moment in enumerate(moments, start=1):
         if moment.outcome is None:
             steps.append(KeyStep(str(number), describe_action(moment.action)))
@@ -96,11 +98,18 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
         if breach and number < breach.action:
             weight += 3 * any(breach.rule.group in each.topics.split() for each in clauses)
             weight += bool(weight) and moment.node == breach.node
+        weight += 2 * MAJOR * (number == at_stake)
         text = f"{server_name(moment.node)} {_joined([each.text for each in clauses])}"
         steps.append(KeyStep(str(number), text, marks.get(number, ""), weight))
     noise = [each for each in steps if not each.weight and not each.mark]
     dropped = {*noise[: max(0, len(steps) - FEW_STEPS)]}
     return [each for each in steps if each not in dropped]
+
+
+def _last_commit(moments: Sequence[AnyMoment]) -> int:
+    """The action that first commits the highest index: the entry that a read or a leader misses."""
+    indexes = [each.outcome.state.commit_index if each.outcome else 0 for each in moments]
+    return indexes.index(max(indexes)) + 1
 
 
 def _joined(parts: Sequence[str]) -> str:

@@ -44,7 +44,7 @@ _NOTES = (
     (
         r"warning: the profile tolerates a departure from (\S+), but .* \(cause (\d+)\)",
         "warning",
-        r"the allowed deviation from \1 is part of the run of [\2]",
+        r"[\2] uses the allowed breach of \1",
     ),
     (r"(?s)warning: (.*)", "warning", r"\1"),
     (r"(?s)(?:note: )?(.*)", "note", r"\1"),

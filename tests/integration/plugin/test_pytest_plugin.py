@@ -210,7 +210,7 @@ def test_an_internal_error_is_not_a_verdict(statement: str, complaint: str, tmp_
 def test_a_baseline_accepts_only_its_findings(tmp_path: Path) -> None:
     (tmp_path / "known.toml").write_text(KNOWN)
     some = ["--raft-adapter", TOY, "--raft-schedules=mutants", "--raft-baseline=known.toml"]
-    some += ["-k", "vote-forgets-voted-for or truncate-without-conflict"]
+    some += ["-k", "vote-not-persisted or truncate-without-conflict"]
     code, out = pytest_in(tmp_path, *some, "--raft-option=bug=votes-twice")
     assert code == 0
     assert "1 of 1 known finding seen again" in out
