@@ -210,3 +210,9 @@ def test_a_candidate_that_forgets_its_vote_hides_no_follower_that_does(conform, 
 def test_an_entry_leaves_out_the_way_to_a_single_voter():
     found = signature("VOTE-REQUEST-DURABLE", "single voter", "membership change", "learner")
     assert found.generalized([]).needs == {"single voter"}
+
+
+def test_an_output_that_waits_for_a_write_may_leave_at_any_step():
+    found = signature("VOTE-REQUEST-DURABLE", role="pre_candidate", event="PreVoteReply")
+    later = signature("VOTE-REQUEST-DURABLE", role="follower", event="WriteCompleted")
+    assert found.generalized([later]).step_table == {}

@@ -86,6 +86,8 @@ class Signature:
             most = {}  # the entry is narrow already, and few steps are known
         elif essential(self.needs):
             del most["event"]  # it may be a write that is completed, or the step before it
+        if set[str]().union(*(each.values("event") for each in similar)) > {"WriteCompleted"}:
+            most = {"role": 1}  # it shows whenever an output leaves, which may be at any step
         step: set[tuple[str, str]] = set()
         for name, limit in most.items():
             each = [it.values(name) for it in similar]

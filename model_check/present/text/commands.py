@@ -42,4 +42,6 @@ def profile_arguments(setup: ForeignSetup) -> tuple[str, ...]:
 def chosen_properties(setup: ForeignSetup) -> tuple[str, ...]:
     """The properties that are checked, unless they are the default ones."""
     names = setup.space.properties
-    return () if set(names) == set(WITHOUT_REDIRECTS) - JUDGED_AS_RULES else names
+    replaced = setup.profile.replaced_properties if setup.space.rules else ()
+    usual = set(WITHOUT_REDIRECTS).difference(JUDGED_AS_RULES, replaced)
+    return () if set(names) == usual else names
