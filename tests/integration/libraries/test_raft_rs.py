@@ -34,6 +34,7 @@ def test_an_unknown_switch_is_named() -> None:
         ("leads-a-term-twice", "violates: LogMatching"),
         ("panics-at-a-removed-leader", "raft.rs:943: called `Option::unwrap()` on a `None` value"),
         ("campaigns-during-a-snapshot", "unexpected error getting unapplied entries"),
+        ("sole-voter-with-unwritten-entry", "raft.rs:1214: assertion"),
         ("forwarded-command", "violates: READ-REPLY"),
         ("auto-leave-during-a-transfer", "at worst, the transfer fails"),
     ],
