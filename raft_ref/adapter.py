@@ -99,7 +99,7 @@ class AdapterServer(ABC):
 
     def harmless_kinds(self) -> list[str]:
         """Your own kinds of messages that say nothing about votes, logs, commits or reads, such as
-        a forwarded command. They never excuse a broken rule."""
+        a forwarded command. They never exempt a step from a rule."""
         return []
 
     def requires(self) -> list[str]:

@@ -101,7 +101,7 @@ def judge_history(
     """The verdict on a history; ``initial`` may have the value of each key at first.
 
     Raises:
-        InputError: if it would be accused only for an answer that may be cut off, or the
+        InputError: if it would be reported only for an answer that may be cut off, or the
             verdict depends on how keys are read.
     """
     lines = history.lines()

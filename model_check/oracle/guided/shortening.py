@@ -26,7 +26,7 @@ FOR_ELECTIONS = 3_000
 """The steps after which the removal of whole elections from a costly run pauses. The number of
 attempts is quadratic in that of the elections."""
 MOST_HANGS = 30
-"""Shortening is given up once failures have taken as long as so many step timeouts."""
+"""Shortening is given up once failures have taken as long as this many step timeouts."""
 
 
 def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:

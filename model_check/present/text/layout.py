@@ -86,7 +86,7 @@ def command_lines(words: Sequence[str]) -> list[str]:
 
 @dataclass
 class _Paragraph:
-    """A list of items after a prefix, in at ``most`` so many lines."""
+    """A list of items after a prefix, with ``most`` as the limit on its lines."""
 
     prefix: str
     items: Sequence[str]
