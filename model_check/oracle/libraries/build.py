@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import inspect
 import platform
 import re
 import shutil
@@ -71,8 +72,9 @@ def _key(choice: LibraryChoice, variants: Sequence[Files], checkout: Checkout | 
     """A digest of all inputs but the compiler, which a cached build does not need."""
     subject = choice.version if checkout is None else checkout.package
     digest = hashlib.sha256(ascii((platform.system(), platform.machine(), subject)).encode())
-    builder = {each.name: each.read_bytes() for each in Path(__file__).parent.glob("*.py")}
-    for number, files in enumerate([builder, checkout.files if checkout else {}, *variants]):
+    modules = (Path(inspect.getfile(it)) for it in (Toolchain, TOOLCHAINS[choice.library.language]))
+    recipe = {each.name: each.read_bytes() for each in modules}
+    for number, files in enumerate([recipe, checkout.files if checkout else {}, *variants]):
         for name, content in sorted(files.items()):
             digest.update(ascii((number, name, len(content))).encode() + content)
     return digest.hexdigest()[:24]
