@@ -52,6 +52,11 @@ CONSEQUENCES: Mapping[str, str] = {
 }
 """By the name of what is violated, the worst first."""
 
+SURVIVED = "survived"
+"""The first word of a failure that the implementation catches, after which it keeps running."""
+THROWS = "throws an exception"
+"""The consequence of such a failure."""
+
 _RANKS = {name: rank for rank, name in enumerate(CONSEQUENCES)}
 
 
@@ -81,6 +86,8 @@ class Cost:
     """The rules that the run to its worst consequence breaks in a way that the profile allows."""
     hangs: bool = False
     """Whether a server that fails does not answer any more."""
+    survives: bool = False
+    """Whether all failures are `SURVIVED`."""
 
     @property
     def order(self) -> tuple[int, int]:
@@ -113,6 +120,8 @@ class Cost:
         return "; ".join([*found, *([self._search()] if is_searched and not is_final else [])])
 
     def _words(self, name: str) -> str:
+        if name == TOTALITY and self.survives:
+            return THROWS
         return "hangs a server" if name == TOTALITY and self.hangs else CONSEQUENCES[name]
 
     def _search(self) -> str:
