@@ -1,0 +1,18 @@
+"""The names, defaults, examples and files of each release, recorded in ``releases/``, still work.
+
+To keep an old form, add a row for it:
+
+- a moved module or a renamed name: ``compat/modules.py`` of its package;
+- a signature or an attribute: ``compat/signatures.py`` of its package;
+- an option: ``model_check/compat/command_lines/table.py``;
+- a field of a report: ``model_check/compat/files/report_fields.py``;
+- the storage of the cluster: ``raft_ref/compat/storage.py``.
+
+To record a release:
+
+1. With its Python, run `surface`, `record_files` and `record_cluster`.
+2. Copy the commands and Python snippets of its pages into its folder.
+3. Add it to ``RELEASES`` in ``model_check/compat/files/vectors.py``, and to
+   ``docs/reference/compatibility.md``.
+4. Raise the version in ``pyproject.toml``.
+"""

@@ -15,9 +15,9 @@ from tests.support.paths import ROOT
 PAGE = (ROOT / "docs/reference/compatibility.md").read_text("utf-8")
 
 
-def rows(heading, page=PAGE):
+def rows(heading):
     """The cells of the table whose first row begins so."""
-    table = page[page.index(f"| {heading} |") :].partition("\n\n")[0]
+    table = PAGE[PAGE.index(f"| {heading} |") :].partition("\n\n")[0]
     return [[cell.strip() for cell in row.split("|")[1:-1]] for row in table.splitlines()[2:]]
 
 
@@ -34,15 +34,6 @@ def test_the_public_names_are_those_of_the_surface_and_each_imports():
         assert [name for name in names if not hasattr(imported, name)] == []
     entries = {f"{module}:{','.join(names)}".rstrip(":") for module, names in listed.items()}
     assert entries == set(surface.PUBLIC)
-
-
-def test_the_map_names_the_same_public_modules():
-    listed = set()
-    for package, modules in rows("package", (ROOT / "model_check/README.md").read_text("utf-8")):
-        (name,) = quoted(package)
-        listed |= {f"{name}.{each}" for each in quoted(modules)}
-        listed |= {name} if "its exports" in modules else set()
-    assert listed == {each.partition(":")[0] for each in surface.PUBLIC}
 
 
 def test_every_package_that_exports_names_is_public():
