@@ -55,11 +55,12 @@ def test_every_recorded_killer_is_run_by_the_command_of_the_readme(
         assert killers - ids - {each.partition("[")[0] for each in ids} == set()
 
 
-def test_the_documentation_shows_the_score_of_every_first_run_and_the_table_of_one() -> None:
-    pages = "".join(path.read_text("utf-8") for path in (ROOT / "docs").rglob("*.md"))
-    runs = [first_run.load(int(path.stem)) for path in first_run.FIRST_RUNS.glob("*.json")]
-    tables = {run.seed: table(run.trials) for run in runs if run is not None}
-    for seed, text in tables.items():
-        score = text.splitlines()[-2].split("|", 2)[2]
-        assert score in pages, f"python -m tests.mutation --show --seed {seed}"
-    assert any(text in pages for text in tables.values())
+def test_the_documentation_links_every_first_run_and_shows_the_score_of_its_seed() -> None:
+    page = (ROOT / "docs/explanation/checking-the-checker.md").read_text("utf-8")
+    for path in first_run.FIRST_RUNS.glob("*.json"):
+        assert f"first_runs/{path.name})" in page
+    (seed,) = re.findall(r"tests\.mutation --seed (\d+)", page)
+    run = first_run.load(int(seed))
+    assert run is not None
+    _, score = table(run.trials).split("\n\n")
+    assert score in page, f"python -m tests.mutation --show --seed {seed}"
