@@ -13,6 +13,10 @@ from functools import partial
 from itertools import chain
 from typing import TypeAlias
 
+import click
+
+from model_check.cli.help import command_helps
+from model_check.cli.main import cli
 from model_check.ladder.plan import RUNGS
 from model_check.liveness.mutants import LIVENESS_BUGS, NEEDED_FOR_LIVENESS
 from model_check.liveness.step_bugs import STEP_BUGS
@@ -99,7 +103,7 @@ def rungs() -> Rows:
 def bug_counts() -> Rows:
     yield "count", "of", "used by"
     yield len(MUTANTS), "mutants: bugs, controls, and equivalents of the core", "`raft-ref mutants`"
-    yield len(BUGS), "bugs", "the line `detection` of a [ladder](ladder.md#of-known-bugs)"
+    yield len(BUGS), "bugs", "the line `detection` of the [default plan](ladder.md#of-known-bugs)"
     yield (
         len(recorded_runs()),
         "bugs that need no asynchronous disk",
@@ -118,7 +122,7 @@ def bug_counts() -> Rows:
     yield (
         len(bugs_within(Bounds())),
         "bugs that need none of these, and no asynchronous disk",
-        "the default [test vectors](../how-to/use-test-vectors.md)",
+        "the default [test vectors](../../spec/formats/vectors.md)",
     )
 
 
@@ -191,7 +195,24 @@ def searches(table: str) -> Rows:
         yield f"`{row.options}`", *(getattr(row, name) or "" for name in fields)
 
 
+def _summaries(group: click.Group, prefix: str = "") -> Iterator[tuple[str, str]]:
+    for name, command in group.commands.items():
+        entry = command_helps().get(words := prefix + name)
+        yield words, entry.summary if entry else command.get_short_help_str(200).rstrip(".")
+        if isinstance(command, click.Group):
+            yield from _summaries(command, f"{words} ")
+
+
+def commands() -> Rows:
+    """In the order of ``raft-ref --help``."""
+    yield "command", "purpose"
+    order = [*command_helps()]
+    for words, summary in sorted(_summaries(cli), key=lambda it: order.index(it[0].split()[0])):
+        yield f"`raft-ref {words}`", summary
+
+
 TABLES: Mapping[str, Callable[[], Rows]] = {
+    "commands": commands,
     "properties": properties,
     **{f"rules of {it}": partial(safety_rules, it) for it in map(_kind_of_rule, SAFETY_RULES)},
     "rules of liveness": liveness_rules,
