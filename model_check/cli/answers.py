@@ -17,7 +17,8 @@ import click
 from model_check.cli.verbose import is_verbose
 from model_check.kernel.user_cache import user_cache
 from model_check.present.text.answer import ShortAnswer
-from model_check.present.text.layout import INDENT, WIDTH, command_lines, fitted_answer
+from model_check.present.text.layout import command_lines, fitted_answer
+from model_check.present.text.paragraph import INDENT, WIDTH
 from raft_ref.files.text import printable, shortened
 
 KEPT_ANSWERS, KEPT_BYTES = 100, 100 << 20
@@ -26,7 +27,13 @@ MOST_COMMAND_LINES = 3
 """A longer command is saved as a script."""
 DETAILS, SCRIPT = "details.txt", "replay.sh"
 
-_COLOURS = {"SAFETY BUG": "red", "CRASH": "red", "PROGRESS BUG": "magenta", "safe": "green"}
+_COLOURS = {
+    "SAFETY BUG": "red",
+    "CRASH": "red",
+    "EXCEPTION": "red",
+    "PROGRESS BUG": "magenta",
+    "safe": "green",
+}
 
 
 def show_answer(answer_of: Callable[[], ShortAnswer], show_all: Callable[[], None]) -> None:

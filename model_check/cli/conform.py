@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -211,7 +212,7 @@ def _play(options: PlayOptions) -> int:
 
     def play(setup: ForeignSetup) -> Campaign:
         plan = replace(options.plan, kinds=options.schedules or DEFAULT_KINDS)
-        with live_status("starting the adapter") as update, enforced(deadline):
+        with live_status("playing the first runs") as update, enforced(deadline):
             return run_campaign(
                 setup, plan, lambda progress: update(describe_progress(progress)), deadline
             )
@@ -225,7 +226,8 @@ def _play(options: PlayOptions) -> int:
         )
 
     def text_of(result: Campaign) -> VerdictText:
-        return with_baseline(text_of_campaign(result), result.progress.known, known)
+        text, is_complete = text_of_campaign(result), not (result.findings or result.stopped_by)
+        return with_baseline(text, result.progress.known, known, is_complete=is_complete)
 
     def report_of(result: Campaign) -> Report:
         text = text_of(result)
@@ -244,7 +246,7 @@ def conform_command(options: _ConformOptions, /) -> int:
     COMMAND starts an adapter, a program that drives the servers of the implementation; raft-ref
     adapter new writes one. For etcd raft, raft-rs, MicroRaft and openraft, --library builds one.
 
-    The adapter is tested first. Then a ladder runs: a fixed plan of known runs, guided random runs
+    The adapter is tested first. Then follows a fixed plan of known runs, guided random runs
     and small explorations (see raft-ref check rungs --of adapter). The worst finding is shown with
     a run to it and its consequence, such as a lost commit; --verbose shows the runs of all. The
     verdict is conforms only if the whole plan was done, and every declared feature and
@@ -278,7 +280,8 @@ def conform_command(options: _ConformOptions, /) -> int:
         write_junit(as_junit(result, describe_finding, error))
     if failure is not None and not result.faults:
         return adapter_failed(failure, setup, sinks, github=options.github)
-    text = with_baseline(text_of_foreign_ladder(result, subject), result.known, known)
+    text = text_of_foreign_ladder(result, subject)
+    text = with_baseline(text, result.known, known, is_complete=not result.left)
     sinks.show(partial(foreign_ladder_report, result, text), text)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
@@ -291,7 +294,9 @@ def _ladder(options: _ConformOptions, setup: ForeignSetup) -> tuple[Climb[Findin
     deadline, plan = deadline_of(options.max_seconds), options.plan
 
     def check(setup: ForeignSetup) -> tuple[Climb[Finding], ForeignSubject]:
-        with foreign_subject(setup, deadline, plan.seed) as subject:
+        with ExitStack() as stack:
+            with live_status("testing the adapter"):
+                subject = stack.enter_context(foreign_subject(setup, deadline, plan.seed))
             result = run_ladder(
                 options.ladder, subject, deadline, where=plan, profile=options.profile
             )

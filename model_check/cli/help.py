@@ -62,7 +62,7 @@ class HelpContext(click.Context):
         return rows + [
             (name.removeprefix(f"{words} "), f"{each.summary}.")
             for name, each in command_helps().items()
-            if name.startswith(f"{words} ")
+            if name.startswith(f"{words} ") and each.summary
         ]
 
 
@@ -71,7 +71,11 @@ def _summary(command: click.Command) -> str:
 
 
 def _groups(*, is_full: bool) -> dict[str, list[tuple[str, str]]]:
-    shown = {words: each for words, each in command_helps().items() if each.group or is_full}
+    shown = {
+        words: each
+        for words, each in command_helps().items()
+        if each.group or (is_full and each.summary)
+    }
     groups: dict[str, list[tuple[str, str]]] = {}
     for words, each in sorted(shown.items(), key=lambda item: not item[1].group):
         row = words.ljust(max(map(len, shown))), each.summary

@@ -82,7 +82,7 @@ class LadderOptions:
     junit_path: Path | None = option_field(
         "--junit",
         type=click.Path(dir_okay=False, path_type=Path),
-        help="Write the result of the ladder to this file as JUnit XML.",
+        help="Write the result of the plan to this file as JUnit XML.",
     )
 
     def write_junit(self, text: str) -> None:

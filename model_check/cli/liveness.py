@@ -277,7 +277,7 @@ def _check(
     rows: list[list[LivenessCell]] = []
     if options.spreading.is_spread():
         rows += options.spreading.search_each(topologies, "dead links {}", row_of, deadline)
-    with live_status("starting") as update:  # those that Ray has left are inconclusive at once
+    with live_status("exploring") as update:  # those that Ray has left are inconclusive at once
         rows += table_rows(topologies[len(rows) :], columns, assumptions, budget, update)
         variations = [*varied(budget, update)]
         table = LivenessTable(subject, request.description, rows, variations)

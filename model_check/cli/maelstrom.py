@@ -119,7 +119,7 @@ def maelstrom_command(
         has_faults=not no_faults,
         corrections=corrections,
     )
-    with usable(directory), live_status("starting") as update:
+    with usable(directory), live_status("starting the nodes") as update:
         report, history = judge_nodes(plan, deadline_of(max_seconds), update)
     has_stdout = write_json(report, json_path)
     if html_path is not None:

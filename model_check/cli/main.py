@@ -109,7 +109,7 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
     except (click.Abort, KeyboardInterrupt) as interrupt:  # before there were any results
         reason = interrupt.__cause__ if isinstance(interrupt, click.Abort) else interrupt
         is_late = isinstance(reason, OutOfTime)
-        words = f"inconclusive: stopped by {reason}" if is_late else "interrupted"
+        words = f"inconclusive: stopped by {reason}; raise --budget" if is_late else "interrupted"
         complain(f"raft-ref: {words}", "inconclusive")
         return EXIT_INCONCLUSIVE
     except MemoryError:

@@ -25,16 +25,21 @@ if TYPE_CHECKING:
 Q = TypeVar("Q")
 A = TypeVar("A")
 
-STARTING = "starting"
+STARTING = "loading the engine"
 """Shown until there is progress to report."""
 STATUS_SECONDS = 10.0
 """Between two lines of progress in a pipe."""
+
+_displays: list[Callable[[str], None]] = []
+"""For each open progress display, the function that changes its status."""
 
 
 def announce(phase: str) -> None:
     """Announce a phase that takes long without showing progress, even if stderr is no terminal."""
     if phase in (COMPILING, RESUMING):
         click.echo(phase, err=True)
+        for update in _displays:
+            update(phase)
 
 
 def require_writable(*paths: Path | None) -> None:
@@ -135,14 +140,8 @@ def _status_lines(status: str) -> Iterator[Callable[[str], None]]:
 @contextmanager
 def live_status(starting: str) -> Iterator[Callable[[str], None]]:
     """Show a status that can be changed: in place on a terminal, and else in lines."""
-    if not sys.stderr.isatty():
-        with _status_lines(starting) as update:
-            yield update
-        return
-    from rich.console import Console
-
-    with Console(stderr=True, highlight=False).status(starting) as status:
-        yield status.update
+    with described_bar(starting) as show:
+        yield lambda status: show(status, None, None)
 
 
 @contextmanager
@@ -157,14 +156,26 @@ def live_bar(description: str) -> Iterator[Callable[[int, int | None], None]]:
 @contextmanager
 def described_bar(starting: str) -> Iterator[Callable[[str, int | None, int | None], None]]:
     """Show a status, on a terminal with a bar: so much is done of so much. None keeps a number."""
+    with _display(starting) as show:
+        _displays.append(update := lambda status: show(status, None, None))
+        try:
+            yield show
+        finally:
+            _displays.remove(update)
+
+
+@contextmanager
+def _display(starting: str) -> Iterator[Callable[[str, int | None, int | None], None]]:
     if not sys.stderr.isatty():
         with _status_lines(starting) as update:
             yield lambda status, _done, _total: update(status)
         return
     from rich.console import Console
     from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn
+    from rich.table import Column
 
-    columns = BarColumn(20), TimeElapsedColumn(), TextColumn("{task.description}", markup=False)
+    status = TextColumn("{task.description}", markup=False, table_column=Column(no_wrap=False))
+    columns = BarColumn(20), TimeElapsedColumn(), status
     console = Console(stderr=True)
     with Progress(*columns, console=console, transient=True, refresh_per_second=4) as bar:
         task = bar.add_task(starting, total=None)

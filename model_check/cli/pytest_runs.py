@@ -102,6 +102,8 @@ class SummaryRequest(PluginRequest, frozen=True, kw_only=True, tag="sum"):
     features: list[str] = []
     profiles: list[str] = []
     baseline: str | None = None
+    is_complete: bool = True
+    """Whether every run was played to its end."""
 
 
 class Summary(Struct, frozen=True, kw_only=True):
@@ -272,7 +274,7 @@ def summary_of(asked: SummaryRequest) -> Summary:
     return Summary(
         text="\n".join(
             [
-                *as_rows(baseline_rows(known, coverage.known)),
+                *as_rows(baseline_rows(known, coverage.known, is_complete=asked.is_complete)),
                 *as_rows((*coverage_rows(coverage), *reached)),
                 *(f"note: {each}" for each in lacking),
                 *dict.fromkeys(note for each in profiles for note in notes_on_departures(each)),

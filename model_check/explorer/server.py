@@ -15,7 +15,7 @@ from pathlib import Path
 import uvicorn
 from starlette.applications import Starlette
 from starlette.requests import Request
-from starlette.responses import HTMLResponse, Response
+from starlette.responses import HTMLResponse, RedirectResponse, Response
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
@@ -26,12 +26,13 @@ STATIC = Path(__file__).with_name("static")
 
 
 _HEADERS = {"Referrer-Policy": "no-referrer", "Cache-Control": "no-store"}
+_LONGEST_PRINTED = 100
 _LONGEST_REQUEST = 1 << 20
 """Bytes; an address holds whole runs."""
 
 
-def application(pages: ExplorerPages, secret: str) -> Starlette:
-    """``pages``, at the path ``/secret/``."""
+def application(pages: ExplorerPages, secret: str, first: str = "") -> Starlette:
+    """``pages``, at the path ``/secret/``. ``/secret/start`` leads to the address ``first``."""
 
     # A coroutine that never waits, so that requests take turns: a mutant changes the core while it
     # takes a step, and an adapter answers one request at a time.
@@ -40,13 +41,14 @@ def application(pages: ExplorerPages, secret: str) -> Starlette:
         return HTMLResponse(found.html.encode(errors="backslashreplace"), found.status, _HEADERS)
 
     routes = [Mount("/static", StaticFiles(directory=STATIC)), Route("/", respond)]
+    routes.append(Route("/start", RedirectResponse(f"/{secret}/?{first}", headers=_HEADERS)))
     return Starlette(routes=[Mount(f"/{secret}", routes=routes)])
 
 
 def serve(
     pages: ExplorerPages, address: RunAddress, port: int, on_start: Callable[[str], None]
 ) -> None:
-    """Serve the pages until an interrupt, and call ``on_start`` with the URL of ``address``.
+    """Serve the pages until an interrupt, and call ``on_start`` with a short URL of ``address``.
 
     Raises:
         OSError: if the port cannot be used.
@@ -55,9 +57,10 @@ def serve(
     with closing(socket.create_server(("127.0.0.1", port))) as listener:
         # Or the body of a short answer would wait for the acknowledgement of its head.
         listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        on_start(f"http://127.0.0.1:{listener.getsockname()[1]}/{secret}/?{address}")
+        root = f"http://127.0.0.1:{listener.getsockname()[1]}/{secret}/"
+        on_start(url if len(url := f"{root}?{address}") <= _LONGEST_PRINTED else f"{root}start")
         config = uvicorn.Config(
-            application(pages, secret),
+            application(pages, secret, str(address)),
             log_level="warning",
             h11_max_incomplete_event_size=_LONGEST_REQUEST,
         )

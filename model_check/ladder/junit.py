@@ -42,7 +42,9 @@ def as_junit(
             _add_outcome(element, "skipped", each.incomplete)
     for rung in result.planned[len(result.results) :]:
         _add_outcome(case(rung.name), "skipped", "not begun")
-    if rows := [*as_rows(baseline_rows(result.subject.baseline, result.known))]:
+    if rows := [
+        *as_rows(baseline_rows(result.subject.baseline, result.known, is_complete=not result.left))
+    ]:
         SubElement(case("baseline"), "system-out").text = "\n".join(rows)
     if not result.faults or result.is_tolerated:
         verdict = case("verdict")

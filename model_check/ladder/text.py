@@ -24,7 +24,9 @@ from model_check.oracle.cost import Cost
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
 from model_check.oracle.setup import judged_vacuously
-from model_check.present.text.answer import AnswerRow, ShortAnswer
+from model_check.present.text.advice import next_step
+from model_check.present.text.allowed import allowed_caveat
+from model_check.present.text.answer import Caveat, ShortAnswer
 from model_check.present.text.causes import harmful_rules
 from model_check.present.text.check_answer import with_core_causes
 from model_check.present.text.departures import describe_departures, notes_on_departures
@@ -173,24 +175,31 @@ def answer_of_core_ladder(result: Climb[CheckResult], name: str) -> ShortAnswer:
     for each in result.findings:
         worst.setdefault(each.cost, each.finding)
     off = sorted(ALL_FEATURES - result.subject.features) if is_pass else ()
+    advice = {
+        "passed": f"raft-ref prove proves safety without bounds; {_deeper(result)}",
+        "inconclusive": next_step(_otherwise(result), "the details list what no run reached"),
+    }
     answer = ShortAnswer(
         headline=f"{CORE_VERDICTS[result.outcome]}: {plain(_otherwise(result))}",
         is_pass=is_pass,
-        checked=f"{name}: {_scope(result)}",
+        checked=f"{name}: depth {result.depth}",
+        effort=_effort(result),
         caveats=[
             *_limits(result),
             *(("turned off", each) for each in off),
+            allowed_caveat(result.subject.profile),
             *note_rows(notes_on_ladder(result)),
         ],
-        advice=f"raft-ref prove proves safety without bounds; {_deeper(result)}" * is_pass,
+        advice=advice.get(result.outcome, ""),
     )
     return with_core_causes(answer, [(finding, cost) for cost, finding in worst.items()])
 
 
-def _scope(result: Climb[F]) -> str:
+def _effort(result: Climb[F]) -> str:
     others = sum(not each.rung.steps for each in result.results)
-    searches = count(others, "other search", "other searches")
-    return f"depth {result.depth}, {result.steps:,} random steps and {searches}"
+    steps = f", {result.steps:,} random steps" * bool(result.steps)
+    kind = "scripted or exhaustive search"
+    return steps + f", {count(others, kind, f'{kind}es')}" * bool(others)
 
 
 def _deeper(result: Climb[F]) -> str:
@@ -198,11 +207,12 @@ def _deeper(result: Climb[F]) -> str:
     return f"--depth {deeper[0]} searches longer" if deeper else "another --seed tries other runs"
 
 
-def _limits(result: Climb[F]) -> Iterator[AnswerRow]:
+def _limits(result: Climb[F]) -> Iterator[Caveat]:
     """The power of the search, and each way in which it fell short of its plan."""
     if not result.faults:
         found, missed = len(result.detection.found), len(result.detection.missed)
-        yield "limits", f"no proof: such a search finds {found} of {found + missed} known bugs"
+        power = f"finds {found} of {found + missed} known bugs"
+        yield "limits", f"no proof: such a search {power}", f"no proof: {power}"
     elif result.left:
         why = result.stopped_by or "a finding"
         left = f"{len(result.left)} of {len(result.planned)}"
@@ -211,9 +221,11 @@ def _limits(result: Climb[F]) -> Iterator[AnswerRow]:
     for reason, number in Counter(filter(None, reasons)).items():
         yield "limits", f"{count(number, 'search', 'searches')}: {plain(reason)}"
     if not result.faults and (missed := len(result.missed_situations)):
-        yield "limits", f"{count(missed, 'kind')} of step that the reference takes never occurred"
+        kinds = f"{count(missed, 'kind')} of step"
+        yield "limits", f"{kinds} that the reference takes never occurred", f"{kinds} not reached"
     for reason, number in result.healed.undecided.items():
-        yield "not judged", f"progress in {count(number, 'run')}: {plain(reason)}"
+        runs = f"progress in {count(number, 'run')}"
+        yield "not judged", f"{runs}: {plain(reason)}", f"{runs} that stalled"
 
 
 def describe_progress(so_far: Climb[F]) -> str:
@@ -292,7 +304,8 @@ def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> V
         findings=findings,
         costs=tuple(each.cost for each in result.costed),
         hidden=subject.tested.hidden,
-        scope=f"{_scope(result)}, {setup.space.network} network",
+        scope=f"depth {result.depth}, {setup.space.network} network",
+        effort=_effort(result),
         limits=tuple(_limits(result)),
         advice=_deeper(result),
     )

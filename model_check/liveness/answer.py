@@ -10,9 +10,10 @@ from model_check.liveness.marks import FAILURES
 from model_check.liveness.search import LivenessFailure
 from model_check.liveness.table import LivenessCell, LivenessTable
 from model_check.liveness.text import describe_step, failure_rows, headline, summary_rows
+from model_check.present.text.advice import next_step
 from model_check.present.text.answer import (
     AnswerCause,
-    AnswerRow,
+    Caveat,
     KeyStep,
     ShortAnswer,
     rows_without,
@@ -31,13 +32,19 @@ _REMEDY = (
 def liveness_answer(table: LivenessTable) -> ShortAnswer:
     """The verdict with its assumptions, and one example of each kind of failure."""
     examples, is_pass = failure_examples(table), table.verdict == "live"
+    advice = _HARDER if is_pass else _REMEDY * any(map(_has_dead_links, examples[:1]))
+    if table.verdict == "inconclusive":
+        stop = dict(summary_rows(table)).get("stopped by", "")
+        advice = (
+            f"{next_step(stop, 'read each case in the details')}; --dead LINKS checks fewer cases"
+        )
     return ShortAnswer(
         headline=headline(table),
         is_pass=is_pass,
         causes=[_cause(table, *each) for each in examples],
         checked=f"{count(len(table.cells), 'case')} of {table.subject}",
         caveats=[*_caveats(table)],
-        advice=_HARDER if is_pass else _REMEDY * any(map(_has_dead_links, examples[:1])),
+        advice=advice,
         replay=shlex.split(examples[0][0].command) if examples else (),
     )
 
@@ -53,15 +60,19 @@ def failure_examples(table: LivenessTable) -> list[tuple[LivenessCell, LivenessF
     return [*first.values()]
 
 
+def _setup(cell: LivenessCell) -> str:
+    return {"none": "no features", "all": "all features"}.get(cell.column, cell.column)
+
+
 def _has_dead_links(example: tuple[LivenessCell, LivenessFailure]) -> bool:
     return example[0].result.assumptions.dead != "none"
 
 
-def _caveats(table: LivenessTable) -> Iterator[AnswerRow]:
+def _caveats(table: LivenessTable) -> Iterator[Caveat]:
     if table.verdict != "live" and table.cells[1:]:
         for column in zip(*table.rows, strict=True):
             live = sum(cell.result.verdict == "live" for cell in column)
-            yield "live in", f"{column[0].column}: {live} of {len(column)}"
+            yield "live in", f"{live} of {len(column)} with {_setup(column[0])}"
     fairness = table.cells[0].result.assumptions.fairness
     yield (
         "assumed",
@@ -70,12 +81,14 @@ def _caveats(table: LivenessTable) -> Iterator[AnswerRow]:
     details = "checked", "timing", "fairness", "explored", "variations", "topologies"
     dead = table.topologies or " or ".join(row[0].result.assumptions.dead for row in table.rows)
     for label, text in rows_without(summary_rows(table), details):
-        yield label, plain(text).replace("as in each row", dead)
+        words = plain(text).replace("on-apply can", "changes of members on apply can")
+        briefly = count(len(table.rows), "topology", "topologies")
+        yield label, *(words.replace("as in each row", each) for each in (dead, briefly))
 
 
 def _cause(table: LivenessTable, cell: LivenessCell, failure: LivenessFailure) -> AnswerCause:
     title = f"{failure.kind}: {FAILURES[failure.kind].meaning}"
-    case = f"dead links: {cell.result.assumptions.dead}; setup: {cell.column}"
+    case = f"dead links: {cell.result.assumptions.dead}; with {_setup(cell)}"
     return AnswerCause(
         severity="PROGRESS BUG",
         title=title,

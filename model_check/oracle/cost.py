@@ -8,6 +8,7 @@ from typing import Literal, TypeAlias, get_args
 
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.stall import PROGRESS
+from spec.rules import RULES_BY_ID
 
 CostKind: TypeAlias = Literal["safety", "failure", "progress", "unknown", "none"]
 """`safety`: a property is violated. `failure`: a server fails on a step. `progress`: the cluster
@@ -92,7 +93,8 @@ class Cost:
     @property
     def order(self) -> tuple[int, int]:
         """A key that puts the worst first."""
-        return COST_KINDS.index(self.kind), rank(self.violated[0]) if self.violated else 0
+        is_safe = all(RULES_BY_ID[each].serves_liveness for each in self.rules)
+        return COST_KINDS.index(self.kind), rank(self.violated[0]) if self.violated else is_safe
 
     @property
     def fails(self) -> bool:

@@ -84,11 +84,17 @@ def proof_answer(
             *(("assumed", each) for each in further if extended),
             *(("left out", each) for each in sorted(theory.without)),
             ("no time for", f"{unasked} of the obligations" * bool(unasked)),
-            *(("not proved", each.name) for each in proof.unknown if each.attempts),
+            *(
+                ("not proved", each.name, f"an obligation of {each.kind}")
+                for each in proof.unknown
+                if each.attempts
+            ),
             *(("note", each.strip()) for each in notes),
         ],
         is_abridged=True,
-        advice="raft-ref prove core proves that the code obeys the rules" * is_pass,
+        advice="raft-ref prove core proves that the code obeys the rules"
+        if is_pass
+        else "give it a larger --budget, or try another --seed or --solver",
     )
 
 

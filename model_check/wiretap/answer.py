@@ -3,14 +3,20 @@
 from __future__ import annotations
 
 import os
+import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
+
+from msgspec import structs
 
 from model_check.oracle.cost import SAFETY, rank
+from model_check.present.text.advice import next_step
 from model_check.present.text.answer import (
     AnswerCause,
     AnswerRow,
+    Caveat,
     KeyStep,
     ShortAnswer,
     rows_without,
@@ -21,6 +27,8 @@ from model_check.wiretap.report import QuotedRecord, WireFinding, WireReport, Wi
 from model_check.wiretap.text import quoted_what, summary_rows, wire_headline, wire_tally
 
 ONLY_MESSAGES: AnswerRow = "limits", "only these runs, and only what their messages show"
+CHECK_FIELDS = "see in the details how the fields were read, and correct that with --fields FILE"
+_DETAILS = "read", "reached", "not judged"
 
 
 def wire_answer(report: WireReport, fields: str | None) -> ShortAnswer:
@@ -28,20 +36,23 @@ def wire_answer(report: WireReport, fields: str | None) -> ShortAnswer:
     wires = report.wires
     shown = min((it for it in wires if it.verdict == report.verdict), key=_worst_rank)
     others = [each for each in wires if each is not shown]
-    causes = wire_causes(shown.findings, {})
+    causes, names = wire_causes(shown.findings, {}), _short_names(wires)
     for wire in sorted(others, key=_worst_rank):
         own = wire_causes(wire.findings, {})[:1]
-        causes += [replace(each, summary=f"{wire.file}: {each.summary}") for each in own]
+        causes += [replace(each, summary=f"{names[wire.file]}: {each.summary}") for each in own]
     reached = sum((Counter(each.reached) for each in wires), Counter[str]())
     lines = f"{sum(each.lines for each in wires):,} lines"
+    headline = wire_tally(report) if others else wire_headline(shown)
+    if others and report.verdict == "inconclusive":
+        headline += f"; {names[shown.file]}: {wire_headline(shown)}"
     return ShortAnswer(
-        headline=f"{report.verdict}: {wire_tally(report) if others else wire_headline(shown)}",
+        headline=f"{report.verdict}: {headline}",
         is_pass=report.verdict == "conforms",
         causes=causes,
         checked=f"{shown.file}{f' and {len(others):,} more' * bool(others)}: {lines}, "
         + describe_reached(reached),
-        caveats=[*([] if causes else [ONLY_MESSAGES]), *_caveats(wires)],
-        advice=explore_advice(shown.file) if causes else "--verbose shows how the fields were read",
+        caveats=[*([] if causes else [ONLY_MESSAGES]), *_caveats(wires, names)],
+        advice=explore_advice(shown.file) if causes else _advice(shown),
         replay=wire_replay(shown.file, fields) if causes else (),
     )
 
@@ -50,13 +61,49 @@ def _worst_rank(wire: WireVerdict) -> int:
     return min((rank(each.rule) for each in wire.findings), default=0)
 
 
-def _caveats(wires: Sequence[WireVerdict]) -> Iterable[AnswerRow]:
+def _advice(wire: WireVerdict) -> str:
+    if wire.verdict == "conforms":
+        return "--verbose shows how the fields were read"
+    return next_step(wire_headline(wire), CHECK_FIELDS)
+
+
+def _short_names(wires: Sequence[WireVerdict]) -> dict[str, str]:
+    """By file: its path without the directories that all have in common."""
+    common = os.path.commonpath([Path(each.file).absolute().parent for each in wires])
+    return {each.file: str(Path(each.file).absolute().relative_to(common)) for each in wires}
+
+
+def _caveats(wires: Sequence[WireVerdict], names: Mapping[str, str]) -> Iterable[Caveat]:
+    if not wires[1:]:
+        yield from recording_caveats(rows_without(summary_rows(wires[0]), _DETAILS))
+        return
+    judged = [each for each in wires if each.reached]
+    for wire in judged[:1]:
+        total = {name: sum(it.reached.get(name, 0) for it in judged) for name in wire.reached}
+        rows = summary_rows(structs.replace(wire, reached=total))
+        yield from recording_caveats(each for each in rows if each[0] == "not reached")
     for wire in wires:
-        if wires[1:] and wire.verdict in ("malformed", "inconclusive"):
-            yield "not judged", f"{wire.file}: {wire_headline(wire)}"
-        for label, text in rows_without(summary_rows(wire), ("read", "reached", "not judged")):
-            is_of_one = wires[1:] and label != "remedy"
-            yield label, f"{wire.file}: {text}" if is_of_one else text
+        name = names[wire.file]
+        if wire.verdict in ("malformed", "inconclusive"):
+            reason = wire_headline(wire).removeprefix(wire.file).lstrip(":, ")
+            briefer = f"{name} ({wire.verdict})", f"a file is {wire.verdict}"
+            yield "not judged", f"{name}: {reason}", *briefer
+        own = rows_without(summary_rows(wire), (*_DETAILS, "not reached"))
+        for label, text, *brief in recording_caveats(own):
+            yield (label, text) if label == "remedy" else (label, f"{name}: {text}", text, *brief)
+
+
+def recording_caveats(rows: Iterable[AnswerRow]) -> Iterable[Caveat]:
+    """``rows`` of a verbose text, with wordings in which those of one kind coincide."""
+    for label, text in rows:
+        if label == "not reached":
+            yield label, text, text.partition(":")[0]
+        elif label == "unknown":
+            yield label, text, re.sub(r"^line \d+, ", "", text), "a record is not understood"
+        elif label in ("hint", "note"):
+            yield label, text, re.sub(r"(?<![\w§.])\d+\b", "N", text.partition(". See line")[0])
+        else:
+            yield label, text
 
 
 def describe_reached(reached: Mapping[str, int]) -> str:
@@ -73,7 +120,10 @@ def wire_replay(file: str, fields: str | None) -> tuple[str, ...]:
 
 def explore_advice(file: str) -> str:
     """How to see the recording of `wire_replay` in the browser."""
-    return "raft-ref explore --wire FILE shows the recording in a browser" * os.path.isfile(file)
+    return (
+        "to step through it in a browser, replay with explore --wire in place of wire"
+        * os.path.isfile(file)
+    )
 
 
 def wire_causes(findings: Sequence[WireFinding], places: Mapping[str, str]) -> list[AnswerCause]:
@@ -118,4 +168,4 @@ def _cause(finding: WireFinding, places: Mapping[str, str]) -> AnswerCause:
 
 def _sentence(record: QuotedRecord) -> str:
     who = quoted_what(record) if record.method else f"server {record.source}"
-    return f"{who}: {record.remark}"
+    return f"{who}: {record.remark.replace('stands for election', 'starts an election')}"

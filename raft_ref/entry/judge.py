@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import json
 import os
+import subprocess
 import sys
+import tempfile
 from collections.abc import Sequence
+from typing import Any
 
 from raft_ref.entry import HOME, find_ours_first
+
+INTERNAL_ERROR = "internal-error"
 
 
 def command() -> Sequence[str]:
@@ -14,6 +20,54 @@ def command() -> Sequence[str]:
     directory."""
     start = f"import sys; sys.path.append({HOME!r}); from raft_ref.entry.judge import main; main()"
     return sys.executable, "-P", "-c", start
+
+
+class JudgeProcess:
+    """The separate process that plays and judges runs; see `model_check.cli.pytest_runs`."""
+
+    def __init__(self) -> None:
+        self._stderr = tempfile.TemporaryFile()  # noqa: SIM115 - closed with the process
+        self._process = subprocess.Popen(  # noqa: S603 - this very interpreter
+            command(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._stderr
+        )
+        self.ended_by = ""
+        """Why no more runs can be played; empty as long as they can."""
+
+    def ask(self, request: dict[str, Any]) -> dict[str, Any]:
+        """The answer to ``request``; an internal error if the process has ended."""
+        stdin, stdout = self._process.stdin, self._process.stdout
+        assert stdin is not None
+        assert stdout is not None
+        try:
+            stdin.write(json.dumps(request).encode() + b"\n")
+            stdin.flush()
+            line = stdout.readline()
+        except BrokenPipeError:
+            line = b""
+        if line:
+            answer: dict[str, Any] = json.loads(line)
+            return answer
+        code = self._process.wait()
+        text = f"{self.printed()}\nthe judge's process ended with exit code {code}"
+        return {"verdict": INTERNAL_ERROR, "text": text}
+
+    def printed(self) -> str:
+        """The standard error of the process, which must be idle."""
+        self._stderr.seek(0)
+        return self._stderr.read().decode(errors="replace")
+
+    def close(self) -> None:
+        """End the process, which ends the adapter."""
+        assert self._process.stdin is not None
+        assert self._process.stdout is not None
+        try:
+            self._process.stdin.close()
+            self._process.wait(timeout=10)
+        except (BrokenPipeError, subprocess.TimeoutExpired):
+            self._process.kill()
+            self._process.wait()
+        self._process.stdout.close()
+        self._stderr.close()
 
 
 def main() -> None:

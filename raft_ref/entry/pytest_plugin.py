@@ -16,7 +16,6 @@ from __future__ import annotations
 import json
 import os
 import shlex
-import subprocess
 import sys
 import tempfile
 from collections.abc import Generator
@@ -27,7 +26,7 @@ import pytest
 
 from raft_ref.entry.cli import EXIT_INTERNAL, this_version
 from raft_ref.entry.installation import damage
-from raft_ref.entry.judge import command
+from raft_ref.entry.judge import INTERNAL_ERROR, JudgeProcess
 from raft_ref.entry.systems import UnsupportedSystem, require
 
 KINDS = ("mutants", "cover", "random", "partitions", "elections")
@@ -35,7 +34,6 @@ PASSED_ON = ("library", "source", "servers", "profile", "walks", "seed", "baseli
 """The options that ``raft-ref conform`` has, too, without ``--raft-``."""
 VERDICT = "raft_ref_verdict"
 """The property of a test, also in the JUnit file, that holds the verdict on its run."""
-INTERNAL_ERROR = "internal-error"
 _SESSION = "raft-ref session"
 COVERED = "raft_ref_covered"
 """The attribute of a test's report that says what its run reached, as JSON. Test reports also
@@ -276,54 +274,6 @@ class NotConforming(Exception):
     """A run did not conform. The message is the whole report on it."""
 
 
-class JudgeProcess:
-    """The separate process that plays and judges runs; see `model_check.cli.pytest_runs`."""
-
-    def __init__(self) -> None:
-        self._stderr = tempfile.TemporaryFile()  # noqa: SIM115 - closed with the process
-        self._process = subprocess.Popen(  # noqa: S603 - this very interpreter
-            command(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._stderr
-        )
-        self.ended_by = ""
-        """Why no more runs can be played; empty as long as they can."""
-
-    def ask(self, request: dict[str, Any]) -> dict[str, Any]:
-        """The answer to ``request``; an internal error if the process has ended."""
-        stdin, stdout = self._process.stdin, self._process.stdout
-        assert stdin is not None
-        assert stdout is not None
-        try:
-            stdin.write(json.dumps(request).encode() + b"\n")
-            stdin.flush()
-            line = stdout.readline()
-        except BrokenPipeError:
-            line = b""
-        if line:
-            answer: dict[str, Any] = json.loads(line)
-            return answer
-        code = self._process.wait()
-        text = f"{self.printed()}\nthe judge's process ended with exit code {code}"
-        return {"verdict": INTERNAL_ERROR, "text": text}
-
-    def printed(self) -> str:
-        """The standard error of the process, which must be idle."""
-        self._stderr.seek(0)
-        return self._stderr.read().decode(errors="replace")
-
-    def close(self) -> None:
-        """End the process, which ends the adapter."""
-        assert self._process.stdin is not None
-        assert self._process.stdout is not None
-        try:
-            self._process.stdin.close()
-            self._process.wait(timeout=10)
-        except (BrokenPipeError, subprocess.TimeoutExpired):
-            self._process.kill()
-            self._process.wait()
-        self._process.stdout.close()
-        self._stderr.close()
-
-
 class _PluginSession:
     """The result of all runs of a session, even if several processes played them."""
 
@@ -359,20 +309,21 @@ class _PluginSession:
         if self._is_internal_error:
             session.exitstatus = EXIT_INTERNAL
         elif self._covered and not self._is_worker:
-            self._summed = self._sum()
+            self._summed = self._sum(is_complete=session.exitstatus == pytest.ExitCode.OK)
             is_known = not self._summed.get("inconclusive") or self._is_selection
             if self._summed.get("verdict") == INTERNAL_ERROR:
                 session.exitstatus = EXIT_INTERNAL
             elif session.exitstatus == pytest.ExitCode.OK and not is_known:
                 session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
-    def _sum(self) -> dict[str, Any]:
+    def _sum(self, *, is_complete: bool) -> dict[str, Any]:
         judge = JudgeProcess()
         try:
             return judge.ask(
                 {
                     "ask": "sum",
                     "baseline": self._baseline,
+                    "is_complete": is_complete and not self._is_selection,
                     "covered": [each["covered"] for each in self._covered],
                     "hidden": self._covered[0]["hidden"],
                     "features": self._covered[0]["features"],

@@ -3,17 +3,24 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 import pytest
 from rich.cells import cell_len
 
+from model_check.oracle.baseline.signature import Signature
+from model_check.oracle.cost import Cost
+from model_check.present.text.allowed import ALLOWED, BUILT_IN, allowed_caveat
 from model_check.present.text.answer import AnswerCause, KeyStep, ShortAnswer
+from model_check.present.text.baseline import baseline_rows
+from model_check.present.text.crashes import brief_crash_line
 from model_check.present.text.layout import fitted_answer
 from model_check.present.text.severity import severity_of
-from model_check.present.text.wording import BROKEN_CONDITIONS, note_rows, plain
+from model_check.present.text.wording import BROKEN_CONDITIONS, note_rows, plain, unjudged_rows
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for, brief_assumptions_for
-from spec.monitor.fallbacks import FALLBACKS
 from spec.monitor.profiles import PROFILES
+from spec.rules import RULES_BY_ID
+from tests.support.answers import flat
 
 LABELS = "limits", "allowed", "not judged", "warning", "note"
 
@@ -39,20 +46,77 @@ def test_any_answer_fits_and_keeps_each_kind_of_caveat(text, is_pass):
     assert len(lines) <= (10 if is_pass else 40)
     assert all(cell_len(line) <= 100 and line.isprintable() for line in lines)
     assert all(f"{label} 0" in shown for label in LABELS)
-    assert len(re.findall(r"\(and \d+ more\)", shown)) == len(LABELS)
-    assert is_pass or (shown.count("^ here") == 2 and "43 more: CRASH" in shown)
+    assert len(re.findall("300 in all", shown)) == len(LABELS)
+    assert is_pass or (shown.count("^ here") == 2 and "47 more: CRASH" in shown)
 
 
-def test_more_kinds_of_caveats_than_lines_are_counted():
-    caveats = [(f"kind {at}", "text") for at in range(30)]
-    lines = fitted_answer(ShortAnswer(headline="holds", is_pass=True, caveats=caveats)).lines
-    assert len(lines) == 10
-    assert "".join(lines).count("kind") + int(re.search(r"(\d+) more", lines[-1])[1]) == 30
+def fitted_pass(*caveats):
+    answer = ShortAnswer(headline="holds", is_pass=True, checked="x", caveats=caveats, advice="y")
+    lines = fitted_answer(answer, details=["file"]).lines
+    assert len(lines) <= 10
+    assert "..." not in "".join(lines)
+    return flat(" ".join(lines))
+
+
+def test_more_kinds_of_caveats_than_lines_share_lines():
+    assert fitted_pass(*((f"kind {at}", "text") for at in range(30))).count("text") == 30
+
+
+@pytest.mark.parametrize("profile", ["etcd", "tikv", "microraft"])
+def test_a_crowded_pass_says_long_lists_in_fewer_words(profile):
+    rules = [name for name, rule in RULES_BY_ID.items() if rule.group in ("read", "vote", "log")]
+    shown = fitted_pass(
+        ("limits", "no proof"),
+        allowed_caveat(PROFILES[profile]),
+        *unjudged_rows(dict.fromkeys(rules, "the log cannot be observed")),
+        *note_rows([f"warning: nothing could have broken {', '.join(rules)}: never"]),
+    )
+    assert shown.count(f"{len(rules)} rules on reads") == 2
+    assert "the log cannot be observed" in shown
+    assert "acking committed entries unchecked" in shown or "12 deviations in pre-votes" in shown
+
+
+def test_the_reason_for_inconclusive_is_whole():
+    reason = "inconclusive:" + " a reason" * 150
+    answer = ShortAnswer(headline=reason, is_pass=False, caveats=[("note", "word " * 900)])
+    assert flat(" ".join(fitted_answer(answer).lines)).startswith(reason)
+
+
+def test_every_deviation_has_plain_words():
+    assert {each.id for each in BUILT_IN} == ALLOWED.keys()
+    own = replace(BUILT_IN[0], statement="A leader naps. That is safe.")
+    assert allowed_caveat(replace(PROFILES["paper"], departures=(own,)))[1] == "A leader naps"
+
+
+@pytest.mark.parametrize(
+    ("failure", "line"),
+    [
+        ("panic at raft.rs:12: none", "panic at raft.rs:12: none"),
+        ("panic: x\n\t/go/src/runtime/panic.go:7\n\t/me/log.go:9 +0x1", "at log.go:9: panic: x"),
+        ("java.lang.Error: x\n\tat a.b.Log.get(Log.java:5)", "at Log.java:5: Error: x"),
+        (
+            'Traceback (most recent call last):\n File "a.py", line 1\n File "b.py", line 2\nE: x',
+            "at b.py:2: E: x",
+        ),
+    ],
+)
+def test_a_crash_begins_with_its_place(failure, line):
+    assert brief_crash_line(failure) == line
+
+
+@pytest.mark.parametrize("is_complete", [True, False])
+def test_only_a_complete_search_misses_a_known_finding(is_complete):
+    rows = dict(baseline_rows((Signature("VOTE-ONCE"),), (), is_complete=is_complete))
+    assert ("not seen" in rows) == is_complete
+
+
+def test_a_safe_cause_comes_after_a_broken_rule_of_safety():
+    safe, unsafe = (Cost(rules=(it,), violated=(), steps=1) for it in ("REJOIN", "VOTE-ONCE"))
+    assert unsafe.order < safe.order
 
 
 def test_every_built_in_side_condition_has_plain_words():
-    known = [*FALLBACKS, *(it for each in PROFILES.values() for it in each.departures)]
-    assert {str(it) for each in known for it in each.promises.parts} <= BROKEN_CONDITIONS.keys()
+    assert {str(it) for each in BUILT_IN for it in each.promises.parts} <= BROKEN_CONDITIONS.keys()
     text = plain("S1: the promise of p: expected election.learns_term == true, observed false")
     assert text.startswith("S1: it stays in an older term")
 

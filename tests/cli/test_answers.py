@@ -5,12 +5,14 @@ from __future__ import annotations
 import runpy
 import sys
 import threading
+from contextlib import nullcontext
 from dataclasses import replace
 
 import pytest
 
 from model_check.cli import answers, ladder, maelstrom, output
 from model_check.cli.main import run
+from model_check.kernel.deadline import COMPILING
 from model_check.ladder.plan import RUNGS
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.runs.stored import recorded_runs
@@ -37,7 +39,7 @@ def test_a_pass_of_check_has_its_bounds_and_saves_nothing(answer, tmp_path):
     text = flat(answer(0, "check --servers 2 --engine reference"))
     assert text.startswith("holds: ")
     assert "bounds 2 servers" in text
-    assert "not tested LeaderCompleteness" in text
+    assert "not tested no run got far enough to test LeaderCompleteness" in text
     assert not [*tmp_path.iterdir()]
 
 
@@ -78,7 +80,7 @@ def test_a_pass_of_conform_names_the_allowed_deviations(answer):
         0, "conform explore --servers 2 --values 1 --engine reference --profile etcd", *TOY
     )
     assert "bounds 2 servers" in flat(text)
-    assert "\n  allowed " in text
+    assert "allowed acking committed entries unchecked; leading after removal" in flat(text)
 
 
 def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
@@ -89,7 +91,7 @@ def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
     words = "conform --schedules mutants --option bug=votes-twice --baseline"
     text = answer(0, words, tmp_path / "known.toml", *TOY)
     assert text.startswith("violates: nothing new")
-    assert "\n  baseline " in text
+    assert "the baseline accepts" in text
 
 
 def test_trace(answer):
@@ -127,7 +129,7 @@ def test_maelstrom(answer, monkeypatch, tmp_path, bug, code):
 
 def test_linearizable(answer, tmp_path):
     text = answer(1, "linearizable --initial nil", STALE)
-    assert "b: GET x -> '1' (from 22 to 24) ^ the answer would be '2'" in flat(text)
+    assert "b: GET x -> '1' (from 22 to 24) ^ the answer should be '2'" in flat(text)
     answer(1, "", *replay_in(text))
     (path := tmp_path / "first.ndjson").write_text(STALE.read_text().splitlines()[0])
     assert answer(0, "linearizable", path).startswith("linearizable: ")
@@ -170,6 +172,15 @@ def test_old_answers_are_removed(answer, monkeypatch, tmp_path, limit, kept):
     texts = [answer(1, "linearizable", STALE) for _ in range(4)]
     assert len([*tmp_path.glob(".cache/raft-ref/runs/*")]) == kept
     assert details_in(texts[-1])
+
+
+def test_the_status_names_a_long_phase(monkeypatch):
+    shown = []
+    monkeypatch.setattr(output, "_status_lines", lambda _: nullcontext(shown.append))
+    with output.live_status("searching"):
+        output.announce(COMPILING)
+    output.announce(COMPILING)
+    assert shown == [COMPILING]
 
 
 def test_a_pipe_gets_the_latest_status_at_intervals(monkeypatch):

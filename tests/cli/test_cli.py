@@ -421,7 +421,7 @@ def test_a_graph_takes_no_longer_than_there_is_time(
     outcome = Outcome(["check", "--graph", str(tmp_path / "graph.json")], capsys)
     assert (outcome.code, outcome.out) == (4, "")
     reason = "the budget of 1 seconds, while writing the state graph"
-    assert outcome.err.strip() == f"raft-ref: inconclusive: stopped by {reason}"
+    assert outcome.err.strip() == f"raft-ref: inconclusive: stopped by {reason}; raise --budget"
 
 
 # --- bad input: one line that says what to do, exit code 2, nothing lost ----------------------

@@ -12,6 +12,13 @@ from model_check.cli.help import command_helps
 from model_check.cli.main import cli, run
 
 
+def commands():
+    found = dict(cli.commands)
+    for words, group in cli.commands.items():
+        found |= {f"{words} {name}": it for name, it in getattr(group, "commands", {}).items()}
+    return found
+
+
 @pytest.fixture
 def printed(capsys, monkeypatch):
     def output_of(line):
@@ -24,8 +31,9 @@ def printed(capsys, monkeypatch):
 
 def test_every_command_is_listed_with_its_whole_summary(printed):
     short, full = printed("--help"), printed("--help-all")
-    assert {*command_helps()} == {*cli.commands}
-    for words, entry in command_helps().items():
+    assert {*command_helps()} == {*commands()}
+    for words in cli.commands:
+        entry = command_helps()[words]
         row = re.compile(rf"^  {words} +{re.escape(entry.summary)}$", re.MULTILINE)
         assert row.search(full)
         assert bool(row.search(short)) == bool(entry.group)
@@ -34,7 +42,7 @@ def test_every_command_is_listed_with_its_whole_summary(printed):
 @pytest.mark.parametrize("words", command_helps())
 def test_help_has_few_options_and_help_all_has_each(words, printed):
     command, flag = (
-        cli.commands[words],
+        commands()[words],
         re.compile(r"^  (?:-\w, )?(--(?!help)[\w-]+)", re.MULTILINE),
     )
     short, full = (printed(f"{words} {it}").split("Examples:")[1] for it in ("-h", "--help-all"))
@@ -47,11 +55,13 @@ def test_help_has_few_options_and_help_all_has_each(words, printed):
 @pytest.mark.parametrize("words", command_helps())
 def test_both_examples_are_parsed(words, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
-    for name in ("run.txt", "run.ndjson", "history.edn", "report.json"):
+    for name in ("run.txt", "run.ndjson", "history.edn", "report.json", "s1.toml"):
         (tmp_path / name).touch()
+    for name in ("data", "vectors"):
+        (tmp_path / name).mkdir()
     first, second = command_helps()[words].examples
-    for arguments in map(shlex.split, (first, second)):
-        command = cli.commands[words]
+    for arguments in (shlex.split(each.partition(">")[0]) for each in (first, second)):
+        command = commands()[words]
         if isinstance(command, click.Group) and arguments and not arguments[0].startswith("-"):
             command = command.commands[arguments.pop(0)]
         assert command.make_context(words, arguments, click.Context(cli)).args == []

@@ -168,9 +168,12 @@ def test_a_port_that_is_taken() -> None:
 
 
 def test_nothing_is_served_without_the_secret() -> None:
-    with explorer() as url:
+    with explorer("--open=figure-8") as url:
+        assert len(url) <= 100
+        start = urlsplit(url).path
+        own = (start, 307), (start.removesuffix("start"), 200)
         assert urlsplit(url).hostname == "127.0.0.1"
-        for path, status in ((urlsplit(url).path, 200), ("/", 404), ("/guess/", 404)):
+        for path, status in (*own, ("/start", 404), ("/", 404), ("/guess/", 404)):
             with closing(HTTPConnection(urlsplit(url).netloc)) as connection:
                 connection.request("GET", path)
                 assert connection.getresponse().status == status

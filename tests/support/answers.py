@@ -24,6 +24,7 @@ def answer(monkeypatch, tmp_path, capsys):
         assert len(text.splitlines()) <= (40 if code else 10), text
         assert max(map(len, text.replace(str(tmp_path), "~").splitlines())) <= 100, text
         assert not re.search(r"\b(ladder|rung|departure|promise)s?\b", text), text
+        assert code != 4 or "\n  next " in text, text
         return text
 
     return answered

@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from model_check.cli.options.groups import option_field, parameter_field
+from model_check.cli.output import live_status
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.libraries.build import TOOLCHAINS, built
 from model_check.oracle.libraries.catalogue import (
@@ -107,7 +108,8 @@ def library_adapter(choice: LibraryChoice, settings: Adapter) -> LibraryAdapter:
         if name not in known:
             raise click.UsageError(f"{choice.name} has no option {name}, only {', '.join(known)}")
     try:
-        command = built(choice, lambda line: click.echo(line, err=True))
+        with live_status(f"building the adapter for {choice}"):
+            command = built(choice, lambda line: click.echo(line, err=True))
     except LibraryError as error:
         raise click.ClickException(str(error)) from None
     # A cold cache must not use up --budget, and so change the verdict.

@@ -10,12 +10,15 @@ from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, TypeAlias
 
 Severity: TypeAlias = Literal[
-    "SAFETY BUG", "CRASH", "PROGRESS BUG", "FAILED TEST", "BROKEN RULE", "safe"
+    "SAFETY BUG", "CRASH", "EXCEPTION", "PROGRESS BUG", "FAILED TEST", "BROKEN RULE", "safe"
 ]
 """`BROKEN RULE`: harm is possible, but no run shows it. `safe`: the rule serves only liveness."""
 
 AnswerRow: TypeAlias = tuple[str, str]
 """A label and a text. Rows with one label are shown as one list; those without text are not."""
+
+Caveat: TypeAlias = tuple[str, ...]
+"""A row, and then ever briefer wordings of its text, each of which still covers all of it."""
 
 FIRST_ONLY: AnswerRow = "limits", "this check ends at its first finding, so there may be worse ones"
 
@@ -40,6 +43,8 @@ class AnswerCause:
     title: str
     summary: str = ""
     """Stands for the title and the rows; by default, the title."""
+    briefer: Sequence[str] = ()
+    """Wordings for a summary that is too long."""
     rows: Sequence[AnswerRow] = ()
     steps: Sequence[KeyStep] = ()
 
@@ -54,7 +59,9 @@ class ShortAnswer:
     causes: Sequence[AnswerCause] = ()
     """The worst first."""
     checked: str = ""
-    caveats: Sequence[AnswerRow] = ()
+    effort: str = ""
+    """Follows `checked` if there is room."""
+    caveats: Sequence[Caveat] = ()
     """All that weakens the verdict."""
     is_abridged: bool = False
     """Whether the caveats stand for longer ones, so that even a pass saves its details."""

@@ -7,15 +7,14 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.oracle.adapter.process import NO_ANSWER
 from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE, essential, unusual
-from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost
+from model_check.oracle.cost import CONSEQUENCES, DAMAGE, THROWS, Cost
 from model_check.oracle.describe import AnyReplay
-from model_check.oracle.foreign.step import kind_of_failure
 from model_check.oracle.stall import Stall
 from model_check.present.text.answer import AnswerCause, AnswerRow
+from model_check.present.text.crashes import brief_crash_line, crash_line, harm_of_failure
 from model_check.present.text.severity import risk_of, rule_row, severity_of
-from model_check.present.text.story import story
+from model_check.present.text.story import joined, story
 from model_check.present.text.summary import count, statement_of
 from model_check.present.text.wording import plain
 from spec.monitor.run import RuleViolation
@@ -65,8 +64,7 @@ class ExplainedRun:
     def harm(self) -> str:
         """The consequence that the run shows; empty if it only breaks a rule."""
         name, explanation = self._violation.property, self._violation.explanation
-        has_hung = name == TOTALITY and NO_ANSWER in kind_of_failure(explanation)
-        return "hangs a server" if has_hung else CONSEQUENCES.get(name, "")
+        return harm_of_failure(explanation) if name == TOTALITY else CONSEQUENCES.get(name, "")
 
     def headline(self, verdict: str) -> str:
         """The first line of an answer whose worst cause this is."""
@@ -82,7 +80,13 @@ class ExplainedRun:
         title = self._explanation() if self.harm else risk_of(names, self.harmful)
         if not self.harm:
             parts = [rules, title, self._search()]
-        elif name == TOTALITY or isinstance(self._violation, Stall):
+        elif name == TOTALITY:
+            parts = [
+                self.harm,
+                brief_crash_line(self._violation.explanation),
+                rules and f"breaks {rules}",
+            ]
+        elif isinstance(self._violation, Stall):
             parts = [self.harm, title, rules and f"breaks {rules}"]
         else:
             parts = [self.harm, f"breaks {rules}" if rules else title]
@@ -91,9 +95,10 @@ class ExplainedRun:
         label = "needs" if self.cost and len(unusual(self.cost.needs)) == 1 else "seen with"
         details = "; ".join(filter(None, parts[1:]))
         return AnswerCause(
-            severity=severity_of(names, self.harmful),
+            severity="EXCEPTION" if self.harm == THROWS else severity_of(names, self.harmful),
             title=title,
             summary=f"{parts[0]}{needs and f' ({label} {needs})'}: {details}",
+            briefer=[details if name == TOTALITY else f"{parts[0]}: {details}"],
             rows=[*self._rows(), (label, needs), ("harm", self._search())],
             steps=story(self.run, self.breach, self._marks()),
         )
@@ -101,7 +106,7 @@ class ExplainedRun:
     def _explanation(self) -> str:
         violation = self._violation
         if violation.property == TOTALITY:
-            return kind_of_failure(violation.explanation)
+            return crash_line(violation.explanation)
         if isinstance(violation, Stall) and violation.goal:
             return f"even after the faults have ended, {violation.goal}"
         return plain(violation.explanation)
@@ -121,7 +126,7 @@ class ExplainedRun:
     def _needs(self) -> str:
         needs = sorted(essential(frozenset(self.cost.needs))) if self.cost else ()
         words = {LEADER_WITHOUT_VOTE: "leader that is removed or demoted"}
-        return " and ".join(f"a {words.get(each, each)}" for each in needs)
+        return joined([f"a {words.get(each, each)}" for each in needs])
 
     def _search(self) -> str:
         """How far a worse consequence was looked for."""

@@ -8,6 +8,8 @@ from dataclasses import replace
 from model_check.oracle.cost import Cost
 from model_check.present.json.check import report
 from model_check.present.json.report import as_json
+from model_check.present.text.advice import next_step
+from model_check.present.text.allowed import allowed_caveat
 from model_check.present.text.answer import ShortAnswer
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.summary import check_headline, check_notes, count, describe_bounds
@@ -25,13 +27,17 @@ def check_answer(result: CheckResult) -> ShortAnswer:
     checks = count(len(names), "property", "properties") if names[2:] else ", ".join(names)
     checks += f" and {len(setup.bounds.checker.rules)} rules" * setup.rules
     advice = {"holds": "raft-ref check without bounds tries longer runs, with all features"}
-    if found.stopped_by:
-        advice["inconclusive"] = "let it run to its end, or choose smaller bounds"
+    finish = next_step(found.stopped_by or "", "let it explore every state")
+    advice["inconclusive"] = f"{finish}, or choose smaller bounds"
     answer = ShortAnswer(
         headline=check_headline(result),
         is_pass=found.verdict == "holds",
         checked=f"{core_name(setup.core, setup.mutant)}: {checks} in {found.states:,} states",
-        caveats=[("bounds", describe_bounds(setup)), *note_rows(check_notes(result))],
+        caveats=[
+            ("bounds", describe_bounds(setup)),
+            allowed_caveat(profile_named(setup.profile)),
+            *note_rows(check_notes(result)),
+        ],
         advice=advice.get(found.verdict, ""),
     )
     return with_core_causes(answer, [(result, None)] if result.counterexample else [])

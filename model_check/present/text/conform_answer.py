@@ -8,7 +8,9 @@ from model_check.oracle.cost import Cost, rank
 from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.schedules.writer import schedule_text
-from model_check.present.text.answer import AnswerRow, ShortAnswer
+from model_check.present.text.advice import next_step
+from model_check.present.text.allowed import allowed_caveat
+from model_check.present.text.answer import Caveat, ShortAnswer
 from model_check.present.text.campaign import FOR_ALL_RUNS
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
@@ -16,6 +18,13 @@ from model_check.present.text.verdict_text import VerdictText
 from model_check.present.text.wording import note_rows, plain, unjudged_rows
 from spec.describe import describe_undecidable
 from spec.monitor.run import rule_violations
+
+_IN_DOUBT = "check the adapter's events and declared features; raft-ref adapter test helps"
+_ADVICE = {
+    "cannot happen any more": "search again with raft-ref conform; this run no longer fits",
+    r"^\S+ line \d": "compare that line of the schedule with the steps in the details",
+    r"stopped by .*(states|memory)": "let it explore every state, or choose smaller bounds",
+}
 
 
 def conform_answer(text: VerdictText) -> ShortAnswer:
@@ -36,7 +45,8 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
         causes=[each.cause() for each in explained],
         checked=f"{name}: {text.scope}",
         caveats=[*_caveats(text)],
-        advice=text.advice if is_pass else "",
+        effort=text.effort,
+        advice=text.advice if is_pass else "" if worst else next_step(headline, _IN_DOUBT, _ADVICE),
         replay=[*replay_command(setup, "1.txt")] if worst else (),
         runs={
             f"{number}.txt": schedule_text(setup, text.findings[at].run)
@@ -70,11 +80,14 @@ def explained_finding(text: VerdictText, finding: Finding, cost: Cost | None) ->
     return ExplainedRun(run, decisive_breach(run, breaches, cost), cost, harmful_rules(text.costs))
 
 
-def _caveats(text: VerdictText) -> Iterator[AnswerRow]:
+def _caveats(text: VerdictText) -> Iterator[Caveat]:
     yield from text.limits
     if not text.setup.space.rules:
         yield "not judged", "the rules (--no-rules)"
+    else:
+        yield allowed_caveat(text.setup.profile)
     reasons = {name: describe_undecidable(it, text.hidden) for name, it in text.unjudged.items()}
     yield from unjudged_rows(reasons)
-    yield "properties", ", ".join(chosen_properties(text.setup))
+    if chosen := chosen_properties(text.setup):
+        yield "properties", f"only {', '.join(chosen)}", f"only the {len(chosen)} of --property"
     yield from note_rows(text.notes)

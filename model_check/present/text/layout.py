@@ -1,29 +1,23 @@
 """The one renderer of default answers.
 
-An answer that is too long loses minor steps first, and then the ends of its longest paragraphs.
-Every cut is visible: a list counts the items that it leaves out.
+An answer that is too long loses minor steps, takes briefer wordings, and counts its least causes.
+A caveat or the headline is cut only if the caveats alone exceed the screen.
 """
 
 from __future__ import annotations
 
 import re
-import textwrap
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
-from functools import cached_property
 from typing import NamedTuple
-from unicodedata import east_asian_width
 
-from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep, ShortAnswer
-from model_check.present.text.rows import as_line
+from model_check.present.text.answer import AnswerCause, Caveat, KeyStep, ShortAnswer
+from model_check.present.text.paragraph import INDENT, WIDTH, Paragraph
 
-WIDTH, PASS_LINES, FAILURE_LINES = 100, 10, 40
-INDENT = 14
-"""The column at which the text of a row begins."""
-MOST_CAUSES, MOST_STEPS, ENOUGH_STEPS = 7, 14, 9
-MOST_ITEMS = 200
-"""No more items of a list can fit."""
+PASS_LINES, FAILURE_LINES, CAVEAT_LINES = 10, 40, 6
+MOST_FURTHER, FEWEST_FURTHER = 6, 2
+"""The causes after the worst that get lines of their own."""
+MOST_STEPS, ENOUGH_STEPS, FEWEST_STEPS = 14, 8, 3
 
 
 class FittedAnswer(NamedTuple):
@@ -31,36 +25,20 @@ class FittedAnswer(NamedTuple):
 
     lines: list[str]
     is_cut: bool
-    """Whether the end of some paragraph is missing."""
+    """Whether some paragraph has less than its fullest wording."""
 
 
 def fitted_answer(
     answer: ShortAnswer, replay: Sequence[str] = (), details: Sequence[str] = ()
 ) -> FittedAnswer:
     """``answer`` within its limits. The lines of ``replay`` and ``details`` are never broken."""
-    room = (PASS_LINES if answer.is_pass else FAILURE_LINES) - len(details)
-    top, steps = [_Paragraph("", [answer.headline], 6, indent=2)], list[KeyStep]()
-    middle = [*_verbatim("replay", replay)]
-    if answer.causes:
-        worst = answer.causes[0]
-        top += [_blank(), _titled(1, worst, worst.title, 4), *_rows(worst.rows, 4)]
-        steps = key_steps(worst.steps, MOST_STEPS)
-        middle += [*_further(answer.causes[1:]), _blank()]
-    checked, advice = _rows([("checked", answer.checked)], 3), _rows([("next", answer.advice)], 3)
-    taken = len([*top, *middle, *checked, *advice]) + _height(_steps(key_steps(steps, 3)))
-    rest = [*middle, *checked, *_caveats(answer.caveats, room - taken), *advice]
-    told = {each: [*_steps([each])] for each in steps}
-    while _height(parts := [*top, *(it for each in steps for it in told[each]), *rest]) > room:
-        longest = max(*top, *rest, key=lambda each: each.height)
-        height = longest.height
-        if len(steps) > (ENOUGH_STEPS if height > 2 else 3):
-            steps = key_steps(steps, len(steps) - 1)
-        elif height > 1:
-            longest.most = height - 1
-        else:
+    room, page = PASS_LINES if answer.is_pass else FAILURE_LINES, _Page(answer, replay, details)
+    for _ in page.ever_shorter():
+        if page.height <= room:
             break
-    lines = [line for each in (*parts, *_verbatim("details", details)) for line in each.lines()]
-    return FittedAnswer(lines, any(each.is_cut for each in parts))
+    page.fill(room)
+    lines = [line for each in page.parts for line in each.lines]
+    return FittedAnswer(lines, any(each.is_abridged for each in page.parts))
 
 
 def key_steps(steps: Sequence[KeyStep], most: int) -> list[KeyStep]:
@@ -84,108 +62,117 @@ def command_lines(words: Sequence[str]) -> list[str]:
     return lines
 
 
-@dataclass
-class _Paragraph:
-    """A list of items after a prefix, with ``most`` as the limit on its lines."""
+class _Page:
+    """The paragraphs of an answer."""
 
-    prefix: str
-    items: Sequence[str]
-    most: int
-    indent: int = INDENT
-
-    @cached_property
-    def _whole(self) -> list[str]:
-        return self._wrapped(self._listed(MOST_ITEMS))
+    def __init__(self, answer: ShortAnswer, replay: Sequence[str], details: Sequence[str]) -> None:
+        self._headline = Paragraph("", [[answer.headline]], indent=2)
+        self._worst, self._steps = list[Paragraph](), list[KeyStep]()
+        for worst in answer.causes[:1]:
+            rows = (each.cut(4) for each in _rows(worst.rows))
+            self._worst = [Paragraph(""), _titled(1, worst, [worst.title]).cut(4), *rows]
+            self._steps = key_steps(worst.steps, MOST_STEPS)
+        self._told = {each: [*_step(each)] for each in self._steps}
+        self._others = answer.causes[1:]
+        self._further = [
+            _titled(number, each, [each.summary or each.title, *each.briefer]).cut(2)
+            for number, each in enumerate(self._others[:MOST_FURTHER], start=2)
+        ]
+        checked = "checked", answer.checked + answer.effort, answer.checked
+        self._checked = [each.cut(3) for each in _rows([checked])]
+        self._caveats = [each.reworded(CAVEAT_LINES) for each in _rows(answer.caveats)]
+        self._advice = _rows([("next", answer.advice)])
+        self._replay, self._details = _verbatim("replay", replay), _verbatim("details", details)
 
     @property
-    def is_cut(self) -> bool:
-        return len(self._whole) > self.most
+    def parts(self) -> list[Paragraph]:
+        steps = (it for each in self._steps for it in self._told[each])
+        parts = [self._headline, *self._worst, *steps, *self._replay]
+        parts += [Paragraph(""), *self._further] * bool(self._further)
+        if left := Counter(each.severity for each in self._others[len(self._further) :]):
+            counts = [[f"{name} ({number:,})"] for name, number in left.items()]
+            parts.append(Paragraph(f"and {left.total():,} more: ", counts))
+        parts += [Paragraph("")] * bool(self._worst)
+        return [*parts, *self._checked, *self._caveats, *self._advice, *self._details]
 
     @property
     def height(self) -> int:
-        return min(len(self._whole), self.most)
+        return sum(len(each.lines) for each in self.parts)
 
-    def lines(self) -> list[str]:
-        if not self.is_cut:
-            return self._whole
-        shown = 0
-        while len(self._wrapped(self._listed(shown + 1))) <= self.most:
-            shown += 1
-        if shown:
-            return self._wrapped(self._listed(shown))
-        end = " ..." + self._more(1)
-        return self._wrapped(as_line(self.items[0]) + self._more(1), self.most, end)
+    def fill(self, room: int) -> None:
+        """Give spare lines back: a briefer wording may have saved more than was needed."""
+        for each in (*self._caveats, *self._checked):
+            each.widen(min(len(each.lines) + room - self.height, CAVEAT_LINES))
 
-    def _listed(self, shown: int) -> str:
-        items = self.items[:shown]
-        separator = "; " if any(" " in each for each in self.items) else ", "
-        return as_line(separator.join(items)) + self._more(shown)
+    def ever_shorter(self) -> Iterator[None]:
+        """Give up the least important line after each yield."""
+        yield from self._fewer_steps(ENOUGH_STEPS)
+        while wordy := [
+            it for it in (*self._checked, *self._further, *self._caveats) if it.briefer
+        ]:
+            yield
+            least = min(wordy, key=lambda each: (each not in self._checked, each.loss))
+            least.lines = least.briefer
+        while self._further[FEWEST_FURTHER:]:
+            yield
+            self._further.pop()
+        yield from self._fewer_steps(FEWEST_STEPS)
+        yield from _cuts(self._checked)
+        yield from self._joined_caveats()
+        steps = (it for each in self._steps for it in self._told[each])
+        yield from _cuts([*self._worst, *steps, *self._further, *self._caveats, *self._advice])
+        yield from _cuts([self._headline])
 
-    def _more(self, shown: int) -> str:
-        return f" (and {len(self.items) - shown:,} more)" if len(self.items) > shown else ""
+    def _fewer_steps(self, least: int) -> Iterator[None]:
+        while self._steps[least:]:
+            yield
+            self._steps = key_steps(self._steps, len(self._steps) - 1)
 
-    def _wrapped(self, text: str, most: int | None = None, end: str = "") -> list[str]:
-        wide = 0 if text.isascii() else sum(east_asian_width(each) in "WF" for each in text)
-        return textwrap.wrap(
-            text,
-            WIDTH - min(wide, WIDTH // 2),
-            initial_indent=self.prefix,
-            subsequent_indent=" " * self.indent,
-            break_on_hyphens=False,
-            max_lines=most,
-            placeholder=end,
-        ) or [self.prefix]
+    def _joined_caveats(self) -> Iterator[None]:
+        """Let ever more caveats share a paragraph. Undone if that is not enough, since a cut in
+        it could hide a whole kind."""
+        apart = self._caveats
+        texts = [[f"{it.prefix.strip()}: {it.briefest}"] for it in apart]
+        for at in reversed(range(len(apart))):
+            yield
+            self._caveats = [
+                *apart[:at],
+                Paragraph(_label("also") if at else "  ", texts[at:], INDENT if at else 2),
+            ]
+        yield
+        self._caveats = apart
 
 
-def _height(parts: Iterable[_Paragraph]) -> int:
-    return sum(each.height for each in parts)
-
-
-def _blank() -> _Paragraph:
-    return _Paragraph("", (), 1)
+def _cuts(parts: Sequence[Paragraph]) -> Iterator[None]:
+    tallest = max((len(each.lines) for each in parts), default=0)
+    for most in range(min(tallest - 1, FAILURE_LINES), 0, -1):
+        for each in (it for it in parts if len(it.lines) > most):
+            yield
+            each.cut(most)
 
 
 def _label(label: str) -> str:
     return f"  {label} ".ljust(INDENT)
 
 
-def _verbatim(label: str, lines: Sequence[str]) -> Iterator[_Paragraph]:
-    return (_Paragraph(_label("" if at else label) + line, (), 1) for at, line in enumerate(lines))
+def _verbatim(label: str, lines: Sequence[str]) -> list[Paragraph]:
+    return [Paragraph(_label("" if at else label) + line) for at, line in enumerate(lines)]
 
 
-def _rows(rows: Iterable[AnswerRow], most: int) -> list[_Paragraph]:
-    by_label: dict[str, list[str]] = {}
-    for label, text in dict.fromkeys(rows):
-        if text:
-            by_label.setdefault(label, []).append(text)
-    return [_Paragraph(_label(label), items, most) for label, items in by_label.items()]
+def _rows(rows: Iterable[Caveat]) -> list[Paragraph]:
+    by_label: dict[str, list[list[str]]] = {}
+    for label, *wordings in dict.fromkeys(rows):
+        if wordings[0]:
+            by_label.setdefault(label, []).append(wordings)
+    return [Paragraph(_label(label), items) for label, items in by_label.items()]
 
 
-def _caveats(rows: Sequence[AnswerRow], room: int) -> list[_Paragraph]:
-    """A paragraph for each label; the last labels share one if ``room`` is too small."""
-    labels = [*dict.fromkeys(label for label, text in rows if text)]
-    shared = labels[max(room - 1, 0) :] if len(labels) > room else ()
-    merged = (("also", ": ".join(row)) if row[0] in shared else row for row in rows if row[1])
-    return _rows(merged, 12)
+def _titled(number: int, cause: AnswerCause, wordings: Sequence[str]) -> Paragraph:
+    return Paragraph(f"[{number}] {cause.severity}: ", [wordings], indent=4)
 
 
-def _titled(number: int, cause: AnswerCause, text: str, most: int) -> _Paragraph:
-    return _Paragraph(f"[{number}] {cause.severity}: ", [text], most, indent=4)
-
-
-def _further(causes: Sequence[AnswerCause]) -> Iterator[_Paragraph]:
-    if causes:
-        yield _blank()
-    for number, cause in enumerate(causes[: MOST_CAUSES - 1], start=2):
-        yield _titled(number, cause, cause.summary or cause.title, 2)
-    if left := Counter(each.severity for each in causes[MOST_CAUSES - 1 :]):
-        counts = [f"{name} ({number:,})" for name, number in left.items()]
-        yield _Paragraph(f"and {left.total():,} more: ", counts, 1)
-
-
-def _steps(steps: Sequence[KeyStep]) -> Iterator[_Paragraph]:
-    for step in steps:
-        place = f"{'>' * bool(step.mark)} {step.place}  ".rjust(INDENT) if step.place else "  "
-        yield _Paragraph(place, [step.text], 2)
-        if step.mark:
-            yield _Paragraph(" " * INDENT + "^ ", [step.mark], 3, indent=INDENT + 2)
+def _step(step: KeyStep) -> Iterator[Paragraph]:
+    place = f"{'>' * bool(step.mark)} {step.place}  ".rjust(INDENT) if step.place else "  "
+    yield Paragraph(place, [[step.text]]).cut(3)
+    if step.mark:
+        yield Paragraph(" " * INDENT + "^ ", [[step.mark]], INDENT + 2).cut(3)

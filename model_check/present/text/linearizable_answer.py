@@ -16,9 +16,10 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.stores.check import RefutedLines
+from model_check.present.text.advice import next_step
 from model_check.present.text.answer import (
     AnswerCause,
-    AnswerRow,
+    Caveat,
     KeyStep,
     ShortAnswer,
     rows_without,
@@ -42,9 +43,18 @@ def linearizable_answer(outcomes: Sequence[HistoryOutcome], options: Sequence[st
         causes=history_causes(outcomes),
         checked=f"{files}: {operations:,} operations, {pending:,} of unknown outcome",
         caveats=[*_caveats(outcomes)],
-        advice="this covers only what clients saw; raft-ref trace checks the servers" * is_pass,
+        advice=_advice(outcomes),
         replay=replay and (*replay, *options),
     )
+
+
+def _advice(outcomes: Sequence[HistoryOutcome]) -> str:
+    if (verdict := worst_verdict(outcomes)) == "linearizable":
+        return "this covers only what clients saw; raft-ref trace checks the servers"
+    if verdict == "not-linearizable":
+        return "--html FILE draws the operations on a timeline"
+    reasons = " ".join(history_headline(each) for each in outcomes if verdict_of(each) == verdict)
+    return next_step(reasons, "check a complete history, with few operations of unknown outcome")
 
 
 def _names(outcome: HistoryOutcome) -> Sequence[str]:
@@ -53,11 +63,17 @@ def _names(outcome: HistoryOutcome) -> Sequence[str]:
     return [each.name for each in outcome.history.files]
 
 
-def _caveats(outcomes: Sequence[HistoryOutcome]) -> Iterator[AnswerRow]:
+def _caveats(outcomes: Sequence[HistoryOutcome]) -> Iterator[Caveat]:
     for each in outcomes:
         is_empty = isinstance(each, JudgedHistory) and each.operations == each.pending
         if outcomes[1:] and (is_empty or not verdict_of(each).endswith("linearizable")):
-            yield "not judged", f"{listed(_names(each), 1)}: {history_headline(each)}"
+            reason, word = history_headline(each), "empty" if is_empty else verdict_of(each)
+            yield (
+                "not judged",
+                f"{listed(_names(each), 1)}: {reason}",
+                reason,
+                f"a history is {word}",
+            )
         if isinstance(each, JudgedHistory):
             yield from rows_without(history_rows(each), ("read", "history", "searched", "answer"))
 
@@ -92,5 +108,5 @@ def _steps(refuted: RefutedLines) -> Iterator[KeyStep]:
     order, refusal = refuted.found.impasse.order, refuted.found.impasse.refusals[0]
     for at, each in enumerate([*order[-SHOWN:], refusal.operation], max(len(order) - SHOWN, 0)):
         end = f" to {each.responded}" if isinstance(each, Completed) else " on"
-        mark = f"the answer would be {abridged(repr(refusal.expected), 100)}" * (at == len(order))
+        mark = f"the answer should be {abridged(repr(refusal.expected), 100)}" * (at == len(order))
         yield KeyStep(str(at + 1), f"{abridged(str(each), 100)} (from {each.invoked}{end})", mark)

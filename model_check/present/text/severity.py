@@ -11,6 +11,18 @@ from model_check.present.text.answer import AnswerRow, Severity
 from model_check.present.text.worst_cases import at_worst
 from spec.rules import RULES_BY_ID
 
+_LOST = "lost commits"
+_PREVENTED = {
+    "apply": "diverging state machines",
+    "read": "stale reads",
+    **dict.fromkeys(("append", "log", "snapshot"), f"diverging logs and {_LOST}"),
+    **dict.fromkeys(
+        ("disk", "election", "membership", "restart", "term", "vote"),
+        f"two leaders in a term and {_LOST}",
+    ),
+}
+"""By the group of a safety rule: the harm that the group guards against."""
+
 
 def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity:
     """The severity of a cause that violates ``names``. No ``harmful`` rule is called safe."""
@@ -35,7 +47,9 @@ def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
         return "a harmful run of another cause breaks this rule, too"
     if all(name in RULES_BY_ID and RULES_BY_ID[name].group == "client" for name in names):
         return "clients may be sent to the wrong server"
-    return "data may be at risk, since this is a rule of safety"
+    rules = (RULES_BY_ID[name] for name in names if name in RULES_BY_ID)
+    group = next((each.group for each in rules if not each.serves_liveness), "")
+    return f"safety may be at risk: rules of this kind prevent {_PREVENTED.get(group, _LOST)}"
 
 
 def rule_row(name: str) -> AnswerRow:

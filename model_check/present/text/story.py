@@ -99,7 +99,7 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
             weight += 3 * any(breach.rule.group in each.topics.split() for each in clauses)
             weight += bool(weight) and moment.node == breach.node
         weight += 2 * MAJOR * (number == at_stake)
-        text = f"{server_name(moment.node)} {_joined([each.text for each in clauses])}"
+        text = f"{server_name(moment.node)} {joined([each.text for each in clauses])}"
         steps.append(KeyStep(str(number), text, marks.get(number, ""), weight))
     noise = [each for each in steps if not each.weight and not each.mark]
     dropped = {*noise[: max(0, len(steps) - FEW_STEPS)]}
@@ -112,8 +112,9 @@ def _last_commit(moments: Sequence[AnyMoment]) -> int:
     return indexes.index(max(indexes)) + 1
 
 
-def _joined(parts: Sequence[str]) -> str:
-    return " and ".join(filter(None, [", ".join(parts[:-1]), parts[-1]]))
+def joined(parts: Sequence[str]) -> str:
+    """A list with "and" before its last part."""
+    return " and ".join(filter(None, [", ".join(parts[:-1]), *parts[-1:]]))
 
 
 def _deliveries(moments: Sequence[AnyMoment]) -> tuple[dict[int, int], set[int]]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -16,6 +17,8 @@ from model_check.oracle.traces.describe import (
 from model_check.oracle.traces.steps import Place
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
 from model_check.oracle.traces.whole import Trace
+from model_check.present.text.advice import next_step
+from model_check.present.text.allowed import allowed_caveat
 from model_check.present.text.answer import (
     FIRST_ONLY,
     AnswerCause,
@@ -67,22 +70,40 @@ def trace_answer(verdict: TraceVerdict, replay: Sequence[str]) -> ShortAnswer:
     trace, violation, potential = verdict.trace, verdict.violation, verdict.potential_violations
     is_pass = verdict.verdict == "conforms"
     servers = "; ".join(" ".join(row) for row in _server_rows(trace))
+    steps = f"{verdict.matched:,} of {len(trace.steps):,} steps"
+    advice = "" if violation else _advice(verdict)
     return ShortAnswer(
         headline=plain(_headline(verdict)),
         is_pass=is_pass,
         causes=[_cause(violation)] if violation else [],
-        checked=f"Raft allows {verdict.matched:,} of {len(trace.steps):,} steps; {servers}",
+        checked=f"{steps} before the violation" if violation else f"Raft allows {steps}",
+        effort=f"; {servers}",
         caveats=[
             *[FIRST_ONLY] * (violation is not None and verdict.matched + 1 < len(trace.steps)),
             ("may violate", _describe_potential(potential) if potential else ""),
             *unjudged_rows(dict(_unjudged(verdict))),
-            ("not shown", _describe_gaps(trace)),
-            *note_rows(_notes(verdict)),
+            (
+                "not shown",
+                gaps := _describe_gaps(trace),
+                re.sub(r"in (\S+) of the steps", r"(\1)", gaps),
+            ),
+            allowed_caveat(verdict.profile),
+            *note_rows(each for each in _notes(verdict) if each != f"note: {advice}"),
             *rows_without(_reading_rows(trace), ("read", "steps")),
         ],
-        advice="this covers one recorded run; raft-ref conform searches others" * is_pass,
+        advice=advice,
         replay=replay if violation else (),
     )
+
+
+def _advice(verdict: TraceVerdict) -> str:
+    if verdict.potential_violations:
+        claims = verdict.trace.claims_of(verdict.potential_violations[0].step.server)
+        return f"{_how_to_settle(verdict.trace, claims)}; see spec/formats/trace_format.md"
+    if verdict.reason is None:
+        return "this covers one recorded run; raft-ref conform searches others"
+    more = "log the missing steps or fields, and check again; see spec/formats/trace_format.md"
+    return next_step(verdict.reason, more)
 
 
 def _cause(violation: TraceViolation) -> AnswerCause:
@@ -118,8 +139,7 @@ def _notes(verdict: TraceVerdict) -> Iterator[str]:
     yield from (f"note: {each}" for each in trace.notes)
     yield from notes_on_departures(verdict.profile)
     if verdict.potential_violations:
-        claims = trace.claims_of(verdict.potential_violations[0].step.server)
-        yield f"note: {_how_to_settle(trace, claims)}; see spec/formats/trace_format.md"
+        yield f"note: {_advice(verdict)}"
 
 
 def _server_rows(trace: Trace) -> Iterator[tuple[str, str]]:

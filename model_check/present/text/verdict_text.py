@@ -10,7 +10,7 @@ from itertools import repeat, zip_longest
 import click
 
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import NO_ANSWER, AdapterFailed
+from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.cost import Cost
 from model_check.oracle.describe import server_name
 from model_check.oracle.foreign.finding import Finding
@@ -19,6 +19,8 @@ from model_check.oracle.libraries.catalogue import arguments_of, choice_of
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
+from model_check.present.text.answer import Caveat
+from model_check.present.text.crashes import harm_of_failure
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.rows import as_line
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
@@ -61,8 +63,10 @@ class VerdictText:
     known: frozenset[int] = frozenset()
     """The entries of the baseline that have accepted a violation."""
     scope: str = ""
-    """For the default answer, as are the next two: the work that was done, in a few words."""
-    limits: tuple[tuple[str, str], ...] = ()
+    """For the default answer, as are the next three: the work that was done, in a few words."""
+    effort: str = ""
+    """Follows `scope` if there is room."""
+    limits: tuple[Caveat, ...] = ()
     """The rows that weaken the verdict."""
     advice: str = ""
     """The next step after a pass."""
@@ -153,7 +157,7 @@ def describe_finding(finding: Finding, cost: Cost | None = None) -> str:
         first, *_ = violation.explanation.splitlines() or [""]
         words = f"failed-step: after {actions} actions: {as_line(first)}"
         if cost is None:
-            harm = "hangs a server" if NO_ANSWER in first else "crashes a server"
+            harm = harm_of_failure(first)
             words = "\n".join([words, *as_rows([("consequence", harm)])])
     else:
         words = f"violates: {describe_violation(violation, actions)}"

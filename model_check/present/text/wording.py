@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from model_check.present.text.answer import AnswerRow
+from model_check.present.text.answer import Caveat
+from spec.rules import RULES_BY_ID
 
 BROKEN_CONDITIONS: Mapping[str, str] = {
     "change.is_settled_in_term == true": "changes the members before it has committed in its term",
@@ -38,18 +40,50 @@ _TERMS = {
 _TERM = re.compile(rf"(?<!\S)({'|'.join(_TERMS)})(?=[:;,]?(?:\s|$))")
 
 _NOTES = (
-    (r"note: tolerates (\S+), a departure from .*", "allowed", r"\1"),
+    (r"(?s)note: tolerates \S+, a departure from .*", "allowed", ""),  # see `allowed_caveat`
     (r"note: a run breaks \S+ in a way that is known to be safe; .*", "allowed", ""),
-    (r"warning: nothing could have broken (.*?): .*", "not tested", r"\1"),
     (
-        r"warning: the profile tolerates a departure from (\S+), but .* \(cause (\d+)\)",
-        "warning",
-        r"[\2] uses the allowed breach of \1",
+        r"note: with members_on_apply, leaders that remove themselves .*",
+        "not judged",
+        "elections after a leader removes itself, which can stall if changes take effect on apply",
+        "elections after a leader removes itself",
     ),
+    (
+        r"note: detection was measured on the replayable network; .* on (\S+)",
+        "limits",
+        r"a \1 network may hide bugs that need repeated or reordered messages",
+        r"fewer on a \1 network",
+    ),
+    (
+        r"(?s)warning: (.*, the fingerprint is new .* may never end).*",
+        "warning",
+        r"\1",
+        "a fingerprint keeps changing, so an exploration may never end",
+    ),
+    (r"note: (.* was not shortened) to the end.*", "note", r"\1", "some runs are not shortened"),
+    (
+        r"note: ((\S+) is broken in a way that is known to be safe, but not together .*)",
+        "note",
+        r"\1",
+        r"breaking \2 this way is safe alone, but unexplored with the other deviations",
+    ),
+    (r"note: (.* is cut off in the middle.*)", "note", r"\1", "a torn line was left out"),
     (r"(?s)warning: (.*)", "warning", r"\1"),
     (r"(?s)(?:note: )?(.*)", "note", r"\1"),
 )
-"""The first pattern that matches a note gives its label and its text."""
+"""The first pattern that matches a note gives its label and its wordings."""
+
+_VACUOUS = re.compile(r"warning: nothing could have broken (.*?): ")
+_USED = re.compile(r"warning: the profile tolerates a departure from (\S+), .*\(cause (\d+)\)")
+_TOPICS = {
+    "acknowledgement": "acks",
+    "apply": "applying",
+    "client": "redirects",
+    "contact": "leader contact",
+    "membership": "membership",
+    "prevote": "pre-votes",
+}
+"""By the group of a rule, unless its plural will do."""
 
 
 def plain(text: str) -> str:
@@ -63,24 +97,60 @@ def plain(text: str) -> str:
 
 def _broken_condition(found: re.Match[str]) -> str:
     name, condition, observed = found.groups()
-    does = BROKEN_CONDITIONS.get(condition, f"breaks {condition} (observed {observed})")
-    return f"it {does}, which the allowed deviation {name} rules out"
+    if does := BROKEN_CONDITIONS.get(condition):
+        return f"it {does}, which an allowed deviation relies on never happening"
+    return f"it breaks the condition {condition} of your deviation {name} (observed {observed})"
 
 
-def note_rows(notes: Iterable[str]) -> Iterator[AnswerRow]:
-    """The notes and warnings of a verbose text as caveats."""
+def note_rows(notes: Iterable[str]) -> Iterator[Caveat]:
+    """The notes and warnings of a verbose text as caveats, but for the allowed deviations."""
+    untested, used = list[str](), dict[str, list[str]]()
     for note in notes:
-        for pattern, label, template in _NOTES:
-            if found := re.fullmatch(pattern, note):
-                text = plain(found.expand(template))
-                items = text.split(", ") if label == "not tested" else [text]
-                yield from ((label, each) for each in items)
-                break
+        if found := _VACUOUS.match(note):
+            untested += found[1].split(", ")
+        elif found := _USED.match(note):
+            used.setdefault(found[1], []).append(f"[{found[2]}]")
+        else:
+            yield next(
+                (label, *(plain(match.expand(each)) for each in wordings))
+                for pattern, label, *wordings in _NOTES
+                if (match := re.fullmatch(pattern, note))
+            )
+    if used:
+        uses = "; ".join(f"from {rule} in {', '.join(causes)}" for rule, causes in used.items())
+        causes = ", ".join(sorted({it for each in used.values() for it in each}))
+        start = "an allowed deviation may add to the harm"
+        yield "warning", f"{start}: {uses}", f"{start} of {causes}"
+    if untested:
+        names = _wordings_of(untested)
+        yield "not tested", f"no run got far enough to test {names[0]}", *names
 
 
-def unjudged_rows(reasons: Mapping[str, str]) -> Iterator[AnswerRow]:
+def unjudged_rows(reasons: Mapping[str, str]) -> Iterator[Caveat]:
     """The rules and properties that were not checked, grouped by their ``reasons``."""
-    for reason in dict.fromkeys(reasons.values()):
-        names = [name for name, own in reasons.items() if own == reason]
-        counted = f"{len(names)} checks, since {reason}: {', '.join(names)}"
-        yield "not judged", counted if names[3:] else f"{', '.join(names)}, since {reason}"
+    by_reason: dict[str, list[str]] = {}
+    for name, reason in reasons.items():
+        by_reason.setdefault(reason, []).append(name)
+    groups = [[f"{it}, since {why}" for it in _wordings_of(own)] for why, own in by_reason.items()]
+    if groups:
+        yield "not judged", *map("; ".join, zip(*groups, strict=True)), *_wordings_of([*reasons])
+
+
+def by_topic(rules: Iterable[str], *, counted: bool = True) -> str:
+    """The topics of these rules, the most frequent first.
+
+    >>> by_topic(["ACK-TERM", "VOTE-ONCE", "VOTE-SELF"])
+    'votes (2), acks (1)'
+    """
+    groups = Counter(RULES_BY_ID[each].group for each in rules).most_common()
+    return ", ".join(_TOPICS.get(it, f"{it}s") + f" ({n})" * counted for it, n in groups)
+
+
+def _wordings_of(names: Sequence[str]) -> tuple[str, str, str]:
+    """Properties and rules: by name; the rules by topic; and both counted."""
+    rules, whole = [each for each in names if each in RULES_BY_ID], ", ".join(names)
+    others = [each for each in names if each not in rules]
+    topics = [f"{len(rules)} rules on {by_topic(rules)}"] if rules[2:] else rules
+    counts = [f"{len(others)} properties"] if others[1:] else [*others]
+    counts += [f"{len(rules)} rules on {by_topic(rules, counted=False)}"] if rules[1:] else rules
+    return whole, ", ".join([*others, *topics]), ", ".join(counts)

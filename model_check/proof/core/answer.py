@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from model_check.oracle.describe import describe_event
+from model_check.present.text.advice import next_step
 from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep, ShortAnswer
 from model_check.present.text.severity import risk_of, rule_row, severity_of
 from model_check.proof.core.prove import CoreProof
@@ -42,8 +43,11 @@ def core_answer(proof: CoreProof) -> ShortAnswer:
     if answer.is_pass:
         return replace(answer, caveats=[*_scope(proof)], advice="raft-ref check explores the rest")
     unproved = [("not proved", each.name) for each in proof.received if each.verdict != "proved"]
-    caveats = [*(open_row(*each) for each in open_goals(proof)), *unproved]
-    return replace(answer, caveats=caveats, advice=unknown_advice(proof))
+    caveats = [
+        (*open_row(case, it), f"a goal of the kind {it.kind}") for case, it in open_goals(proof)
+    ]
+    advice = unknown_advice(proof) or "the details show each open goal with its source line"
+    return replace(answer, caveats=[*caveats, *unproved], advice=next_step(answer.headline, advice))
 
 
 def theorem_answer(headline: str, core: CoreProof, rules: ShortAnswer) -> ShortAnswer:
@@ -53,8 +57,7 @@ def theorem_answer(headline: str, core: CoreProof, rules: ShortAnswer) -> ShortA
         return answer
     if not headline.startswith("proved"):
         return replace(rules, headline=headline, is_pass=False)
-    checked = f"{rules.checked}; {answer.checked}"
-    return replace(answer, headline=headline, checked=checked)
+    return replace(answer, headline=headline, checked=rules.checked, effort=f"; {answer.checked}")
 
 
 def _scope(proof: CoreProof) -> Iterator[AnswerRow]:

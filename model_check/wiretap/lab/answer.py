@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from model_check.present.text.advice import next_step
 from model_check.present.text.answer import (
     AnswerCause,
     KeyStep,
@@ -11,7 +12,14 @@ from model_check.present.text.answer import (
     ShortAnswer,
     rows_without,
 )
-from model_check.wiretap.answer import ONLY_MESSAGES, describe_reached, wire_causes, wire_replay
+from model_check.wiretap.answer import (
+    CHECK_FIELDS,
+    ONLY_MESSAGES,
+    describe_reached,
+    recording_caveats,
+    wire_causes,
+    wire_replay,
+)
 from model_check.wiretap.lab.report import LabFailure, LabReport
 from model_check.wiretap.lab.text import advice_on, lab_rows
 
@@ -23,6 +31,16 @@ _SEVERITIES: Mapping[str, Severity] = {
     "snapshot": "SAFETY BUG",
     "test": "FAILED TEST",
 }
+_ADVICE = {
+    "no server sends": "start an election timer in Make, and send RequestVote when it fires",
+    "nobody is elected": "check that votes are granted and counted, and that the winner sends "
+    "heartbeats; raft-ref explore --wire FILE shows the recording",
+    "persists nothing": "persist the term, the vote and the log; until then, add --no-restarts",
+    "no command reaches": "check that Start replicates a command, and that each server applies it; "
+    "raft-ref explore --wire FILE shows where the recording stalls",
+    "cut short": "look in the run's output for a loop that never sleeps, or try --real-time",
+}
+"""By a part of the reason for ``inconclusive``."""
 
 
 def lab_answer(report: LabReport, command: Sequence[str], fields: str | None) -> ShortAnswer:
@@ -48,11 +66,19 @@ def lab_answer(report: LabReport, command: Sequence[str], fields: str | None) ->
         caveats=[
             *[ONLY_MESSAGES] * is_pass,
             *(("output", each) for each in report.details),
-            *rows_without(lab_rows(report), details),
+            *recording_caveats(rows_without(lab_rows(report), details)),
         ],
-        advice="--runs N makes more runs; --test NAME checks a test of the lab" * is_pass,
+        advice=_advice(report),
         replay=replay,
     )
+
+
+def _advice(report: LabReport) -> str:
+    if report.verdict == "conforms":
+        return "--runs N makes more runs; --test NAME checks a test of the lab"
+    if report.verdict != "inconclusive":
+        return ""
+    return next_step(report.reason, CHECK_FIELDS, _ADVICE)
 
 
 def _cause(failure: LabFailure, report: LabReport) -> AnswerCause:
