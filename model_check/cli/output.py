@@ -185,9 +185,15 @@ def _display(starting: str) -> Iterator[Callable[[str, int | None, int | None], 
 @contextmanager
 def live_progress(starting: str) -> Iterator[Callable[[Figures], None]]:
     """Show the progress of an exploration."""
+    is_brief = not is_verbose()
     with live_status(starting) as update:
 
         def show(found: Figures) -> None:
+            if is_brief:
+                update(
+                    f"depth {found.depth}: {found.states:,} states, {found.frontier:,} to expand"
+                )
+                return
             seconds = max(found.seconds, 1e-9)
             memory = "" if found.memory_bytes is None else f", {found.memory_bytes / 2**30:.2f} GiB"
             update(
