@@ -1,8 +1,8 @@
 """The cache of built adapters.
 
 Each library has one directory ``work``, in which one process at a time builds, so that builds share
-their compiled dependencies. A finished build is renamed to ``builds/KEY``, and never changes after
-that. A process holds a shared lock on each build that it uses, which protects it from removal.
+their compiled dependencies. A finished build is renamed to ``builds/KEY``, and its files never
+change. A process holds a shared lock on each build that it uses, which protects it from removal.
 """
 
 from __future__ import annotations

@@ -8,8 +8,11 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Mapping
+import subprocess
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from model_check.oracle.libraries.checkout import Files, mirror
 from model_check.oracle.libraries.toolchain import OutputPatterns, Toolchain
@@ -18,6 +21,8 @@ _COPY_JARS = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-depend
 _SOURCES, _RESOURCES = "src/main/java", "src/main/resources"
 _JVM_OPTIONS = "jvm.options"
 """An adapter's file with arguments for ``java``."""
+_WARM_UP = "warm-up.jsonl"
+"""An adapter's file with requests that load most of its classes."""
 
 
 class Maven(Toolchain):
@@ -26,7 +31,7 @@ class Maven(Toolchain):
     tools = ("mvn", "javac", "java")
     remedy = "install Maven and a JDK 17 or later (Debian: maven default-jdk-headless)"
     plumbing = "Protocol.java"
-    program = "classes/Adapter.class"
+    program = "adapter.jar"
     patterns = OutputPatterns(
         download=r"Downloaded from .*/(\S+)\.jar",
         too_old=r"release version \d+ not supported|invalid flag: --release|has wrong version"
@@ -54,9 +59,14 @@ class Maven(Toolchain):
 
     @classmethod
     def command(cls, build: Path) -> tuple[str, ...]:
-        """The JVM, with the classes and the jars."""
-        paths = os.pathsep.join(str(build / each) for each in ("classes", "jars/*"))
-        return cls.find_tool("java"), f"@{build / _JVM_OPTIONS}", "-cp", paths, "Adapter"
+        """The JVM, with the jars and an archive of their classes, which shortens its start."""
+        paths = os.pathsep.join(str(build / each) for each in (cls.program, "jars/*"))
+        java = cls.find_tool("java"), f"@{build / _JVM_OPTIONS}", "-cp", paths
+        archive = build / "classes.jsa"
+        if not archive.exists():  # it has the paths of the jars, which `compile` does not know yet
+            _archive_classes(java, archive)
+        shared = [f"-XX:SharedArchiveFile={archive}"] if archive.exists() else []
+        return *java, *shared, "Adapter"
 
     def environment(self) -> Mapping[str, str]:
         """Options for javac, such as ``-Werror``, are dropped."""
@@ -64,9 +74,10 @@ class Maven(Toolchain):
 
     def compile(self, files: Files, output: Path) -> None:
         """Compile the adapter, and the checkout if there is one."""
-        library, module = self.choice.library, self.work / "source"
+        library, module, classes = self.choice.library, self.work / "source", output / "classes"
         mirror(files, self.work / "adapter")
-        (output / _JVM_OPTIONS).write_bytes(files.get(_JVM_OPTIONS, b""))
+        for name in (_JVM_OPTIONS, _WARM_UP):
+            (output / name).write_bytes(files.get(name, b""))
         sources = [Path(name) for name in files if name.endswith(".java")]
         settings = [
             f"-Dlibrary.version={self.choice.version or library.versions[0]}",
@@ -78,7 +89,26 @@ class Maven(Toolchain):
                 it for it in (module / _SOURCES).rglob("*.java") if it.stem != "module-info"
             )
             if (module / _RESOURCES).is_dir():
-                shutil.copytree(module / _RESOURCES, output / "classes")
+                shutil.copytree(module / _RESOURCES, classes)
         self.run("mvn", "--batch-mode", "--update-snapshots", _COPY_JARS, *settings)
-        options = ("--release", "17", "-encoding", "UTF-8", "-proc:none", "-nowarn")
-        self.run("javac", *options, "-cp", output / "jars/*", "-d", output / "classes", *sources)
+        options = ["--release", "17", "-encoding", "UTF-8", "-proc:none", "-nowarn"]
+        options.append("-XDstringConcat=inline")  # otherwise, each start generates code for it
+        self.run("javac", *options, "-cp", output / "jars/*", "-d", classes, *sources)
+        # The JVM archives no classes from a directory.
+        Path(shutil.make_archive(str(classes), "zip", classes)).rename(output / self.program)
+        shutil.rmtree(classes)
+
+
+def _archive_classes(java: Sequence[str], archive: Path) -> None:
+    """Write an archive for class data sharing, if the JVM can and the cache is writable."""
+    build = archive.parent
+    with suppress(OSError, subprocess.SubprocessError), TemporaryDirectory(dir=build) as directory:
+        written = Path(directory, archive.name)
+        subprocess.run(  # noqa: S603 - the adapter
+            [*java, f"-XX:ArchiveClassesAtExit={written}", "Adapter"],
+            input=(build / _WARM_UP).read_bytes(),
+            capture_output=True,
+            check=True,
+            timeout=30,
+        )
+        written.rename(archive)

@@ -21,7 +21,7 @@ import java.util.Set;
 /** One server: a store, and the node that currently runs on it. */
 final class Adapter implements Protocol.Server {
   public static void main(String[] arguments) throws IOException {
-    LoggedFailures.install();
+    TaskFailures.install();
     Protocol.serve(cluster -> {
       var settings = new Settings(cluster);
       Adapter.class.getClassLoader().setPackageAssertionStatus("io.microraft", settings.assertions);
@@ -37,6 +37,7 @@ final class Adapter implements Protocol.Server {
   private final Set<Long> pendingReads = new LinkedHashSet<>();
   private SteppedExecutor executor;
   private Timers timers;
+  private Fingerprint fingerprint;
   private RaftNodeImpl node;
   /** The protocol has no messages before the first event, so the first pre-votes are lost. */
   private Protocol.Outputs out = new Protocol.Outputs();
@@ -44,13 +45,13 @@ final class Adapter implements Protocol.Server {
   private Adapter(int id, Settings settings) {
     self = new Endpoint(id);
     this.settings = settings;
-    LoggedFailures.rethrowAfter(this::start);
+    TaskFailures.rethrowAfter(this::start);
   }
 
   @Override
   public void handle(Protocol.Event event, Protocol.Outputs out) {
     this.out = out;
-    LoggedFailures.rethrowAfter(() -> {
+    TaskFailures.rethrowAfter(() -> {
       if (event.type.equals("restart")) start();
       else if (event.type.equals("persist")) persist();
       else if (!isShutDown()) dispatch(event);
@@ -71,6 +72,7 @@ final class Adapter implements Protocol.Server {
         () -> builder.setLocalEndpoint(self).setInitialGroupMembers(settings.voters));
     node = (RaftNodeImpl) builder.build();
     timers = new Timers(node, executor, clock);
+    fingerprint = new Fingerprint(node);
     node.start();
     timers.afterEvent();
     out.restored = null; // only a leader's snapshot is reported
@@ -88,7 +90,7 @@ final class Adapter implements Protocol.Server {
       case "heartbeat_timeout" -> timers.heartbeatTimeout();
       case "contact_lost" -> timers.contactLost();
       case "quorum_check" -> timers.quorumCheck();
-      case "transfer_timeout" -> timers.transferTimeout();
+      case "transfer_timeout" -> abandonTransfer();
       default -> throw new Protocol.Failure(
           Protocol.Failure.NOT_SUPPORTED, "no request " + event.type);
     }
@@ -97,6 +99,12 @@ final class Adapter implements Protocol.Server {
   private void deliver(RaftMessage message) {
     timers.beforeDelivery(message);
     node.handle(message);
+  }
+
+  /** The remaining attempts precede the timeout. Their orders are lost, or they would follow it. */
+  private void abandonTransfer() {
+    timers.transferTimeout();
+    out.messages.removeIf(message -> message.kind().equals("raft.TimeoutNow"));
   }
 
   private void propose(String command) {
@@ -179,6 +187,6 @@ final class Adapter implements Protocol.Server {
 
   @Override
   public String fingerprint() {
-    return Fingerprint.of(node, pendingReads, store.isDirty());
+    return fingerprint.with(pendingReads, store.isDirty());
   }
 }

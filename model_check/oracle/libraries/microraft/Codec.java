@@ -3,6 +3,7 @@ import com.google.gson.GsonBuilder;
 import com.google.gson.JsonDeserializer;
 import com.google.gson.JsonObject;
 import io.microraft.RaftEndpoint;
+import io.microraft.model.RaftModel;
 import io.microraft.model.impl.groupop.DefaultUpdateRaftGroupMembersOpOrBuilder;
 import io.microraft.model.impl.log.DefaultLogEntryOrBuilder;
 import io.microraft.model.impl.log.DefaultRaftGroupMembersViewOrBuilder;
@@ -11,12 +12,18 @@ import io.microraft.model.log.LogEntry;
 import io.microraft.model.log.RaftGroupMembersView;
 import io.microraft.model.log.SnapshotChunk;
 import io.microraft.model.message.RaftMessage;
+import java.lang.reflect.Field;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
 
-/** A payload is the name of a class of MicroRaft's default model, and its fields in JSON. */
+/**
+ * A payload is the name of a class of MicroRaft's default model, and its fields in Gson's lenient
+ * JSON. That has no double quotes, which each request and reply would have to escape.
+ */
 final class Codec {
   private static final String PACKAGE = "io.microraft.model.impl.message.";
-  private static final Gson ENCODER = new Gson();
-  private static final Gson DECODER = new GsonBuilder()
+  private static final Gson GSON = new GsonBuilder()
       .registerTypeAdapter(RaftEndpoint.class, as(Endpoint.class))
       .registerTypeAdapter(SnapshotChunk.class, as(DefaultSnapshotChunkOrBuilder.class))
       .registerTypeAdapter(
@@ -24,20 +31,49 @@ final class Codec {
       .registerTypeAdapter(LogEntry.class,
           (JsonDeserializer<?>) (json, type, context) -> entry(json.getAsJsonObject()))
       .create();
+  /** Runs deliver the same messages again and again, and messages are immutable. */
+  private static final Map<String, RaftMessage> DECODED = new HashMap<>();
+  private static final int MOST_DECODED = 4096;
 
   private Codec() {}
 
   static String encode(RaftMessage message) {
-    var payload = new StringBuilder(message.getClass().getSimpleName()).append(' ');
-    ENCODER.toJson(message, payload);
+    var payload = new StringBuilder(256).append(message.getClass().getSimpleName()).append(' ');
+    write(message, payload);
     return payload.toString();
   }
 
+  private static void write(Object value, StringBuilder out) {
+    if (value == null || value instanceof Number || value instanceof Boolean) {
+      out.append(value);
+    } else if (value instanceof String text) {
+      out.append('\'').append(text.replace("\\", "\\\\").replace("'", "\\'")).append('\'');
+    } else if (value instanceof Endpoint || value instanceof RaftModel) {
+      int start = out.append('{').length();
+      for (Field field : Fields.of(value.getClass())) {
+        if (out.length() > start) out.append(',');
+        write(Fields.read(field, value), out.append(field.getName()).append(':'));
+      }
+      out.append('}');
+    } else if (value instanceof Collection<?> items) {
+      int start = out.append('[').length();
+      for (Object item : items) write(item, out.length() > start ? out.append(',') : out);
+      out.append(']');
+    } else {
+      GSON.toJson(value, out);
+    }
+  }
+
   static RaftMessage decode(String payload) {
+    if (DECODED.size() == MOST_DECODED) DECODED.clear();
+    return DECODED.computeIfAbsent(payload, Codec::parse);
+  }
+
+  private static RaftMessage parse(String payload) {
     String[] parts = payload.split(" ", 2);
     try {
       var type = Class.forName(PACKAGE + parts[0]).asSubclass(RaftMessage.class);
-      return DECODER.fromJson(parts[1], type);
+      return GSON.fromJson(parts[1], type);
     } catch (ClassNotFoundException | RuntimeException cause) {
       throw new Protocol.Failure(Protocol.Failure.MALFORMED, "cannot read the payload: " + cause);
     }
@@ -52,6 +88,6 @@ final class Codec {
     Class<?> type =
         operation.isJsonObject() ? DefaultUpdateRaftGroupMembersOpOrBuilder.class : Object.class;
     return new DefaultLogEntryOrBuilder().setIndex(json.get("index").getAsLong())
-        .setTerm(json.get("term").getAsInt()).setOperation(DECODER.fromJson(operation, type)).build();
+        .setTerm(json.get("term").getAsInt()).setOperation(GSON.fromJson(operation, type)).build();
   }
 }

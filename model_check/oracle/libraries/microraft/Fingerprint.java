@@ -1,10 +1,10 @@
 import io.microraft.impl.RaftNodeImpl;
+import io.microraft.impl.task.RaftNodeStatusAwareTask;
 import io.microraft.impl.util.ArrayRingbuffer;
 import io.microraft.model.RaftModel;
 import io.microraft.report.RaftGroupMembers;
 import java.lang.reflect.Array;
 import java.lang.reflect.Field;
-import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -14,95 +14,121 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** A hash of all that a node refers to. It uses reflection, so it covers the fields of a fork. */
+/** A hash of all that a node refers to. */
 final class Fingerprint {
   /** Constants, statistics, and second references to an object. */
-  private static final Set<String> IGNORED = Set.of("builder", "groupId", "localEndpointStr",
-      "config", "transport", "modelFactory", "raftNodeReportListener", "clock", "terminalReport",
-      "takeSnapshotCount", "installSnapshotCount", "lifecycleAwareComponents",
+  private static final Set<String> IGNORED = Set.of("groupId", "localEndpointStr",
+      "config", "transport", "modelFactory", "raftNodeReportListener", "clock", "random",
+      "leaderHeartbeatTimeoutMillis", "commitCountToTakeSnapshot", "appendEntriesRequestBatchSize",
+      "maxPendingLogEntryCount", "maxLogEntryCountToKeepAfterSnapshot", "maxBackoffRounds",
+      "terminalReport", "takeSnapshotCount", "installSnapshotCount", "lifecycleAwareComponents",
       "startedLifecycleAwareComponents");
-  private static final Map<Class<?>, List<Field>> FIELDS = new HashMap<>();
+  private static final Map<Class<?>, Layout> LAYOUTS = new HashMap<>();
 
+  private enum Kind { IMMUTABLE, COLLECTION, MAP, ARRAY, OTHER }
+
+  /** The facts about a class that are slow to look up. */
+  private record Layout(Kind kind, Field[] fields, Field[] timestamps) {}
+
+  private final RaftNodeImpl node;
+  private final Map<Object, Long> immutables = new IdentityHashMap<>();
   private final Set<Object> visited = Collections.newSetFromMap(new IdentityHashMap<>());
-  private final long now, timeout;
-  private long hash;
 
-  private Fingerprint(RaftNodeImpl node) {
-    now = node.getClock().millis();
-    timeout = 1000 * node.getConfig().getLeaderHeartbeatTimeoutSecs();
+  Fingerprint(RaftNodeImpl node) {
+    this.node = node;
   }
 
-  static String of(RaftNodeImpl node, Object... more) {
-    var fingerprint = new Fingerprint(node);
-    try {
-      fingerprint.add(List.of(node, more));
-    } catch (IllegalAccessException cause) {
-      throw new Protocol.Failure(Protocol.Failure.MALFORMED, "no fingerprint: " + cause);
+  /** The hash of the node as it is now, and of further state. */
+  String with(Object... more) {
+    visited.clear();
+    return Long.toHexString(mix(hash(node), hashItems(List.of(more))));
+  }
+
+  private long hash(Object value) {
+    if (value == null) return -1;
+    if (value instanceof Number number) return number.longValue();
+    if (value instanceof Endpoint || value instanceof Boolean) return value.hashCode();
+    if (value instanceof Enum<?> constant) return constant.ordinal();
+    if (value instanceof String text) return hashText(text);
+    if (value instanceof ArrayRingbuffer<?> ring) return hashRing(ring);
+    Layout layout = LAYOUTS.computeIfAbsent(value.getClass(), Fingerprint::layoutOf);
+    return switch (layout.kind) {
+      case IMMUTABLE -> hashImmutable(value, layout);
+      case COLLECTION -> hashItems((Collection<?>) value);
+      case MAP -> hashMap((Map<?, ?>) value);
+      case ARRAY -> hashArray(value);
+      case OTHER -> visited.add(value) ? hashFields(value, layout) : 0;
+    };
+  }
+
+  private long hashImmutable(Object value, Layout layout) {
+    Long hash = immutables.get(value);
+    if (hash == null) immutables.put(value, hash = hashFields(value, layout));
+    return hash;
+  }
+
+  private long hashFields(Object object, Layout layout) {
+    long hash = 0;
+    for (Field field : layout.fields) hash = mix(hash, hash(Fields.read(field, object)));
+    for (Field field : layout.timestamps) {
+      long age = node.getClock().millis() - (Long) Fields.read(field, object);
+      hash = mix(hash, Math.min(age, 1000 * node.getConfig().getLeaderHeartbeatTimeoutSecs()));
     }
-    return Long.toHexString(fingerprint.hash);
+    return hash;
   }
 
-  private void add(Object value) throws IllegalAccessException {
-    if (value == null) {
-      mix(-1);
-    } else if (value instanceof Number number) {
-      mix(number.longValue());
-    } else if (value instanceof Endpoint || value instanceof Boolean) {
-      mix(value.hashCode());
-    } else if (value instanceof Enum<?> constant) {
-      mix(constant.ordinal());
-    } else if (value instanceof String text) {
-      mix(text.length());
-      for (int i = 0; i < text.length(); i++) mix(text.charAt(i));
-    } else if (value instanceof ArrayRingbuffer<?> ring) {
-      mix(ring.headSequence());
-      mix(ring.tailSequence());
-      for (long i = ring.headSequence(); i <= ring.tailSequence(); i++) add(ring.read(i));
-    } else if (value instanceof Collection<?> items) {
-      mix(items.size());
-      for (Object item : items) add(item);
-    } else if (value instanceof Map<?, ?> map) {
-      add(map.keySet());
-      add(map.values());
-    } else if (value.getClass().isArray()) {
-      mix(Array.getLength(value));
-      for (int i = 0; i < Array.getLength(value); i++) add(Array.get(value, i));
-    } else if (isValue(value) || visited.add(value)) {
-      addFields(value);
+  private long hashItems(Collection<?> items) {
+    long hash = 0;
+    for (Object item : items) hash = mix(hash, hash(item));
+    return hash;
+  }
+
+  private long hashMap(Map<?, ?> map) {
+    long hash = 0;
+    for (var it : map.entrySet()) hash = mix(mix(hash, hash(it.getKey())), hash(it.getValue()));
+    return hash;
+  }
+
+  private long hashArray(Object array) {
+    long hash = 0;
+    for (int i = 0; i < Array.getLength(array); i++) hash = mix(hash, hash(Array.get(array, i)));
+    return hash;
+  }
+
+  private long hashRing(ArrayRingbuffer<?> ring) {
+    long head = ring.headSequence(), tail = ring.tailSequence(), hash = mix(head, tail);
+    for (long i = head; i <= tail; i++) hash = mix(hash, hash(ring.read(i)));
+    return hash;
+  }
+
+  private static long hashText(String text) {
+    long hash = 0;
+    for (int i = 0; i < text.length(); i++) hash = mix(hash, text.charAt(i));
+    return hash;
+  }
+
+  private static long mix(long hash, long number) {
+    long product = ((hash + 1) * 0xff51afd7ed558ccdL + number) * 0x9e3779b97f4a7c15L;
+    return product ^ product >>> 32;
+  }
+
+  private static Layout layoutOf(Class<?> type) {
+    List<Field> fields = new ArrayList<>(), timestamps = new ArrayList<>();
+    for (Field field : Fields.of(type)) {
+      // All tasks inherit references to the node and its state.
+      if (field.getDeclaringClass() == RaftNodeStatusAwareTask.class) continue;
+      boolean isTime = field.getType() == long.class && field.getName().endsWith("Timestamp");
+      if (!IGNORED.contains(field.getName())) (isTime ? timestamps : fields).add(field);
     }
+    return new Layout(kindOf(type), fields.toArray(new Field[0]), timestamps.toArray(new Field[0]));
   }
 
-  /** Whether equal objects may or may not be shared, without any effect. */
-  private static boolean isValue(Object object) {
-    return object instanceof RaftModel || object instanceof RaftGroupMembers;
-  }
-
-  private void addFields(Object object) throws IllegalAccessException {
-    for (Field field : FIELDS.computeIfAbsent(object.getClass(), Fingerprint::fieldsOf)) {
-      Object value = field.get(object);
-      if (value instanceof Long time && field.getName().endsWith("Timestamp")) {
-        mix(Math.min(now - time, timeout));
-      } else {
-        add(value);
-      }
+  private static Kind kindOf(Class<?> type) {
+    for (Class<?> each : List.of(RaftModel.class, RaftGroupMembers.class, Protocol.Base.class)) {
+      if (each.isAssignableFrom(type)) return Kind.IMMUTABLE;
     }
-  }
-
-  /** The JDK's classes, such as futures, are closed to reflection and have no state of Raft. */
-  private static List<Field> fieldsOf(Class<?> type) {
-    if (type.getModule().isNamed()) return List.of();
-    List<Field> fields = new ArrayList<>(fieldsOf(type.getSuperclass()));
-    for (Field field : type.getDeclaredFields()) {
-      boolean isState = (field.getModifiers() & (Modifier.STATIC | Modifier.TRANSIENT)) == 0;
-      if (!isState || IGNORED.contains(field.getName())) continue;
-      field.setAccessible(true);
-      fields.add(field);
-    }
-    return fields;
-  }
-
-  private void mix(long number) {
-    hash = (hash + number + 1) * 0x9e3779b97f4a7c15L;
-    hash ^= hash >>> 32;
+    if (Collection.class.isAssignableFrom(type)) return Kind.COLLECTION;
+    if (Map.class.isAssignableFrom(type)) return Kind.MAP;
+    return type.isArray() ? Kind.ARRAY : Kind.OTHER;
   }
 }

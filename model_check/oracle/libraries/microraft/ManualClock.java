@@ -12,6 +12,11 @@ final class ManualClock extends Clock {
   }
 
   @Override
+  public long millis() {
+    return millis;
+  }
+
+  @Override
   public Instant instant() {
     return Instant.ofEpochMilli(millis);
   }

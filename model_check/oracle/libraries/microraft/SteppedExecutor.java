@@ -12,9 +12,14 @@ final class SteppedExecutor implements RaftNodeExecutor {
   /** By the name of the task's class, or of the class that has made the lambda. */
   private final Map<String, List<Runnable>> scheduled = new TreeMap<>();
 
+  /** As in the default executor, an exception ends the task, and does not reach the caller. */
   @Override
   public void execute(Runnable task) {
-    task.run();
+    try {
+      task.run();
+    } catch (RuntimeException | AssertionError thrown) {
+      TaskFailures.add(thrown);
+    }
   }
 
   /** MicroRaft submits only flush tasks. */
@@ -39,11 +44,11 @@ final class SteppedExecutor implements RaftNodeExecutor {
   void runSubmitted() {
     var tasks = List.copyOf(submitted);
     submitted.clear();
-    tasks.forEach(Runnable::run);
+    tasks.forEach(this::execute);
   }
 
   void fire(Class<?> kind) {
     var tasks = scheduled.remove(kind.getSimpleName());
-    if (tasks != null) tasks.forEach(Runnable::run);
+    if (tasks != null) tasks.forEach(this::execute);
   }
 }

@@ -8,11 +8,12 @@ import com.google.gson.FieldNamingPolicy;
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
 import com.google.gson.JsonParseException;
-import java.io.BufferedReader;
+import java.io.FileDescriptor;
+import java.io.FileInputStream;
+import java.io.FileOutputStream;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.io.OutputStreamWriter;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -157,17 +158,19 @@ final class Protocol {
 
   /** Answers requests until the input ends. To refuse the options, start throws a Failure. */
   static void serve(Function<Cluster, Description> start) throws IOException {
-    var requests = new BufferedReader(new InputStreamReader(System.in, UTF_8));
-    var replies = new OutputStreamWriter(System.out, UTF_8);
+    var requests = new FileInputStream(FileDescriptor.in);
+    var replies = new FileOutputStream(FileDescriptor.out);
     System.setOut(System.err); // for all other output
     var protocol = new Protocol(start);
-    var reply = new StringBuilder();
-    for (String line; (line = requests.readLine()) != null; reply.setLength(0)) {
-      write(protocol.answer(line), reply);
-      replies.append(reply.append('\n'));
-      if (!requests.ready()) replies.flush();
+    byte[] input = new byte[8192];
+    for (int end = 0, count; (count = requests.read(input, end, input.length - end)) > 0;) {
+      end += count;
+      int used = protocol.answerLines(input, end);
+      replies.write(protocol.json.toString().getBytes(UTF_8));
+      protocol.json.setLength(0);
+      System.arraycopy(input, used, input, 0, end -= used);
+      if (end == input.length) input = Arrays.copyOf(input, 2 * end);
     }
-    replies.flush();
   }
 
   private static final class Request extends Event {
@@ -187,26 +190,41 @@ final class Protocol {
   /** The names of the adapter's events and optional fields. */
   private final Set<String> provided = new HashSet<>(
       List.of("election_timeout", "heartbeat_timeout", "propose", "deliver", "restart"));
+  /** The unsent replies. They are written directly: Gson would take longer than the steps. */
+  private final StringBuilder json = new StringBuilder();
   private Description adapter;
 
   private Protocol(Function<Cluster, Description> start) {
     this.start = start;
   }
 
-  private Map<String, Object> answer(String line) {
+  /** Returns the start of the first incomplete line. */
+  private int answerLines(byte[] input, int end) {
+    int begin = 0;
+    for (int i = 0; i < end; i++) {
+      if (input[i] != '\n') continue;
+      answer(new String(input, begin, i - begin, UTF_8));
+      begin = i + 1;
+    }
+    return begin;
+  }
+
+  private void answer(String line) {
     long id = 0;
+    int begin = json.append('{').length();
     try {
       Request request = parse(line);
-      id = request.msgId;
-      var reply = fields("type", request.type + "_ok", "in_reply_to", id);
-      reply.putAll(request.type.equals("init") ? init(request) : step(request));
-      return reply;
+      put("type", request.type + "_ok");
+      put("in_reply_to", id = request.msgId);
+      if (request.type.equals("init")) init(request);
+      else step(request);
     } catch (Failure failure) {
-      return error(id, failure.code, failure.getMessage());
+      replaceByError(begin, id, failure.code, failure.getMessage());
     } catch (RuntimeException | AssertionError | StackOverflowError thrown) {
       thrown.printStackTrace();
-      return error(id, Failure.CRASH, thrown.toString());
+      replaceByError(begin, id, Failure.CRASH, thrown.toString());
     }
+    json.append("}\n");
   }
 
   private static Request parse(String line) {
@@ -219,11 +237,12 @@ final class Protocol {
     }
   }
 
-  private static Map<String, Object> error(long id, int code, String text) {
-    return fields("type", "error", "in_reply_to", id, "code", code, "text", text);
+  private void replaceByError(int begin, long id, int code, String text) {
+    json.setLength(begin);
+    fields("type", "error", "in_reply_to", id, "code", code, "text", text).forEach(this::put);
   }
 
-  private Map<String, Object> init(Request request) {
+  private void init(Request request) {
     if (request.protocolVersion != 1) {
       throw new Failure(
           Failure.NOT_SUPPORTED, "unknown version of the protocol: " + request.protocolVersion);
@@ -233,25 +252,26 @@ final class Protocol {
     provided.addAll(adapter.reports);
     provided.removeAll(adapter.unsupported);
     if (provided.contains("disk")) provided.add("persist");
-    List<Object> states = new ArrayList<>();
-    for (int node : request.nodes) {
-      servers.put(node, adapter.newServer.apply(node));
-      var view = view(servers.get(node));
-      view.put("node", node);
-      states.add(view);
-    }
-    return fields("name", adapter.name, "unobservable", adapter.unobservable,
+    fields("name", adapter.name, "unobservable", adapter.unobservable,
         "unsupported", adapter.unsupported, "reports", adapter.reports,
         "features", adapter.features, "requires", adapter.requires,
-        "harmless_kinds", adapter.harmlessKinds, "states", states);
+        "harmless_kinds", adapter.harmlessKinds).forEach(this::put);
+    next().append("\"states\":[");
+    for (int node : request.nodes) {
+      servers.put(node, adapter.newServer.apply(node));
+      next().append("{\"node\":").append(node);
+      putView(servers.get(node));
+      json.append('}');
+    }
+    json.append(']');
   }
 
-  private Map<String, Object> step(Request request) {
+  private void step(Request request) {
     var out = new Outputs();
     if (!servers.containsKey(request.node)) {
       throw new Failure(Failure.MALFORMED, "no server " + request.node);
     } else if (request.type.equals("crash")) {
-      return fields(); // nothing happens to a server until its restart
+      return; // nothing happens to a server until its restart
     } else if (request.type.equals("reset")) {
       servers.put(request.node, adapter.newServer.apply(request.node));
     } else if (provided.contains(request.type)) {
@@ -259,102 +279,114 @@ final class Protocol {
     } else {
       throw new Failure(Failure.NOT_SUPPORTED, "no request " + request.type);
     }
-    var reply = view(servers.get(request.node));
-    reply.put("messages", out.messages);
-    putIfProvided(reply, "applied", out.applied);
-    if (request.type.equals("propose")) putIfProvided(reply, "redirect", out.redirect);
-    if (out.restored != null) reply.put("restored", out.restored);
-    if (!out.readReady.isEmpty()) reply.put("read_ready", out.readReady);
-    return reply;
+    putView(servers.get(request.node));
+    put("messages", out.messages);
+    putIfProvided("applied", out.applied);
+    if (request.type.equals("propose")) putIfProvided("redirect", out.redirect);
+    if (out.restored != null) put("restored", out.restored);
+    if (!out.readReady.isEmpty()) put("read_ready", out.readReady);
   }
 
-  private Map<String, Object> view(Server server) {
-    return fields("state", json(server.state()), "fingerprint", server.fingerprint());
+  private void putView(Server server) {
+    State state = server.state();
+    next().append("\"state\":{");
+    putStored(state.stored);
+    putIfObservable("role", state.role);
+    putIfObservable("commit_index", state.commitIndex);
+    putIfProvided("in_contact", state.inContact);
+    putIfProvided("transferee", state.transferee);
+    putIfProvided("members", state.members);
+    putIfProvided("disk", state.disk);
+    if (provided.contains("apply_turn")) put("backlog", state.backlog);
+    if (provided.contains("read")) put("reads", state.reads);
+    if (state.shutDown) put("shut_down", true);
+    json.append('}');
+    put("fingerprint", server.fingerprint());
   }
 
-  private Map<String, Object> json(State state) {
-    var json = json(state.stored);
-    json.put("role", state.role);
-    json.put("commit_index", state.commitIndex);
-    putIfProvided(json, "in_contact", state.inContact);
-    putIfProvided(json, "transferee", state.transferee);
-    putIfProvided(json, "members", state.members);
-    if (provided.contains("disk")) json.put("disk", json(state.disk));
-    if (provided.contains("apply_turn")) json.put("backlog", state.backlog);
-    if (provided.contains("read")) json.put("reads", state.reads);
-    if (state.shutDown) json.put("shut_down", true);
-    json.keySet().removeAll(adapter.unobservable);
-    return json;
-  }
-
-  private Map<String, Object> json(Disk disk) {
-    List<Object> writes = new ArrayList<>();
-    for (Write write : disk.writes) {
-      writes.add(fields("durable", json(write.durable), "messages", write.messages));
-    }
-    return fields("durable", json(disk.durable), "writes", writes);
-  }
-
-  private Map<String, Object> json(Stored stored) {
-    var json =
-        fields("current_term", stored.currentTerm, "voted_for", stored.votedFor, "log", stored.log);
+  private void putStored(Stored stored) {
+    putIfObservable("current_term", stored.currentTerm);
+    putIfObservable("voted_for", stored.votedFor);
+    putIfObservable("log", stored.log);
     if (stored.base.index != 0) {
-      json.put("snapshot_index", stored.base.index);
-      json.put("snapshot_term", stored.base.term);
+      put("snapshot_index", stored.base.index);
+      put("snapshot_term", stored.base.term);
     }
-    if (provided.contains("change")) json.put("snapshot_members", stored.base.members);
-    json.keySet().removeAll(adapter.unobservable);
-    return json;
+    if (provided.contains("change")) put("snapshot_members", stored.base.members);
   }
 
-  private void putIfProvided(Map<String, Object> json, String name, Object value) {
-    if (provided.contains(name)) json.put(name, value);
+  private void putIfProvided(String name, Object value) {
+    if (provided.contains(name)) put(name, value);
   }
 
-  /** Writes the frequent values directly: with Gson, a reply takes longer than the step. */
-  private static void write(Object value, StringBuilder out) {
-    if (value == null || value instanceof Number || value instanceof Boolean) {
-      out.append(value);
-    } else if (value instanceof String text) {
-      quote(text, out);
-    } else if (value instanceof Entry e) {
-      write(e.command, out.append("{\"term\":").append(e.term).append(",\"command\":"));
-      if (e.members != null) write(e.members, out.append(",\"members\":"));
-      out.append('}');
-    } else if (value instanceof Record record) {
-      write(fieldsOf(record), out);
+  private void putIfObservable(String name, Object value) {
+    if (!adapter.unobservable.contains(name)) put(name, value);
+  }
+
+  private void put(String name, Object value) {
+    write(next().append('"').append(name).append("\":"), value);
+  }
+
+  /** Begins a field of an object, or an item of an array. */
+  private StringBuilder next() {
+    char last = json.charAt(json.length() - 1);
+    return last == '{' || last == '[' ? json : json.append(',');
+  }
+
+  private StringBuilder write(StringBuilder out, Object value) {
+    if (value instanceof Long number) return out.append(number.longValue());
+    if (value instanceof Integer number) return out.append(number.intValue());
+    if (value == null || value instanceof Boolean) return out.append(value);
+    if (value instanceof String text) return quote(out, text);
+    if (value instanceof Record record) return writeRecord(out, record);
+    if (value instanceof List<?> items) {
+      out.append('[');
+      for (int i = 0; i < items.size(); i++) write(i > 0 ? out.append(',') : out, items.get(i));
+      return out.append(']');
     } else if (value instanceof Map<?, ?> map) {
-      int start = out.append('{').length();
-      for (var field : map.entrySet()) {
-        if (out.length() > start) out.append(',');
-        quote(field.getKey().toString(), out);
-        write(field.getValue(), out.append(':'));
-      }
-      out.append('}');
-    } else if (value instanceof List<?> items) {
-      int start = out.append('[').length();
-      for (Object item : items) write(item, out.length() > start ? out.append(',') : out);
-      out.append(']');
-    } else {
-      GSON.toJson(value, out);
+      out.append('{');
+      map.forEach((name, item) -> write(quote(next(), name.toString()).append(':'), item));
+      return out.append('}');
     }
+    return out.append(GSON.toJson(value));
   }
 
-  private static Object fieldsOf(Record value) {
-    if (value instanceof Message m) {
-      return fields(
-          "from", m.from, "to", m.to, "kind", m.kind, "fields", m.fields, "payload", m.payload);
-    } else if (value instanceof Applied a) {
-      return fields("index", a.index, "term", a.term, "command", a.command, "members", a.members);
+  private StringBuilder writeRecord(StringBuilder out, Record value) {
+    if (value instanceof Entry e) {
+      write(out.append("{\"term\":").append(e.term).append(",\"command\":"), e.command);
+      if (e.members != null) put("members", e.members);
     } else if (value instanceof Members m) {
-      return fields("voters", m.voters, "outgoing", m.outgoing, "learners", m.learners);
+      write(out.append("{\"voters\":"), m.voters);
+      write(out.append(",\"outgoing\":"), m.outgoing);
+      write(out.append(",\"learners\":"), m.learners);
+    } else if (value instanceof Message m) {
+      out.append("{\"from\":").append(m.from).append(",\"to\":").append(m.to);
+      put("kind", m.kind);
+      put("fields", m.fields);
+      put("payload", m.payload);
+    } else if (value instanceof Applied a) {
+      out.append("{\"index\":").append(a.index).append(",\"term\":").append(a.term);
+      put("command", a.command);
+      put("members", a.members);
     } else if (value instanceof Reads r) {
-      return fields("pending", r.pending, "round", r.round, "expired", r.expired);
+      out.append("{\"round\":").append(r.round).append(",\"expired\":").append(r.expired);
+      put("pending", r.pending);
+    } else if (value instanceof Stored stored) {
+      out.append('{');
+      putStored(stored);
+    } else if (value instanceof Disk d) {
+      write(out.append("{\"durable\":"), d.durable);
+      put("writes", d.writes);
+    } else if (value instanceof Write w) {
+      write(out.append("{\"durable\":"), w.durable);
+      put("messages", w.messages);
+    } else {
+      return out.append(GSON.toJson(value));
     }
-    return GSON.toJsonTree(value);
+    return out.append('}');
   }
 
-  private static void quote(String text, StringBuilder out) {
+  private static StringBuilder quote(StringBuilder out, String text) {
     int start = out.append('"').length();
     out.append(text);
     for (int i = text.length() - 1; i >= 0; i--) {
@@ -362,6 +394,6 @@ final class Protocol {
       if (c == '"' || c == '\\') out.insert(start + i, '\\');
       else if (c < ' ') out.replace(start + i, start + i + 1, String.format("\\u%04x", (int) c));
     }
-    out.append('"');
+    return out.append('"');
   }
 }

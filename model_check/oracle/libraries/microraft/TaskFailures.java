@@ -1,0 +1,54 @@
+import io.microraft.exception.RaftNodeFatalException;
+import java.util.Arrays;
+import java.util.logging.Handler;
+import java.util.logging.Level;
+import java.util.logging.LogRecord;
+import java.util.logging.Logger;
+
+/**
+ * The exceptions of MicroRaft's tasks, which it logs or leaves to its executor. The node survives
+ * most of them, but the task is left half done, so the step fails.
+ */
+final class TaskFailures extends Handler {
+  private static final Logger LIBRARY = Logger.getLogger("io.microraft");
+  private static Throwable first;
+
+  static void install() {
+    LIBRARY.setLevel(Level.SEVERE);
+    LIBRARY.setUseParentHandlers(false);
+    LIBRARY.addHandler(new TaskFailures());
+  }
+
+  static void rethrowAfter(Runnable step) {
+    first = null;
+    step.run();
+    if (first == null) return;
+    if (first instanceof Protocol.Failure ofAdapter) throw ofAdapter;
+    first.printStackTrace();
+    throw new Protocol.Failure(Protocol.Failure.CRASH, describe(first));
+  }
+
+  static void add(Throwable thrown) {
+    if (first == null) first = thrown;
+  }
+
+  private static String describe(Throwable thrown) {
+    String outcome = thrown instanceof RaftNodeFatalException ? "terminated by " : "survived ";
+    String place = Arrays.stream(thrown.getStackTrace())
+        .filter(it -> it.getClassName().startsWith(LIBRARY.getName())).findFirst()
+        .map(it -> " in " + it.getMethodName() + ", " + it.getFileName() + ":" + it.getLineNumber())
+        .orElse("");
+    return outcome + thrown.getClass().getSimpleName() + place + ": " + thrown.getMessage();
+  }
+
+  @Override
+  public void publish(LogRecord record) {
+    add(record.getThrown());
+  }
+
+  @Override
+  public void flush() {}
+
+  @Override
+  public void close() {}
+}
