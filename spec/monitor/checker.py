@@ -64,6 +64,7 @@ class RuleChecker:
     """The features that the servers claim (`raft_ref.features`), whose rules are checked, too."""
     _promises: tuple[StepCondition, ...] = field(init=False, repr=False, compare=False)
     """Those of the profile that can be observed, each once."""
+    _promised: frozenset[str] = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
         self.profile.require(self.features)
@@ -71,6 +72,7 @@ class RuleChecker:
         observed = (each for each in promising if not each.observes & self.unobserved)
         promises = dict.fromkeys(part for each in observed for part in each.promises.parts)
         object.__setattr__(self, "_promises", tuple(promises))
+        object.__setattr__(self, "_promised", self.profile.promised)
 
     @property
     def rules(self) -> tuple[Rule, ...]:
@@ -121,7 +123,7 @@ class RuleChecker:
         )
         steps = (step,) if is_single else tuple(atomic_steps(step))
         aspects = aspects_of(steps)
-        promised = self.profile.promised if self._breaks_a_promise(steps) else _NO_RULES
+        promised = self._promised if self._breaks_a_promise(steps) else _NO_RULES
         for rule, is_plain in _concerned(
             self.features, self.ignored, aspects, self.unobserved, promised
         ):
@@ -138,7 +140,7 @@ class RuleChecker:
 
     def is_concerned(self, rule: Rule, aspects: frozenset[str]) -> bool:
         """Whether `check` may have a verdict on ``rule`` for a step with these aspects."""
-        return _is_concerned(rule, aspects, self.unobserved, self.profile.promised)
+        return _is_concerned(rule, aspects, self.unobserved, self._promised)
 
 
 def _is_concerned(

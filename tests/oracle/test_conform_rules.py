@@ -244,11 +244,21 @@ def test_the_command_reports_the_broken_rule_and_replays_the_run(
     assert "RESTART-VOTE" not in out
 
 
-def test_a_learnt_step_is_checked_once_for_each_group_of_rules() -> None:
+def test_separate_passes_find_what_a_single_pass_finds(monkeypatch) -> None:
+    single = explore(TOY, RESTARTS, bug="forgets-vote")
+    monkeypatch.setattr(f"{check_rules.__module__}.SINGLE_PASS", 100)
+    separate = explore(TOY, RESTARTS, bug="forgets-vote")
+    assert single.steps_judged < separate.steps_judged
+    assert [it.labels for it in single.findings] == [it.labels for it in separate.findings] != []
+
+
+def test_a_learnt_step_is_checked_once_or_once_for_each_group_of_rules(monkeypatch) -> None:
     with Learner(adapter(TOY), 1) as learner:
         node = ForeignNode(learner, Bounds(values=1))
         assert check_rules(node, learner.table, RuleChecker()).steps == 0
         node.step(1, node.initial(1), next(iter(node.events(1, node.initial(1)))))
+        assert check_rules(node, learner.table, RuleChecker()).steps == 1
+        monkeypatch.setattr(f"{check_rules.__module__}.SINGLE_PASS", 10**9)
         result = check_rules(node, learner.table, RuleChecker())
         groups = {rule.allowed_by for rule in RuleChecker().rules}
         assert result.steps == len(groups)

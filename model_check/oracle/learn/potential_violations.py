@@ -13,9 +13,11 @@ states.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple, cast
+from itertools import islice
+from typing import NamedTuple, TypeAlias, cast
 
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import Node
@@ -36,6 +38,11 @@ from raft_ref import NodeId, NodeState, Output
 from spec.monitor.checker import RuleChecker
 from spec.property_forms import Step
 from spec.rule_forms import Mismatch, NotDecidable, Rule
+
+SINGLE_PASS = 4
+"""A pass with all evidence is given up after a quarter of the steps that separate passes need."""
+
+_Step: TypeAlias = Step[NodeState, ForeignEvent, ForeignOutput]
 
 
 class PotentialViolation(NamedTuple):
@@ -93,52 +100,57 @@ def check_rules(
         OutOfTime: if the deadline passes first.
     """
     result, deadline = result or RuleCheck(), deadline or Deadline()
-    # Rules that need the same evidence are checked together: more evidence means more states.
-    for evidence in dict.fromkeys(map(checker.profile.evidence_for, checker.rules)):
-        group = tuple(
-            rule
-            for rule in checker.rules
-            if checker.profile.evidence_for(rule) == evidence and rule.id not in checker.ignored
-        )
-        hidden = {rule.id: tuple(sorted(rule.observes & checker.unobserved)) for rule in group}
-        result.undecided |= {rule: fields for rule, fields in hidden.items() if fields}
-        rules = tuple(rule for rule in group if not hidden[rule.id])
-        if rules:
-            _check_rules(node, table, checker, rules, result, deadline)
+    wanted = [rule for rule in checker.rules if rule.id not in checker.ignored]
+    hidden = {rule.id: tuple(sorted(rule.observes & checker.unobserved)) for rule in wanted}
+    result.undecided |= {rule: fields for rule, fields in hidden.items() if fields}
+    judged = [rule for rule in wanted if not hidden[rule.id]]
+    groups = defaultdict[frozenset[str], list[Rule]](list)
+    for rule in judged:
+        groups[checker.profile.evidence_for(rule)].append(rule)
+    # A state mostly determines its evidence, and then a single pass is cheapest. Otherwise the
+    # combinations of all evidence are too many, and each group of rules gets only what it needs.
+    most = len(table) * len(groups) // SINGLE_PASS
+    steps = islice(_monitored_steps(node, table, checker, judged, deadline), most)
+    if _check(steps, judged, StepChecker(node.count, checker), result) == most:
+        for rules in groups.values():
+            own = _monitored_steps(node, table, checker, rules, deadline)
+            _check(own, rules, StepChecker(node.count, checker), result)
     result.violations.sort(key=lambda each: checker.rules.index(each.rule))
     return result
 
 
-def _check_rules(
-    node: ForeignNode,
-    table: Table,
-    checker: RuleChecker,
-    rules: tuple[Rule, ...],
-    result: RuleCheck,
-    deadline: Deadline,
-) -> None:
+def _monitored_steps(
+    node: ForeignNode, table: Table, checker: RuleChecker, rules: Sequence[Rule], deadline: Deadline
+) -> Iterator[_Step]:
+    """Each step of ``table``, with each value of the evidence for ``rules`` that may precede it."""
+
     def is_known(possible: EnabledStep[NodeState, ForeignEvent]) -> bool:
         number, state, event = possible
         return (number, cast(ObservedState, server_of(state)), event) in table
 
-    broken_rules: set[Rule] = set()
-    of_steps = StepChecker(node.count, checker)
     for move in relaxation(monitored_node(node, rules, checker), is_known):
         deadline.check()
-        if move.outcome.failure is not None:
-            continue
-        after, outputs = move.outcome.state, move.outcome.outputs
-        step = in_core_terms(Step(move.node, move.before, move.event, after, outputs))
+        if move.outcome.failure is None:
+            yield Step(move.node, move.before, move.event, move.outcome.state, move.outcome.outputs)
+
+
+def _check(
+    steps: Iterable[_Step], rules: Sequence[Rule], checker: StepChecker, result: RuleCheck
+) -> int:
+    """Add the verdicts of ``rules`` to ``result``. Returns the number of the steps."""
+    first = result.steps
+    for foreign in steps:
+        step = in_core_terms(foreign)
         result.steps += 1
         for rule in rules:
-            match of_steps.verdict(rule, step):
-                case Mismatch() as broken if rule not in broken_rules:
-                    broken_rules.add(rule)
-                    before = cast(ObservedState, server_of(move.before))
+            match checker.verdict(rule, step):
+                case Mismatch() as broken if all(it.rule != rule for it in result.violations):
+                    before = cast(ObservedState, server_of(foreign.before))
                     result.violations.append(
-                        PotentialViolation(rule, move.node, before, move.event, broken)
+                        PotentialViolation(rule, foreign.node, before, foreign.event, broken)
                     )
                 case NotDecidable(unobserved):
                     result.undecided.setdefault(rule.id, unobserved)
                 case Mismatch() | None:
                     pass
+    return result.steps - first
