@@ -73,12 +73,15 @@ def _is_visible(bug: str, lacking: frozenset[str]) -> bool:
         return lacking.isdisjoint(
             {"disk", *BASIC_EVENTS, *RULES_BY_ID[MUTANTS[bug].breaks or ""].observes}
         )
-    run, breaches = _checked_run(bug)
     unsupported = tuple(kind for name, kind in EVENT_TYPES.items() if name in lacking)
     is_possible = [
-        not (isinstance(each.action, Occur) and isinstance(each.action.event, unsupported))
-        for each in run.moments
+        not (isinstance(each, Occur) and isinstance(each.event, unsupported))
+        for each in recorded_runs()[bug]
     ]
+    rule = RULES_BY_ID.get(MUTANTS[bug].breaks or "")
+    if rule is not None and all(is_possible) and lacking.isdisjoint(rule.observes):
+        return True  # the run breaks that rule, and taking all runs costs a second
+    run, breaches = _checked_run(bug)
     if any(
         all(is_possible[: each.action]) and not each.rule.observes & lacking for each in breaches
     ):
