@@ -13,6 +13,7 @@ from itertools import chain
 from typing import Any, Generic
 
 from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.climb import Workers
 from model_check.ladder.rungs import Depth
 from model_check.ladder.searches import PlannedSearch, Scouts
@@ -34,7 +35,7 @@ from model_check.oracle.consequences.causes import (
 from model_check.oracle.consequences.culprits import Culprits, violated_by
 from model_check.oracle.consequences.guides import ClusterShape, Guide, guide_of
 from model_check.oracle.consequences.search import ConsequenceSearch
-from model_check.oracle.cost import CONSEQUENCES, DAMAGE, SAFETY, Cost, FailOn, rank
+from model_check.oracle.cost import CONSEQUENCES, DAMAGE, SAFETY, SURVIVED, Cost, FailOn, rank
 from model_check.oracle.foreign.failures import has_hung, is_failure
 from model_check.oracle.guided.precursors import Precursors
 from model_check.oracle.guided.run import Run
@@ -224,6 +225,8 @@ class _Costs(Generic[F]):
             why = why or (None if self._is_searched(cause) else self.stopped_by)
             why = why or ("the adapter does not show what is committed" if self._is_blind else None)
         needs = [it.needs for each in cases for it in each.fault.signatures.own]
+        failures = [*filter(is_failure, (each.fault.labels[0] for each in cases))]
+        survived = [each.startswith(f"{TOTALITY}: {SURVIVED}") for each in failures]
         return Cost(
             rules=tuple(name for name in cause.violated if name in RULES_BY_ID),
             violated=tuple(dict.fromkeys(it.name for it in cases if it.name in CONSEQUENCES)),
@@ -231,7 +234,8 @@ class _Costs(Generic[F]):
             stopped_by=why,
             needs=tuple(sorted(frozenset.intersection(*needs))) if needs else (),
             tolerated=self._subject.tolerated_in(worst.fault) if worst.name in CONSEQUENCES else (),
-            hangs=any(has_hung(each.fault.labels[0]) for each in cases),
+            hangs=any(map(has_hung, failures)),
+            survives=bool(survived) and all(survived),
         )
 
     # --- searches ------------------------------------------------------------------------------
