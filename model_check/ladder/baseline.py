@@ -50,7 +50,7 @@ def _new(
     found: Iterable[NewEntry], observed: Collection[Signature], old: Baseline
 ) -> list[NewEntry]:
     new = [each for each in found if not covering(old, each.signature)]
-    observed = [*observed, *(each.signature for each in new)]
+    observed = [*observed, *old, *(each.signature for each in new)]
     comments: dict[Signature, tuple[str, ...]] = {}
     for each in new:
         comments.setdefault(each.signature.generalized(observed), each.comments)
