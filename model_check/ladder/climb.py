@@ -6,23 +6,29 @@ neither on the number of workers nor on their speed.
 
 from __future__ import annotations
 
+import itertools
 import pickle
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future, wait
 from contextlib import contextmanager, suppress
+from copy import copy
 from dataclasses import dataclass, replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from threading import Thread
 from typing import Any, Generic
 
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline, OutOfTime, enforced
 from model_check.kernel.explore import COMPILING
 from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interrupts_to_the_parent
+from model_check.ladder.claims import Claims
 from model_check.ladder.reference import missed_situations
 from model_check.ladder.rungs import Depth, Rung
 from model_check.ladder.subject import F, RungResult, Subject
 from model_check.ladder.verdict import Climb
+from model_check.oracle.foreign.failures import is_known
 
 POLL = 0.2
 """Seconds between two looks at the compiler."""
@@ -56,10 +62,14 @@ def climb(
         subject=subject, planned=rungs, depth=depth, workers=count, budget=deadline.seconds
     )
     is_needed = any(each.stage == "compiled" for each in rungs)
-    queue = _Queue(subject, deadline, workers, stop_at_first=stop_at_first)
+    claims = TemporaryDirectory(prefix="raft-ref-", ignore_cleanup_errors=True)
+    queue = _Queue(subject, deadline, workers, Path(claims.name), stop_at_first=stop_at_first)
     queue.begin(rungs)
     try:
-        with _compiling(is_needed=is_needed and (not workers or workers.are_local)) as compiler:
+        with (
+            claims,
+            _compiling(is_needed=is_needed and (not workers or workers.are_local)) as compiler,
+        ):
             queue.compiler = compiler
             while len(so_far.results) < len(rungs):
                 profile, result = subject.profile, queue.next_result(_known(so_far))
@@ -110,11 +120,13 @@ class _Queue(Generic[F]):
         subject: Subject[F],
         deadline: Deadline,
         workers: Workers | None,
+        claims: Path,
         *,
         stop_at_first: bool,
     ) -> None:
         self._subject, self._deadline, self._workers = subject, deadline, workers
         self._stop_at_first = stop_at_first
+        self._claims = (Claims(claims, place) for place in itertools.count())
         self.compiler: Thread | None = None
         """Waits for the engine to be compiled."""
         self._waiting: deque[Rung] = deque()
@@ -147,7 +159,9 @@ class _Queue(Generic[F]):
             pickled = future.result()
         except BrokenExecutor:  # killed, as for lack of memory
             raise WorkerLost(LOSS) from None
-        result = self._run_here(rung, known) if pickled is None else self._received(pickled)
+        result = None if pickled is None else self._received(pickled)
+        if result is None or not all(is_known(each, known) for each in result.deferred):
+            result = self._run_here(rung, known)
         self._begun.popleft()
         return result
 
@@ -157,13 +171,14 @@ class _Queue(Generic[F]):
         for rung, future in self._begun:
             has_ended = future.done() and not future.cancelled() and future.exception() is None
             pickled = future.result() if has_ended else None
-            yield self._received(pickled) if pickled else RungResult(rung=rung, incomplete=why)
+            result: RungResult[F] = self._received(pickled) if pickled else RungResult(rung=rung)
+            yield result if pickled and not result.deferred else replace(result, incomplete=why)
 
     def _received(self, pickled: bytes) -> RungResult[F]:
-        result, copy, ended = pickle.loads(pickled)  # noqa: S301 - from our worker
+        result, other, ended = pickle.loads(pickled)  # noqa: S301 - from our worker
         if ended is not None:
             self._deadline.interrupted(OutOfTime(ended))
-        return self._subject.adopted(result, copy)
+        return self._subject.adopted(result, other)
 
     def _run_here(self, rung: Rung, known: frozenset[str]) -> RungResult[F]:
         stop = self._stop_at_first
@@ -188,7 +203,9 @@ class _Queue(Generic[F]):
                 return
             rung = self._waiting.popleft()
             end = None if deadline.left is None else time.time() + deadline.left
-            arguments = self._subject, rung, known, deadline.seconds, end, self._stop_at_first
+            subject = copy(self._subject)
+            subject.claims = next(self._claims)
+            arguments = subject, rung, known, deadline.seconds, end, self._stop_at_first
             try:
                 with leaving_interrupts_to_the_parent():
                     self._begun.append((rung, workers.pool.submit(_run_there, *arguments)))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
@@ -16,6 +16,7 @@ from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import Rung
+from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
 from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS
 from model_check.oracle.adapter.process import AdapterFailed
@@ -145,8 +146,8 @@ class ForeignSubject(Subject[Finding]):
     ) -> RungResult[Finding]:
         if rung.steps:
             guided = partial(self._guided, rung, ignored, deadline, goes_on=goes_on)
-            is_exact = self.tested.failure is not None or _repeats_whole_runs(rung)
-            return guided(shortcuts=False) if is_exact else _with_shortcuts(guided)
+            is_exact = self.tested.failure is not None or repeats_whole_runs(rung)
+            return guided(shortcuts=False) if is_exact else with_shortcuts(guided)
         setup = self._setup_for(rung.bounds if rung.plan else self._adapted(rung), ignored)
         if not self._starts(setup):
             why = f"the adapter does not start with {setup.adapter.servers} servers"
@@ -317,37 +318,6 @@ class ForeignSubject(Subject[Finding]):
             max_term=bounds.max_term + initial.current_term,
             max_log=bounds.max_log + initial.log.last_index + no_ops,
         )
-
-
-def _repeats_whole_runs(rung: Rung) -> bool:
-    """Shortcuts undo whatever fingerprints omit, such as a count of stale messages. So some rungs
-    take none."""
-    return rung.depth != "quick" and rung.bounds.servers == 3
-
-
-def _with_shortcuts(guided: Callable[..., RungResult[Finding]]) -> RungResult[Finding]:
-    """The result of ``guided`` with shortcuts; without them, if they cause a failure.
-
-    Raises:
-        AdapterFailed: also if the failure does not recur. Fingerprints that omit something mislead
-            the same search at the same request each time, so they do not explain it.
-    """
-    try:
-        return guided(shortcuts=True)
-    except AdapterFailed as failed:
-        first = failed
-    exact = guided(shortcuts=False)
-    if exact.faults or exact.incomplete or not exact.size:
-        return exact
-    try:
-        again = guided(shortcuts=True)
-    except AdapterFailed as failed:
-        if failed.request == first.request:
-            return exact
-    else:
-        if again.faults or again.incomplete or not again.size:
-            return again
-    raise first
 
 
 def _has_no_op(step: RecordedStep) -> bool:

@@ -45,6 +45,7 @@ class GuidedRung(Generic[F, M]):
         reserve = min(RESERVE, RESERVED_SHARE * (deadline.seconds or 0))
         self._before_each = partial(deadline.check, reserve)
         self._faults: dict[str, RungFault[F]] = {}
+        self._deferred: set[str] = set()
 
     def result(self, *, goes_on: bool) -> RungResult[F]:
         """All faults if it ``goes_on``, and otherwise the first."""
@@ -86,6 +87,8 @@ class GuidedRung(Generic[F, M]):
                     return True
             if labels and not goes_on:
                 break
+            if subject.claims:
+                subject.claims.add(labels)
             if deadline.seconds and (deadline.left or 0) < HURRY * deadline.seconds:
                 self._add_witnesses(survey)
         return False
@@ -95,8 +98,11 @@ class GuidedRung(Generic[F, M]):
         self._add(sorted(survey.witnesses.values(), key=lambda run: run.label not in RULES_BY_ID))
 
     def _add(self, runs: Iterable[Run[M]]) -> None:
-        for run in runs:
-            if run.label not in self._faults:
+        claims = self._subject.claims
+        for run in (each for each in runs if each.label not in self._faults):
+            if claims and claims.is_taken(run.label):
+                self._deferred.add(run.label)
+            else:
                 self._faults[run.label] = self._fault(run)
 
     def _fault(self, run: Run[M], *, shortens: bool = True) -> RungFault[F]:
@@ -113,5 +119,6 @@ class GuidedRung(Generic[F, M]):
             reached=reach.milestones,
             reach=reach,
             known=frozenset(reach.known),
+            deferred=frozenset(self._deferred),
             unjudged=reach.undecided,
         )

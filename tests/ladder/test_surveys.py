@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from model_check.kernel.deadline import Deadline, OutOfTime
-from model_check.ladder.climb import climb
+from model_check.ladder.climb import Workers, climb
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.costs import with_costs
 from model_check.ladder.foreign import foreign_subject
@@ -31,7 +31,7 @@ from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref import ClientRequest, Restart
 from tests.ladder.test_costs import breaches
-from tests.ladder.test_ladder import TOY, rung_named
+from tests.ladder.test_ladder import TOY, Copying, rung_named
 from tests.support import in_process
 
 
@@ -65,6 +65,21 @@ def test_bugs_that_are_planted_together_stay_apart(other, monkeypatch):
     bugs = "vote-not-persisted", other
     monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 30))
     assert_apart(causes_of(with_bugs(monkeypatch, *bugs), guided("core", 300)), bugs)
+
+
+def test_a_later_rung_leaves_a_finding_to_an_earlier_rung():
+    subject, rungs = CoreSubject(mutant="vote-not-persisted"), [guided("core", 200)] * 2
+    alone = climb(subject, rungs[:1], Deadline()).results[0].violated
+    first, second = climb(subject, rungs, Deadline(), workers=Workers(Copying(), 2)).results
+    assert first.violated == alone
+    assert (second.violated, "RESTART-VOTE" in second.deferred) == ([], True)
+
+
+def test_a_claim_that_is_not_kept_loses_no_finding(monkeypatch):
+    monkeypatch.setattr("model_check.ladder.claims.Claims.is_taken", lambda *_: True)
+    subject, workers = CoreSubject(mutant="vote-not-persisted"), Workers(Copying(), 2)
+    found = climb(subject, [guided("core", 200)], Deadline(), workers=workers)
+    assert "RESTART-VOTE" in found.results[0].violated
 
 
 def test_a_rung_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
