@@ -110,6 +110,26 @@ def test_old_builds_are_removed_unless_they_are_in_use(compiled, monkeypatch):
     assert not (cache.BuildCache("toy").work / "source").exists()
 
 
+@pytest.mark.parametrize(
+    ("script", "remedy"),
+    [
+        ("kill -9 $$", r"\(signal 9\): check the free memory"),
+        ("echo 'rustc (signal: 9, SIGKILL: kill)'; exit 1", "check the free memory"),
+        ("echo 'failed to download: No space left on device'; exit 1", "disk space"),
+        ("echo 'error: linker cc not found'; exit 1", "cc not found.*check the toolchain"),
+        ("echo 'error: use of unstable library feature'; exit 1", "this cargo cannot build"),
+        ("echo 'you are using offline mode'; exit 1", "offline settings"),
+        ("true", "left no adapter"),
+    ],
+)
+def test_a_failing_tool_is_not_blamed_on_the_library(tmp_path, monkeypatch, script, remedy):
+    mirror({"cargo": f"#!/bin/sh\n{script}".encode()}, tmp_path)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    with pytest.raises(LibraryError, match=remedy):
+        built(choose("raft-rs"))
+
+
 def test_a_deleted_program_is_rebuilt(compiled):
     of_fork().unlink()
     assert of_fork().exists()

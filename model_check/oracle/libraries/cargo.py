@@ -31,7 +31,8 @@ class Cargo(Toolchain):
     patterns = OutputPatterns(
         download=r"^ *Downloaded (\S+ v\S+)",
         too_old=r"requires rustc|rustc \S+ is not supported|lock file version|feature `edition"
-        r"|older than the `\d+` edition|rustup could not choose|toolchain .* is not installed",
+        r"|older than the `\d+` edition|rustup could not choose|toolchain .* is not installed"
+        r"|use of unstable library feature",
         no_network=r"failed to download|download of .* failed|network failure|offline mode"
         r"|--offline was specified",
         no_version=r"failed to select a version for the requirement `PACKAGE ",
@@ -73,8 +74,9 @@ class Cargo(Toolchain):
         except LibraryError:
             offline = []
         printed = self.run("cargo", *build, *offline)
-        *_, executable = re.findall(r'"executable":("(?:[^"\\]|\\.)*")', printed)
-        shutil.copy(json.loads(executable), output / self.program)
+        executables = re.findall(r'"executable":("(?:[^"\\]|\\.)*")', printed)
+        if executables:
+            shutil.copy(json.loads(executables[-1]), output / self.program)
 
     def failure(self, tool: str, output: str) -> LibraryError:
         """The error, without the lines that Cargo prints for programs."""

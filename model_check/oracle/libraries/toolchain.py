@@ -20,6 +20,7 @@ from raft_ref.files.text import abridged, listed
 
 DEEPEST_PACKAGE = 3
 """The levels of a checkout in which the library is looked for."""
+_INTERRUPTED = re.compile(r"signal: (killed|terminated)|SIGKILL|SIGTERM|[Nn]o space left on device")
 
 
 class CompileError(LibraryError):
@@ -151,11 +152,19 @@ class Toolchain(ABC):
                 with suppress(ProcessLookupError):
                     os.killpg(process.pid, signal.SIGKILL)
                 raise
+        if process.returncode < 0:
+            raise self._interrupted(tool, f"signal {-process.returncode}")
         if process.returncode:
             raise self.failure(tool, output)
         if downloaded := re.findall(self.patterns.download, output, re.MULTILINE):
             self.say(f"{tool} downloaded {listed(downloaded, 8)}")
         return output
+
+    def _interrupted(self, tool: str, why: str) -> LibraryError:
+        return LibraryError(
+            f"{tool} could not finish the build for {self.choice} ({why}): check the free memory "
+            "and disk space, and run the command again"
+        )
 
     def failure(self, tool: str, output: str) -> LibraryError:
         """The error for a tool that has failed with this output."""
@@ -167,12 +176,14 @@ class Toolchain(ABC):
             found = re.search(rf"^.*(?:{pattern}).*", output, re.MULTILINE)
             return abridged(" ".join(found[0].split()), 400) if found else ""
 
+        if found := _INTERRUPTED.search(output):
+            return self._interrupted(tool, found[0])
         if line := quoted(patterns.too_old):
             return LibraryError(f"this {tool} cannot build {choice} ({line}): {self.remedy}")
         if line := quoted(patterns.no_network):
             return LibraryError(
-                f"{tool} cannot download what {choice} needs ({line}): check the network and the "
-                f"proxy settings of {tool}. Only the first build needs them"
+                f"{tool} cannot download what {choice} needs ({line}): check the network, and the "
+                f"proxy and offline settings of {tool}. Only the first build downloads"
             )
         tested = ", ".join(library.versions)
         no_version = patterns.no_version.replace("PACKAGE", re.escape(library.package))
@@ -182,8 +193,8 @@ class Toolchain(ABC):
                 f"release, such as {tested}, or a checkout with --source DIR"
             )
         remedy = "the checkout must compile, and have" if choice.source else "choose a release with"
+        remedy += f" the API of {tested}"
+        if choice.version in library.versions:
+            remedy = f"this release is tested, so check the toolchain, or {self.remedy}"
         line = quoted(patterns.error) or quoted(r"\S") or f"{tool} failed without a message"
-        return CompileError(
-            f"the adapter does not build with {choice} ({line}): {remedy} the API of {tested}",
-            output,
-        )
+        return CompileError(f"the adapter does not build with {choice} ({line}): {remedy}", output)
