@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
-from model_check.oracle.wire.messages import MESSAGE_TYPES
+from model_check.oracle.wire.messages import MESSAGE_TYPES, RELAYED_READ
 from raft_ref import NodeId
 
 UndecidedRules: TypeAlias = dict[str, tuple[str, ...]]
@@ -64,7 +64,7 @@ class Coverage:
     @property
     def unknown(self) -> tuple[str, ...]:
         """The kinds of messages sent that the rules cannot read."""
-        return tuple(sorted(self.sent.keys() - MESSAGE_TYPES.keys()))
+        return tuple(sorted(self.sent.keys() - {*MESSAGE_TYPES, RELAYED_READ}))
 
 
 @dataclass(frozen=True, slots=True)

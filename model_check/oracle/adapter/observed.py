@@ -25,6 +25,7 @@ from model_check.oracle.wire.messages import (
     ForeignMessage,
     MessagePart,
     message_in,
+    relayed_read,
     understood,
 )
 from model_check.oracle.wire.values import ConfigurationPart, EntryPart, optional_members
@@ -165,6 +166,7 @@ def _translated(
         reads=_value_or(part.reads, NO_READS),
         members=optional_members(part.members),
         backlog=_value_or(part.backlog, 0),
+        skips_pre_vote=part.skips_pre_vote,
         sole_voter_waits=SOLE_VOTER_WAITS in provided,
         harmless_kinds=harmless_kinds,
         disk=disk,
@@ -359,11 +361,13 @@ def observed_event(event: ForeignEvent, state: NodeState | None = None) -> Obser
     """``event`` as the rules see it, at a server in ``state``."""
     if not isinstance(event, Arrival):
         return event
-    message = understood(event.message)
+    message = understood(event.message) or relayed_read(event.message)
     if message is None:
         source, kind = event.message.source, event.message.kind
         is_harmless = isinstance(state, ObservedState) and kind in state.harmless_kinds
         return (HarmlessMessage if is_harmless else UnknownMessage)(source, kind)
+    if message.source == message.destination:  # its own read has begun already
+        return HarmlessMessage(event.message.source, event.message.kind)
     return Receive(message)
 
 

@@ -75,3 +75,5 @@ class StatePart(StoredPart, frozen=True, kw_only=True):
     """The number of items that wait for the thread that applies."""
     shut_down: bool = False
     """Whether the server has stopped, and ignores all events but a restart."""
+    skips_pre_vote: bool = False
+    """Whether the server is configured to campaign without asking for pre-votes."""

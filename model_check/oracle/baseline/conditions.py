@@ -92,7 +92,8 @@ class RunConditions:
             count += 1
             met.update(_of_event(step), _of_log(step))
             if isinstance(step.event, Receive):
-                if undelivered[message := step.event.message]:
+                # The sending of a relayed read is not observed.
+                if undelivered.setdefault(message := step.event.message, 1):
                     undelivered[message] -= 1
                 else:
                     met.add(DUPLICATE + type(message).__name__)

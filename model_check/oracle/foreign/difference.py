@@ -67,6 +67,8 @@ def _as_state(state: ObservedState) -> dict[str, object]:
         volatile["transferee"] = state.role.transferee
     if isinstance(state.role, ShutDown):
         volatile["shut_down"] = True
+    if state.skips_pre_vote:
+        volatile["skips_pre_vote"] = True
     volatile["backlog"] = state.backlog
     volatile["reads"] = _as_data(state.reads)
     volatile["members"] = _as_data(state.members)

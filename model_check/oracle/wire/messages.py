@@ -12,9 +12,15 @@ from msgspec import Struct
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import decode_strictly
 from model_check.oracle.wire.parts import Format, value_of
-from model_check.oracle.wire.values import ConfigurationPart, EntryPart, NodeNumber, ProtocolPart
+from model_check.oracle.wire.values import (
+    ConfigurationPart,
+    EntryPart,
+    Natural,
+    NodeNumber,
+    ProtocolPart,
+)
 from raft_ref import Entry, Members, Message, NodeId
-from raft_ref.messages import BasicMessage
+from raft_ref.messages import BasicMessage, ReadIndex
 from raft_ref.schema import members_of
 from raft_ref.tracing import kind_name
 
@@ -29,6 +35,16 @@ class MessagePart(
     kind: str
     fields: dict[str, msgspec.Raw]
     payload: str
+
+
+RELAYED_READ = "raft.RelayedReadIndex"
+"""The kind of a request for a read index that a server passes on. The core never does that."""
+
+
+class _RelayedReadFields(ProtocolPart, frozen=True, kw_only=True):
+    term: Natural
+    id: Natural
+    origin: NodeNumber
 
 
 FORMAT = Format(
@@ -103,7 +119,8 @@ def message_in(part: MessagePart) -> ForeignMessage:
     # Normalised, so that equal fields are equal texts, however the adapter writes its JSON.
     text = msgspec.json.format(msgspec.json.encode(part.fields), indent=-1).decode()
     message = ForeignMessage(part.source, part.destination, part.kind, text, part.payload)
-    understood(message)
+    if understood(message) is None:
+        relayed_read(message)
     # A `Raw` would keep its whole line alive.
     kept = msgspec.structs.replace(part, fields={k: v.copy() for k, v in part.fields.items()})
     _MESSAGES.add(key, (kept, message), size=500 + len(text) + len(part.payload))
@@ -121,6 +138,18 @@ def understood(message: ForeignMessage) -> Message | None:
     return decoded_message(message.source, message.destination, message.kind, fields)
 
 
+def relayed_read(message: ForeignMessage) -> ReadIndex | None:
+    """The request that ``message`` passes on, as if from its origin; None for another kind.
+
+    Raises:
+        AdapterProtocolError: if it does not have the fields of its kind.
+    """
+    if message.kind != RELAYED_READ:
+        return None
+    it = decode_strictly(message.fields.encode(), _RELAYED_READ_DECODER)
+    return ReadIndex(source=it.origin, destination=message.destination, term=it.term, id=it.id)
+
+
 def decoded_message(source: NodeId, destination: NodeId, kind: str, text: bytes) -> Message | None:
     """Like `understood`, for a message without a payload whose fields are the JSON ``text``."""
     message_type = MESSAGE_TYPES.get(kind)
@@ -131,4 +160,5 @@ def decoded_message(source: NodeId, destination: NodeId, kind: str, text: bytes)
     return found
 
 
+_RELAYED_READ_DECODER = msgspec.json.Decoder(_RelayedReadFields)
 _FIELD_DECODERS = {name: msgspec.json.Decoder(fields) for name, fields in MESSAGE_FIELDS.items()}

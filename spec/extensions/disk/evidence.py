@@ -37,6 +37,8 @@ class ReportedState(NodeState):
     """None if the server writes synchronously."""
     members: Members | None = field(default=None, kw_only=True)
     """The members that it says are in force; None if it does not say."""
+    skips_pre_vote: bool = field(default=False, kw_only=True)
+    """Whether it is configured to campaign without asking for pre-votes."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from raft_ref.extensions import prevote
 from raft_ref.messages import PreVote, PreVoteReply, TimeoutNow
 from raft_ref.types import Candidate, PreCandidate
 from spec.describe import position_text
+from spec.extensions.disk.evidence import ReportedState
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import (
@@ -90,6 +91,8 @@ def prevote_quorum(step: ObservedStep) -> Mismatch | None:
     """A server becomes a candidate only on a TimeoutNow, or once a majority has granted it
     pre-votes since its last election timeout."""
     if not step.starts_election or step.received(TimeoutNow):
+        return None
+    if isinstance(step.before.state, ReportedState) and step.before.state.skips_pre_vote:
         return None
     granted = (step.before.evidence.pre_votes or frozenset()) | {step.after.id}
     reply = step.received(PreVoteReply)
