@@ -26,6 +26,7 @@ from raft_ref import (
     RequestVote,
     TransferRequest,
 )
+from spec.extensions.disk.evidence import disk_of
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import Evidence
 
@@ -62,6 +63,25 @@ def of_server(
         yield "configurations", held, last > committed
         if isinstance(role, Leader) and role.transferee is not None:
             yield "transferee", _part(role.transferee, members)
+
+
+def of_backlogs(state: NodeState, unapplied: int) -> Iterator[Hashable]:
+    """The details of the work that waits for the disk, and for the apply thread."""
+    log, disk = state.log, disk_of(state)
+    if disk is not None and disk.writes:
+        durable, written = disk.durable, disk.writes[0].persistent.log
+        is_replaced = unmatched(written.last_index, written.last_term, log)
+        has_snapshot = log.snapshot_index > durable.log.snapshot_index
+        has_entries = written.last_index > durable.log.last_index
+        is_outdated = has_entries and durable.current_term < state.current_term
+        if is_replaced or has_snapshot or is_outdated:
+            yield (
+                "unwritten",
+                is_replaced,
+                has_snapshot,
+                is_outdated,
+                has_snapshot and unapplied > 0,
+            )
 
 
 def members_in(log: Log) -> Members | None:

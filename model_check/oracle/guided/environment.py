@@ -75,8 +75,15 @@ class Environment(Generic[M]):
         """The server that has just had a moment, or taken a rare step."""
         self._resent: tuple[Sending[M], ...] = ()
         """Delivered messages that arrive again next."""
+        self._paused: RunMove[M] | None = None
+        """The move of a disk or an apply thread that does not happen for now."""
         self._failed_elections = 0
         self.set_rates(rates)
+
+    @property
+    def is_in_episode(self) -> bool:
+        """Whether the run should go on, since its last moves have only prepared later ones."""
+        return False
 
     def set_rates(self, rates: Rates) -> None:
         """Go on with other rates."""
@@ -96,12 +103,14 @@ class Environment(Generic[M]):
         if (planned := self._planned()) is not None:
             return planned
         writing = [node for node, each in enumerate(run.stances, 1) if "write" in each.pending]
+        if self._paused:
+            writing = [n for n in writing if RunMove(n, WriteCompleted()) != self._paused]
         if writing and draw() < rates.writing:
             return run.moves_for(self._chance.choice(writing), WriteCompleted())
         # A thread that applies is slower than a disk, so that it lags through elections.
         if ApplyTurn in run.servers.events and draw() < rates.writing**2:
             lagging = [n for n, each in enumerate(run.states, 1) if run.servers.backlog(each)]
-            if lagging:
+            if lagging := [n for n in lagging if RunMove(n, ApplyTurn()) != self._paused]:
                 return run.moves_for(self._chance.choice(lagging), ApplyTurn())
         under_way = self._under_way()
         if under_way and draw() < rates.delivery:

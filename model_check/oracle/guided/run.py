@@ -269,7 +269,9 @@ class Run(Generic[M]):
         """The situation of ``event`` at a server."""
         state, evidence = self.states[node - 1], self.judge.rules.evidence(node)
         if node not in self._details:
-            own = details.of_server(node, state, evidence, self._led_with.get(node))
+            own = [*details.of_server(node, state, evidence, self._led_with.get(node))]
+            if not self.servers.is_transparent:
+                own += details.of_backlogs(state, self.servers.backlog(state))
             self._details[node] = details.members_in(state.log), numbered(own)
         members, of_server = self._details[node]
         of_event = details.of_event(state, evidence, members, event)

@@ -9,6 +9,7 @@ from random import Random
 from typing import Generic, cast
 
 from model_check.kernel.explore import without_garbage_collection
+from model_check.oracle.guided.backlogs import environment_for
 from model_check.oracle.guided.environment import Environment
 from model_check.oracle.guided.healed import Healed, RunHealer
 from model_check.oracle.guided.healing import lacking
@@ -122,7 +123,11 @@ class GuidedSearch(Generic[M]):
         while (left := steps - self.reach.steps - self.reach.skipped) > 0:
             environment, length = self._next_run()
             self.reach.runs += 1
-            self._go_on(environment, self.reach.steps + min(left, length))
+            self._go_on(
+                environment,
+                self.reach.steps + min(left, length),
+                self.reach.steps + min(left, length + self._length),
+            )
             run = environment.run
             self.reach.undecided |= run.judge.rules.undecided
             if self._healer is not None and run.violated is None:
@@ -140,7 +145,8 @@ class GuidedSearch(Generic[M]):
         chance = self._chance
         if not self._kept or chance.random() < FRESH:
             run = self._begin(self._servers.drawn(chance)).resume()
-            return Environment(run, draw_rates(chance), chance, self._frequency), self._length
+            kind = environment_for(run.servers)
+            return kind(run, draw_rates(chance), chance, self._frequency), self._length
         drawn = chance.choices(self._kept, k=TOURNAMENT)
         key, kept = min(drawn, key=lambda each: self._rarity.count(each[0]))
         self._rarity.add(key)
@@ -149,14 +155,14 @@ class GuidedSearch(Generic[M]):
             environment.set_rates(draw_rates(chance))
         return environment, int(EXTENSION * self._length)
 
-    def _go_on(self, environment: Environment[M], until: int) -> None:
+    def _go_on(self, environment: Environment[M], until: int, at_most: int) -> None:
         run, reach = environment.run, self.reach
         milestones = [
             each for each in run.servers.checks.milestones if each.name not in reach.milestones
         ]
         last: dict[NodeId, Hashable] = {}
         idle = 0
-        while reach.steps < until:
+        while reach.steps < (at_most if environment.is_in_episode else until):
             self._before_each()
             taken, discovery = len(run.moves), None
             for move in environment.moves():
@@ -177,7 +183,7 @@ class GuidedSearch(Generic[M]):
                         reach.milestones[each.name] = len(run.moves)
             idle = idle + 1 if len(run.moves) == taken else 0
             if idle == MOST_IDLE:
-                reach.skipped += until - reach.steps
+                reach.skipped += max(0, until - reach.steps)
                 return
             if discovery is not None and len(run.moves) < LONGEST * self._length:
                 self._keep(discovery, environment.with_run(run.copy()))
