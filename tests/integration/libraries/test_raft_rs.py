@@ -14,7 +14,7 @@ def replayed(name: str, *options: str) -> tuple[int, str]:
     return done.returncode, " ".join((done.stdout + done.stderr).split())
 
 
-@pytest.mark.parametrize("options", [(), ("--option=only=",)])
+@pytest.mark.parametrize("options", [(), ("--option=only=",), ("--option=with=lease_reads",)])
 def test_the_adapter_passes_its_self_test(options: tuple[str, ...]) -> None:
     done = run_on("raft-rs", "adapter", "test", *options)
     assert done.returncode == 0, done.stdout + done.stderr
@@ -31,6 +31,7 @@ def test_an_unknown_switch_is_named() -> None:
     [
         ("reads-at-a-removed-leader", "violates: LinearizableReads"),
         ("repeated-read", "violates: LinearizableReads"),
+        ("lease-read", "violates: LinearizableReads"),
         ("leads-a-term-twice", "violates: LogMatching"),
         ("panics-at-a-removed-leader", "raft.rs:943: called `Option::unwrap()` on a `None` value"),
         ("campaigns-during-a-snapshot", "unexpected error getting unapplied entries"),
@@ -56,4 +57,4 @@ def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
 
 def test_the_bugs_show_without_raft_ref() -> None:
     with project("raft-rs", {"tests/bugs.rs": FILES / "bugs.rs"}) as cargo:
-        assert "4 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
+        assert "5 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")

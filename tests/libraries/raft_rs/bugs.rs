@@ -6,7 +6,11 @@ use raft::{prelude::*, storage::MemStorage};
 type Node = RawNode<MemStorage>;
 
 fn start(id: u64, storage: MemStorage) -> Node {
-    RawNode::new(&Config::new(id), storage, &slog::Logger::root(slog::Discard, slog::o!())).unwrap()
+    start_with(&Config::new(id), storage)
+}
+
+fn start_with(config: &Config, storage: MemStorage) -> Node {
+    RawNode::new(config, storage, &slog::Logger::root(slog::Discard, slog::o!())).unwrap()
 }
 
 #[derive(Default)]
@@ -158,4 +162,27 @@ fn a_learner_applies_a_command_that_its_sole_voter_has_lost() {
         assert_eq!(log.applied, index);
         assert_eq!(log.all_entries()[index as usize - 1].data, command);
     }
+}
+
+#[test]
+fn a_lease_outlasts_the_next_election() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    let read_only_option = raft::ReadOnlyOption::LeaseBased;
+    let config = Config { check_quorum: true, read_only_option, ..Config::default() };
+    for (id, node) in (1..).zip(&mut cluster.nodes) {
+        let min_election_tick = config.election_tick + id as usize;
+        let max_election_tick = min_election_tick + 1;
+        let config = Config { id, min_election_tick, max_election_tick, ..config };
+        *node = start_with(&config, node.store().clone());
+    }
+    cluster.elect(1, &[1, 2, 3]);
+
+    // All clocks run at the same rate, until server 2 times out.
+    for _ in 0..config.election_tick + 2 {
+        cluster.nodes.iter_mut().for_each(|node| _ = node.tick());
+        cluster.settle(&[2, 3]);
+    }
+    let written = cluster.write(2, &[2, 3]);
+    cluster.node(1).read_index(b"read".to_vec());
+    assert!(cluster.index_of_read(1, b"read") < written);
 }

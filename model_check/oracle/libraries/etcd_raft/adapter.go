@@ -88,9 +88,7 @@ func (s *server) dispatch(event Event) {
 	case "change":
 		s.change(event.Members)
 	case "transfer":
-		if s.leads() { // the protocol has no forwarded request for a transfer
-			s.node.TransferLeader(event.Target)
-		}
+		s.node.TransferLeader(event.Target)
 	case "compact":
 		s.compact(event.Index)
 	case "persist":

@@ -42,7 +42,7 @@ func (s *server) stampNewMessages(received uint64) {
 func (s *server) encodeAll(messages []pbMessage, stamps []stamp) []Message {
 	encoded := []Message{}
 	for i, m := range messages {
-		if to := get(m.To); to == s.config.ID || raft.IsLocalMsgTarget(to) || s.relaysRead(m) {
+		if to := get(m.To); to == s.config.ID || raft.IsLocalMsgTarget(to) {
 			continue
 		}
 		var made stamp
@@ -56,12 +56,6 @@ func (s *server) encodeAll(messages []pbMessage, stamps []stamp) []Message {
 		}
 	}
 	return encoded
-}
-
-// relaysRead tells whether a former leader passes on a read request in the name of its origin. The
-// network loses these: the protocol has no kind for them, and an unknown one would suspend the rules on reads.
-func (s *server) relaysRead(m pbMessage) bool {
-	return get(m.Type) == pb.MsgReadIndex && get(m.From) != s.config.ID
 }
 
 // encodePayload returns the round, followed by the library's own encoding.
@@ -111,6 +105,9 @@ func (s *server) describe(m pbMessage, made stamp) (kind string, fields Fields) 
 	case pb.MsgTimeoutNow:
 		return "raft.TimeoutNow", Fields{"term": term}
 	case pb.MsgReadIndex:
+		if origin := get(m.From); origin != s.config.ID {
+			return "raft.RelayedReadIndex", Fields{"term": made.term, "id": readNumber(m), "origin": origin}
+		}
 		return "raft.ReadIndex", Fields{"term": made.term, "id": readNumber(m)}
 	case pb.MsgReadIndexResp:
 		return "raft.ReadIndexReply", Fields{"term": term, "id": readNumber(m), "index": index}

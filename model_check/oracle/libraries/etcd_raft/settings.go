@@ -24,7 +24,7 @@ type settings struct {
 	hasReads, followersRead, hasLeases, hasSlowDisk      bool
 	usesChangeV1, forgetsLeader                          bool
 	// hasWorkarounds is whether the application does more than the library's documentation asks for;
-	// see routeAsync and applyChange. By default, only some servers do: the others show the bugs.
+	// see routeAsync and applyChange.
 	hasWorkarounds bool
 }
 
@@ -38,15 +38,15 @@ func newSettings(id uint64, cluster Cluster) (*settings, error) {
 			ElectionTick:              electionTicks,
 			HeartbeatTick:             1,
 			Logger:                    quietLogger{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}},
-			PreVote:                   o.flag("pre_vote", true),
+			PreVote:                   o.flag("pre_vote", true, true, true, false),
 			CheckQuorum:               o.flag("check_quorum", true),
-			DisableProposalForwarding: !o.flag("forwarding", true),
+			DisableProposalForwarding: !o.flag("forwarding", true, true, true, false),
 			AsyncStorageWrites:        o.flag("async_storage_writes", false, true, true),
 			StepDownOnRemoval:         o.flag("step_down_on_removal", false, true),
 			MaxSizePerMsg:             o.number("max_size_per_msg", 0, large, 24),
 			MaxCommittedSizePerReady:  o.number("max_committed_size_per_ready", large, 24, 1, 1),
 			MaxUncommittedEntriesSize: o.number("max_uncommitted_entries_size", 0, 0, 12),
-			MaxInflightMsgs:           int(o.number("max_inflight_msgs", 4, 2, 256, 1)),
+			MaxInflightMsgs:           int(o.number("max_inflight_msgs", 4, 2, 256, 1, 3)),
 		},
 		nodes:          cluster.Nodes,
 		hasTransfer:    o.flag("transfer", true),
@@ -59,7 +59,7 @@ func newSettings(id uint64, cluster Cluster) (*settings, error) {
 		hasSlowDisk:    o.flag("slow_disk", true),
 		usesChangeV1:   o.flag("conf_change_v1", false, true),
 		forgetsLeader:  o.flag("forget_leader", false, false, true),
-		hasWorkarounds: o.flag("workarounds", true, true, false, false),
+		hasWorkarounds: o.flag("workarounds", false),
 	}
 	s.config.MaxInflightBytes = o.number("max_inflight_bytes", s.config.MaxSizePerMsg+8, 0, 0)
 	if s.hasLeases {
@@ -86,7 +86,7 @@ func (s *settings) validate() error {
 }
 
 func (s *settings) declarations() Adapter {
-	a := Adapter{Name: "etcd-raft", HarmlessKinds: []string{"MsgProp"}}
+	a := Adapter{Name: "etcd-raft", HarmlessKinds: []string{"MsgProp", "MsgTransferLeader"}}
 	declare := func(isOn bool, features, reports string) {
 		if isOn {
 			a.Features = append(a.Features, strings.Fields(features)...)

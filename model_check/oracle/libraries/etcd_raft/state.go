@@ -19,13 +19,14 @@ var roles = map[raft.StateType]string{
 func (s *server) State() State {
 	status := s.node.BasicStatus()
 	state := State{
-		Stored:      s.describeImage(s.inMemory()),
-		Role:        roles[status.RaftState],
-		CommitIndex: get(status.Commit),
-		Backlog:     reportedIf(s.hasSlowDisk, len(s.applyQueue)),
-		InContact:   reportedIf(s.config.CheckQuorum, s.inContact()),
-		Transferee:  reportedIf(s.hasTransfer, OptionalID(status.LeadTransferee)),
-		Members:     reportedIf(s.hasMembership, membersOf(s.confState())),
+		Stored:       s.describeImage(s.inMemory()),
+		Role:         roles[status.RaftState],
+		CommitIndex:  get(status.Commit),
+		Backlog:      reportedIf(s.hasSlowDisk, len(s.applyQueue)),
+		InContact:    reportedIf(s.config.CheckQuorum, s.inContact()),
+		SkipsPreVote: !s.config.PreVote,
+		Transferee:   reportedIf(s.hasTransfer, OptionalID(status.LeadTransferee)),
+		Members:      reportedIf(s.hasMembership, membersOf(s.confState())),
 	}
 	if s.hasReads {
 		state.Reads = s.reads.describe()

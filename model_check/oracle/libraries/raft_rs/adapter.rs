@@ -10,7 +10,7 @@ mod storage;
 
 use protocol::*;
 use raft::eraftpb::{self, MessageType::*};
-use raft::{RawNode, SnapshotStatus, StateRole, INVALID_ID};
+use raft::{Progress, RawNode, SnapshotStatus, StateRole, INVALID_ID};
 use reads::PendingReads;
 use settings::{Settings, CAMPAIGN_TICKS, ELECTION_TICKS, HEARTBEAT_TICKS};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -33,6 +33,11 @@ struct Peer {
     round: u64,
     /// The round of the message that is being handled, for its answer.
     received_round: u64,
+    /// With leases: the last round that has expired, and the last before a quorum check.
+    expired_round: u64,
+    checked_round: u64,
+    /// The messages of the next `Ready`, each with its description from when it was made.
+    unsent: Vec<(eraftpb::Message, Message)>,
     effects: Effects,
 }
 
@@ -54,24 +59,25 @@ impl Server for Peer {
             Event::ElectionTimeout if !leads => self.tick_at(CAMPAIGN_TICKS),
             Event::ContactLost if !leads => self.node.raft.election_elapsed = ELECTION_TICKS,
             Event::HeartbeatTimeout if leads => self.heartbeat(),
-            Event::QuorumCheck | Event::TransferTimeout if leads => self.tick_at(ELECTION_TICKS),
-            Event::Transfer { target } if leads => self.node.transfer_leader(target),
+            Event::QuorumCheck | Event::TransferTimeout if leads => self.leader_timeout(),
+            Event::LeaseExpired { round } if leads => self.expire_lease(round),
+            Event::Transfer { target } => self.node.transfer_leader(target),
             Event::Change { members } if leads => self.change(&members),
             Event::Propose { command } => self.propose(command),
             Event::Read { read } => self.read(read),
             Event::Deliver { payload, .. } => self.deliver(&payload),
             Event::Compact { index } => self.compact(index),
+            Event::Persist if self.writes.is_empty() => self.process_ready(),
             Event::Persist => self.complete_write(),
             Event::ApplyTurn => self.apply_next(),
             Event::Restart => self.restart(),
             _ => {}
         }
         if self.node.raft.term != term {
-            self.round = 0;
+            (self.round, self.expired_round, self.checked_round) = (0, 0, 0);
         }
         self.process_readies();
-        let queued = &self.node.raft.read_only.read_index_queue;
-        self.effects.read_ready = self.reads.answer(self.node.store().applied, queued);
+        self.effects.read_ready = self.reads.answer(self.node.store().applied, &self.node.raft);
         std::mem::take(&mut self.effects)
     }
 
@@ -82,25 +88,34 @@ impl Server for Peer {
             durable: describe(&write.image),
             messages: write.messages.clone(),
         });
+        let stored = describe(&self.in_memory());
+        let batch = self.is_collecting().then(|| PendingWrite {
+            durable: stored.clone(),
+            messages: messages::for_others(self.unsent.iter().map(|(_, m)| m.clone())),
+        });
         let role = match raft.state {
             StateRole::Follower => Role::Follower,
             StateRole::PreCandidate => Role::PreCandidate,
             StateRole::Candidate => Role::Candidate,
             StateRole::Leader => Role::Leader,
         };
-        let (current_term, voted_for) = (raft.term, known(raft.vote));
         let follows = role == Role::Follower && raft.leader_id != INVALID_ID;
         State {
-            stored: Stored { current_term, voted_for, ..describe(&raft.store().image()) },
+            stored,
             role,
             commit_index: raft.raft_log.committed,
-            disk: Disk { durable: describe(&self.durable), writes: writes.collect() },
+            disk: Disk { durable: describe(&self.durable), writes: writes.chain(batch).collect() },
             in_contact: follows && raft.election_elapsed < ELECTION_TICKS,
             transferee: raft.lead_transferee,
-            reads: Reads { pending: self.reads.numbers(), round: self.round, expired: 0 },
+            reads: Reads {
+                pending: self.reads.numbers(),
+                round: self.round,
+                expired: self.expired_round,
+            },
             members: Members::of(&raft.prs().conf().to_conf_state()),
             backlog: self.backlog.len(),
             shut_down: false,
+            skips_pre_vote: self.settings.has("pre_vote") && !raft.pre_vote,
         }
     }
 
@@ -117,7 +132,9 @@ impl Server for Peer {
         let disk = (self.durable.hard_state.commit, Vec::from_iter(writes));
         let indexes = (log.persisted, log.applied, raft.store().applied, raft.pending_conf_index);
         let rest = (raft.leader_id, raft.heartbeat_elapsed(), raft.promotable());
-        format!("{:?}", (progress, votes, queued, &self.reads, disk, indexes, rest))
+        let reads = (queued, &self.reads, &raft.read_states, self.checked_round);
+        let batch = (log.unstable.offset, raft.msgs.len(), raft.uncommitted_size());
+        format!("{:?}", (progress, votes, reads, disk, batch, indexes, rest))
     }
 }
 
@@ -136,6 +153,9 @@ impl Peer {
             reads: PendingReads::default(),
             round: 0,
             received_round: 0,
+            expired_round: 0,
+            checked_round: 0,
+            unsent: Vec::new(),
             effects: Effects::default(),
         }
     }
@@ -152,6 +172,15 @@ impl Peer {
         self.node.raft.state == StateRole::Leader
     }
 
+    /// The stored state, with the changes that no `Ready` has handed out yet.
+    fn in_memory(&self) -> Image {
+        let raft = &self.node.raft;
+        Image {
+            hard_state: raft.hard_state(),
+            ..raft.store().image().with(&raft.raft_log.unstable)
+        }
+    }
+
     /// One tick, after the election timer has run for `elapsed` ticks.
     fn tick_at(&mut self, elapsed: usize) {
         self.node.raft.election_elapsed = elapsed;
@@ -160,12 +189,42 @@ impl Peer {
 
     /// The transport gives up on unanswered snapshots, and the heartbeat timer runs out.
     fn heartbeat(&mut self) {
-        for peer in BTreeSet::from_iter(self.node.raft.prs().iter().map(|(&peer, _)| peer)) {
-            self.node.report_snapshot(peer, SnapshotStatus::Failure);
+        self.round += u64::from(self.settings.has("lease_reads"));
+        // A snapshot that was sent in full may still be lost, so either report is true.
+        let is_sent = self.settings.is_second_kind(self.node.raft.id);
+        let status = if is_sent { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
+        for peer in self.followers(|_| true) {
+            self.node.report_snapshot(peer, status);
         }
         for _ in self.node.raft.heartbeat_elapsed()..HEARTBEAT_TICKS {
             self.tick_at(0);
         }
+    }
+
+    /// One timer checks the quorum and ends a transfer. By then, the transport has noticed the
+    /// silent followers.
+    fn leader_timeout(&mut self) {
+        for peer in self.followers(|progress| !progress.recent_active) {
+            self.node.report_unreachable(peer);
+        }
+        if self.settings.has("lease_reads") {
+            self.checked_round = self.round;
+        }
+        self.tick_at(ELECTION_TICKS);
+    }
+
+    /// The library has no timer for a lease, but one quorum check falls into its time.
+    fn expire_lease(&mut self, round: u64) {
+        self.expired_round = round;
+        if self.checked_round < round {
+            self.leader_timeout();
+        }
+    }
+
+    fn followers(&self, matches: fn(&Progress) -> bool) -> BTreeSet<Id> {
+        let raft = &self.node.raft;
+        let found = raft.prs().iter().filter(|(&id, progress)| id != raft.id && matches(progress));
+        found.map(|(&id, _)| id).collect()
     }
 
     fn propose(&mut self, command: String) {
@@ -174,10 +233,20 @@ impl Peer {
     }
 
     fn change(&mut self, new: &Members) {
-        let latest = self.node.store().image().members_at(u64::MAX);
-        if let Some(change) = latest.change_to(new, self.settings.has("auto_leave")) {
-            let _ = self.node.propose_conf_change(new.context(), change);
+        let latest = self.in_memory().members_at(u64::MAX);
+        let Some(mut change) = latest.change_to(new, self.settings.has("auto_leave")) else {
+            return;
+        };
+        if self.settings.is_second_kind(self.node.raft.id) {
+            if let Some(single) = members::as_v1(&change) {
+                let _ = self.node.propose_conf_change(new.context(), single);
+                return;
+            }
+            if change.changes.len() > 1 && self.settings.has("auto_leave") {
+                change.transition = eraftpb::ConfChangeTransition::Auto;
+            }
         }
+        let _ = self.node.propose_conf_change(new.context(), change);
     }
 
     fn read(&mut self, number: u64) {

@@ -68,3 +68,10 @@ impl Members {
         }
     }
 }
+
+/// The older form of a simple change.
+pub fn as_v1(change: &ConfChangeV2) -> Option<ConfChange> {
+    let [ConfChangeSingle { node_id, change_type, .. }] = *change.changes else { return None };
+    let is_simple = change.transition == ConfChangeTransition::Auto;
+    is_simple.then(|| ConfChange { node_id, change_type, ..Default::default() })
+}

@@ -7,6 +7,7 @@ use raft::eraftpb::{Message, MessageType::*};
 use serde_json::json;
 
 pub const FORWARDED_COMMAND: &str = "ForwardedCommand";
+pub const FORWARDED_TRANSFER: &str = "ForwardedTransfer";
 
 fn encode(round: u64, message: &Message) -> String {
     let bytes = message.write_to_bytes().expect("an encoded message");
@@ -20,22 +21,44 @@ pub fn decode(payload: &str) -> Option<(u64, Message)> {
     Some((round.parse().ok()?, Message::parse_from_bytes(&bytes).ok()?))
 }
 
+/// The messages that go to the network.
+pub fn for_others(messages: impl Iterator<Item = protocol::Message>) -> Vec<protocol::Message> {
+    let mut messages = Vec::from_iter(messages.filter(|m| m.to != m.from));
+    messages.sort_by_key(|m| m.to); // the library iterates over a hash map
+    messages
+}
+
 impl Peer {
-    pub fn describe(&self, mut messages: Vec<Message>) -> Vec<protocol::Message> {
+    pub fn describe(&self, messages: Vec<Message>) -> Vec<protocol::Message> {
+        for_others(self.describe_each(&messages))
+    }
+
+    /// Describes new messages at once: the term, the round and the log may change before they leave.
+    pub fn note_unsent(&mut self) {
+        let made = &self.node.raft.msgs;
+        self.unsent = made.iter().cloned().zip(self.describe_each(made)).collect();
+    }
+
+    fn describe_each<'a>(
+        &'a self,
+        messages: &'a [Message],
+    ) -> impl Iterator<Item = protocol::Message> + 'a {
+        messages.iter().enumerate().map(|(at, m)| match self.unsent.get(at) {
+            Some((noted, described)) if noted == m => described.clone(),
+            _ => self.describe_new(m), // also if `batch_append` has extended it
+        })
+    }
+
+    fn describe_new(&self, m: &Message) -> protocol::Message {
         let raft = &self.node.raft;
-        messages.sort_by_key(|m| m.to); // the library iterates over a hash map
-        let describe = |m: &Message| {
-            let round = match m.msg_type {
-                MsgHeartbeat => self.round,
-                MsgHeartbeatResponse => self.received_round,
-                _ => 0,
-            };
-            let term =
-                if matches!(m.msg_type, MsgPropose | MsgReadIndex) { raft.term } else { m.term };
-            let (body, payload) = (self.body_of(m, round), encode(round, m));
-            protocol::Message { from: raft.id, to: m.to, term, body, payload }
+        let round = match m.msg_type {
+            MsgHeartbeat => self.round,
+            MsgHeartbeatResponse => self.received_round,
+            _ => 0,
         };
-        messages.iter().filter(|m| m.to != raft.id).map(describe).collect()
+        let term = if matches!(m.msg_type, MsgPropose | MsgReadIndex) { raft.term } else { m.term };
+        let (body, payload) = (self.body_of(m, round), encode(round, m));
+        protocol::Message { from: raft.id, to: m.to, term, body, payload }
     }
 
     fn body_of(&self, m: &Message, round: u64) -> Body {
@@ -52,7 +75,7 @@ impl Peer {
             MsgRequestPreVote => Body::PreVote { last_log_index, last_log_term, committed },
             MsgRequestPreVoteResponse => Body::PreVoteReply { vote_granted, committed },
             MsgAppend | MsgHeartbeat => {
-                let log = self.node.store().image();
+                let log = self.in_memory();
                 Body::AppendEntries {
                     prev_log_index: m.index,
                     prev_log_term: m.log_term,
@@ -77,9 +100,12 @@ impl Peer {
             }
             MsgTimeoutNow => Body::TimeoutNow,
             MsgReadIndex if m.from == self.node.raft.id => Body::ReadIndex { id: read_id() },
-            MsgReadIndex => other("ForwardedRead", json!({"origin": m.from})),
+            MsgReadIndex => {
+                other("raft.RelayedReadIndex", json!({"id": read_id(), "origin": m.from}))
+            }
             MsgReadIndexResp => Body::ReadIndexReply { id: read_id(), index: m.index },
             MsgPropose => other(FORWARDED_COMMAND, json!({})),
+            MsgTransferLeader => other(FORWARDED_TRANSFER, json!({"target": m.from})),
             kind => other(&format!("{kind:?}"), json!({})),
         }
     }

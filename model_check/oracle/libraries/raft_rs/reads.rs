@@ -1,8 +1,9 @@
 //! The clients' reads, from `read_index` until the state machine has reached their index.
 
 use crate::protocol::{AnsweredRead, Id};
-use raft::ReadState;
-use std::collections::{BTreeSet, VecDeque};
+use crate::storage::Store;
+use raft::{Raft, ReadState};
+use std::collections::BTreeSet;
 
 #[derive(Debug)]
 struct Read {
@@ -38,8 +39,8 @@ impl PendingReads {
         }
     }
 
-    /// Answers the reads that are due, and forgets those that a leader no longer has `queued`.
-    pub fn answer(&mut self, applied: u64, queued: &VecDeque<Vec<u8>>) -> Vec<AnsweredRead> {
+    /// Answers the reads that are due, and forgets those that a leader no longer has.
+    pub fn answer(&mut self, applied: u64, raft: &Raft<Store>) -> Vec<AnsweredRead> {
         let mut answers = Vec::new();
         self.reads.retain(|read| match read.index {
             Some(index) if index <= applied => {
@@ -47,7 +48,11 @@ impl PendingReads {
                 false
             }
             Some(_) => true,
-            None => read.is_forwarded || queued.contains(&read.context),
+            None => {
+                read.is_forwarded
+                    || raft.read_only.read_index_queue.contains(&read.context)
+                    || raft.read_states.iter().any(|state| state.request_ctx == read.context)
+            }
         });
         answers
     }

@@ -17,30 +17,46 @@ pub struct Write {
 }
 
 impl Peer {
+    /// Does all work that need not wait for the disk or the apply thread.
     pub fn process_readies(&mut self) {
-        while self.node.has_ready() {
-            let mut ready = self.node.ready();
-            self.node.mut_store().save(&ready).expect("a Ready that can be stored");
-            self.send(ready.take_messages());
-            if !ready.snapshot().is_empty() {
-                self.backlog.clear(); // its changes of members precede the snapshot
-            }
-            self.backlog.extend(ready.take_committed_entries());
-            ready.read_states().iter().for_each(|state| self.reads.confirm(state));
-            if self.is_asynchronous() {
-                self.write_later(ready);
-            } else {
-                self.write_now(ready);
-            }
-            while !self.settings.has("lag") && !self.backlog.is_empty() {
-                self.apply_next();
-            }
+        if self.node.snap().is_some() {
+            self.backlog.clear(); // the snapshot replaces these entries
+        }
+        while self.node.has_ready() && !self.is_collecting() {
+            self.process_ready();
+        }
+        self.note_unsent();
+    }
+
+    /// Whether a synchronous server goes on taking events, to write them all in one `Ready`.
+    pub fn is_collecting(&self) -> bool {
+        let (raft, durable) = (&self.node.raft, &self.durable.hard_state);
+        let needs_write = (raft.term, raft.vote) != (durable.term, durable.vote)
+            || !raft.raft_log.unstable_entries().is_empty()
+            || raft.snap().is_some();
+        needs_write && self.settings.has("disk") && !self.is_asynchronous()
+    }
+
+    pub fn process_ready(&mut self) {
+        let mut ready = self.node.ready();
+        self.node.mut_store().save(&ready).expect("a Ready that can be stored");
+        self.send(ready.take_messages());
+        self.backlog.extend(ready.take_committed_entries());
+        ready.read_states().iter().for_each(|state| self.reads.confirm(state));
+        if self.is_asynchronous() {
+            self.write_later(ready);
+        } else {
+            self.write_now(ready);
+        }
+        while !self.settings.has("lag") && !self.backlog.is_empty() {
+            self.apply_next();
         }
     }
 
     fn write_now(&mut self, mut ready: Ready) {
         let snapshot = position_of(ready.snapshot());
         self.send(ready.take_persisted_messages());
+        self.unsent.clear();
         let mut light = self.node.advance_append(ready);
         if let Some(commit) = light.commit_index() {
             self.node.store().memory.wl().mut_hard_state().commit = commit;
@@ -96,16 +112,23 @@ impl Peer {
         let Some(entry) = self.backlog.pop_front() else { return };
         self.node.mut_store().applied = entry.index;
         if entry.entry_type != EntryType::EntryNormal {
-            let change = ConfChangeV2::parse_from_bytes(&entry.data).expect("an encoded change");
-            self.node.apply_conf_change(&change).expect("a valid change");
+            self.apply_change(&entry).expect("a valid change");
             if self.settings.has("step_down") && self.leads() && !self.node.raft.promotable() {
                 let term = self.node.raft.term;
                 self.node.raft.become_follower(term, INVALID_ID);
             }
         }
         self.node.advance_apply_to(entry.index);
-        let described = self.node.store().image().describe_entry(&entry);
+        let described = self.in_memory().describe_entry(&entry);
         self.effects.applied.push(Applied { index: entry.index, entry: described });
+    }
+
+    fn apply_change(&mut self, entry: &Entry) -> raft::Result<ConfState> {
+        if entry.entry_type == EntryType::EntryConfChange {
+            self.node.apply_conf_change(&ConfChange::parse_from_bytes(&entry.data)?)
+        } else {
+            self.node.apply_conf_change(&ConfChangeV2::parse_from_bytes(&entry.data)?)
+        }
     }
 
     /// Loads a snapshot into the state machine. The library accepts that only once it is durable.

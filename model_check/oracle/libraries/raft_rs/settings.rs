@@ -1,7 +1,8 @@
 //! The options, the capabilities that follow from them, and each server's `Config`.
 
+use crate::messages::{FORWARDED_COMMAND, FORWARDED_TRANSFER};
 use crate::protocol::{About, Id, Init};
-use raft::{Config, NO_LIMIT};
+use raft::{Config, ReadOnlyOption, NO_LIMIT};
 use std::collections::BTreeSet;
 
 pub const HEARTBEAT_TICKS: usize = 2;
@@ -25,8 +26,8 @@ const SWITCHES: [(&str, &str, &str); 12] = [
     ("lag", "", "apply_turn"),
     ("mixed", "", ""),
 ];
-/// These are off by default: the library's documentation does not ask for them.
-const WORKAROUNDS: [&str; 2] = ["step_down", "strip"];
+/// These are off by default: leases replace ReadIndex, and the others work around known bugs.
+const EXTRAS: [&str; 3] = ["lease_reads", "step_down", "strip"];
 
 type Switches = BTreeSet<&'static str>;
 
@@ -46,6 +47,11 @@ impl Settings {
                 switches.remove(switch);
             }
         }
+        if switches.contains("lease_reads")
+            && !switches.is_superset(&["check_quorum", "reads"].into())
+        {
+            return Err("the switch lease_reads needs check_quorum and reads".into());
+        }
         Ok(Self { voters: init.voters(), switches })
     }
 
@@ -59,13 +65,23 @@ impl Settings {
             features.extend(more_features.split_whitespace());
             reports.extend(more_reports.split_whitespace());
         }
-        let harmless_kinds = vec![crate::messages::FORWARDED_COMMAND];
+        if self.has("lease_reads") {
+            features.retain(|&each| each != "read_index");
+            features.push("lease_reads");
+            reports.push("lease_expired");
+        }
+        let harmless_kinds = vec![FORWARDED_COMMAND, FORWARDED_TRANSFER];
         About { name: "raft-rs", features, reports, harmless_kinds, ..About::default() }
     }
 
-    /// Whether the server goes on while its disk writes. In a mixed cluster, server 3 waits.
+    /// Whether the server goes on while its disk writes. In a mixed cluster, server 3 does not.
     pub fn is_asynchronous(&self, id: Id) -> bool {
         self.has("disk") && !(self.has("mixed") && id == 3)
+    }
+
+    /// Where the API offers two ways, a mixed cluster has servers of either kind.
+    pub fn is_second_kind(&self, id: Id) -> bool {
+        self.has("mixed") && id & 1 == 0
     }
 
     pub fn config(&self, id: Id, applied: u64) -> Config {
@@ -78,22 +94,33 @@ impl Settings {
             max_inflight_msgs: 4,
             pre_vote: self.has("pre_vote"),
             check_quorum: self.has("check_quorum"),
+            read_only_option: match self.has("lease_reads") {
+                true => ReadOnlyOption::LeaseBased,
+                false => ReadOnlyOption::Safe,
+            },
             batch_append: self.has("batch"),
             ..Config::new(id) // one entry in a message
         };
         // Runs are short, so only small limits are ever reached. Sizes are in bytes.
-        match id % 3 {
+        match id % 4 {
             _ if !self.has("mixed") => config,
             1 => Config { max_size_per_msg: NO_LIMIT, ..config },
             2 => Config { max_inflight_msgs: 2, max_committed_size_per_ready: 1, ..config },
-            _ => Config { max_size_per_msg: 20, batch_append: false, ..config },
+            3 => Config { max_size_per_msg: 20, ..config },
+            _ => Config {
+                pre_vote: false,
+                skip_bcast_commit: true,
+                max_uncommitted_size: 6,
+                batch_append: false,
+                ..config
+            },
         }
     }
 }
 
 /// The switches in the value of an option, if it is given.
 fn listed(init: &mut Init, option: &'static str) -> Result<Option<Switches>, String> {
-    let known = [&SWITCHES.map(|(name, ..)| name)[..], &WORKAROUNDS].concat();
+    let known = [&SWITCHES.map(|(name, ..)| name)[..], &EXTRAS].concat();
     let switch = |name: &str| {
         let error = || format!("option {option}: no switch {name}; use {}", known.join(", "));
         known.iter().copied().find(|&each| each == name).ok_or_else(error)

@@ -1,7 +1,7 @@
 //! The `Storage` that the library reads, and the images of it that reach the disk.
 
 use crate::protocol::{self, Members, Position, Stored};
-use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError};
+use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError, Unstable};
 
 /// The contents of a storage at one moment.
 #[derive(Clone, Default)]
@@ -14,6 +14,19 @@ pub struct Image {
 }
 
 impl Image {
+    pub fn with(mut self, unstable: &Unstable) -> Self {
+        if let Some(last) = unstable.snapshot.as_ref().map(Snapshot::get_metadata) {
+            self.base = Position { index: last.index, term: last.term };
+            self.base_members = Members::of(last.get_conf_state());
+            self.entries.clear();
+        }
+        if !unstable.entries.is_empty() {
+            self.entries.retain(|entry| entry.index < unstable.offset);
+            self.entries.extend_from_slice(&unstable.entries);
+        }
+        self
+    }
+
     pub fn members_at(&self, index: u64) -> Members {
         let entries = self.entries.iter().take_while(|entry| entry.index <= index);
         entries.fold(self.base_members.clone(), Members::after)

@@ -121,15 +121,16 @@ type Stored struct {
 // State is the state in memory. Set a pointer exactly if Adapter.Reports declares its field.
 type State struct {
 	Stored
-	Role        string      `json:"role"`
-	CommitIndex uint64      `json:"commit_index"`
-	Disk        *Disk       `json:"disk,omitempty"`
-	Backlog     *int        `json:"backlog,omitempty"`
-	InContact   *bool       `json:"in_contact,omitempty"`
-	Transferee  *OptionalID `json:"transferee,omitempty"`
-	Reads       *Reads      `json:"reads,omitempty"`
-	Members     *Members    `json:"members,omitempty"`
-	ShutDown    bool        `json:"shut_down,omitempty"`
+	Role         string      `json:"role"`
+	CommitIndex  uint64      `json:"commit_index"`
+	Disk         *Disk       `json:"disk,omitempty"`
+	Backlog      *int        `json:"backlog,omitempty"`
+	InContact    *bool       `json:"in_contact,omitempty"`
+	SkipsPreVote bool        `json:"skips_pre_vote,omitempty"`
+	Transferee   *OptionalID `json:"transferee,omitempty"`
+	Reads        *Reads      `json:"reads,omitempty"`
+	Members      *Members    `json:"members,omitempty"`
+	ShutDown     bool        `json:"shut_down,omitempty"`
 }
 
 // Disk has the state that a crash keeps, and the outstanding writes. Writes must not be nil.

@@ -241,6 +241,8 @@ pub struct State {
     pub backlog: usize,
     #[serde(skip_serializing_if = "is_default")]
     pub shut_down: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub skips_pre_vote: bool,
 }
 
 /// The optional fields of `State`, each with the name in `About::reports` that declares it.
