@@ -208,7 +208,7 @@ def commands() -> Rows:
     yield "command", "purpose"
     order = [*command_helps()]
     for words, summary in sorted(_summaries(cli), key=lambda it: order.index(it[0].split()[0])):
-        yield f"`raft-ref {words}`", summary
+        yield f"`raft-ref {words}`", re.sub(r"--[\w-]+", r"`\g<0>`", summary)
 
 
 TABLES: Mapping[str, Callable[[], Rows]] = {
