@@ -15,7 +15,7 @@ from typing import TypeAlias
 
 import click
 
-from model_check.cli.help import command_helps
+from model_check.cli.help import CommandHelp, command_helps
 from model_check.cli.main import cli
 from model_check.ladder.plan import RUNGS
 from model_check.liveness.mutants import LIVENESS_BUGS, NEEDED_FOR_LIVENESS
@@ -197,8 +197,8 @@ def searches(table: str) -> Rows:
 
 def _summaries(group: click.Group, prefix: str = "") -> Iterator[tuple[str, str]]:
     for name, command in group.commands.items():
-        entry = command_helps().get(words := prefix + name)
-        yield words, entry.summary if entry else command.get_short_help_str(200).rstrip(".")
+        entry = command_helps().get(words := prefix + name, CommandHelp())
+        yield words, entry.summary or command.get_short_help_str(200).rstrip(".")
         if isinstance(command, click.Group):
             yield from _summaries(command, f"{words} ")
 
