@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from model_check.kernel.actions import Deliver
 from model_check.oracle.cost import Cost, rank
 from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.schedules.writer import schedule_text
+from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.advice import next_step
 from model_check.present.text.allowed import allowed_caveat
 from model_check.present.text.answer import Caveat, ShortAnswer
@@ -16,9 +18,15 @@ from model_check.present.text.causes import ExplainedRun, decisive_breach, harmf
 from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.verdict_text import VerdictText
 from model_check.present.text.wording import note_rows, plain, unjudged_rows
+from raft_ref import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from spec.describe import describe_undecidable
 from spec.monitor.run import rule_violations
 
+_VOTING = RequestVote, RequestVoteReply, PreVote, PreVoteReply
+_COMMITS_BY_VOTE = (
+    "if vote messages carry a commit index, the adapter must report it in the field committed, "
+    "and the check needs --profile tikv"
+)
 _IN_DOUBT = "check the adapter's events and declared features; raft-ref adapter test helps"
 _ADVICE = {
     "cannot happen any more": "search again with raft-ref conform; this run no longer fits",
@@ -44,7 +52,7 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
         is_pass=is_pass,
         causes=[each.cause() for each in explained],
         checked=f"{name}: {text.scope}",
-        caveats=[*_caveats(text)],
+        caveats=[*_caveats(text), *map(_hint, explained)],
         effort=text.effort,
         advice=text.advice if is_pass else "" if worst else next_step(headline, _IN_DOUBT, _ADVICE),
         replay=[*replay_command(setup, "1.txt")] if worst else (),
@@ -80,6 +88,17 @@ def explained_finding(text: VerdictText, finding: Finding, cost: Cost | None) ->
     return ExplainedRun(run, decisive_breach(run, breaches, cost), cost, harmful_rules(text.costs))
 
 
+def _hint(explained: ExplainedRun) -> Caveat:
+    """A commit on a vote message may only mean that the adapter leaves out a field."""
+    breach = explained.breach
+    if breach and breach.rule.id in ("COMMIT-CLAIMED", "COMMIT-CONFIRMED"):
+        action = explained.run.moments[breach.action - 1].action
+        message = action.message if isinstance(action, Deliver) else None
+        if isinstance(message, ForeignMessage) and isinstance(understood(message), _VOTING):
+            return "hint", _COMMITS_BY_VOTE
+    return "hint", ""
+
+
 def _caveats(text: VerdictText) -> Iterator[Caveat]:
     yield from text.limits
     if not text.setup.space.rules:
@@ -88,6 +107,11 @@ def _caveats(text: VerdictText) -> Iterator[Caveat]:
         yield allowed_caveat(text.setup.profile)
     reasons = {name: describe_undecidable(it, text.hidden) for name, it in text.unjudged.items()}
     yield from unjudged_rows(reasons)
+    if any("unknown kind" in each for each in reasons.values()):
+        yield (
+            "hint",
+            "list a kind that cannot affect Raft in harmless_kinds, to keep those rules in force",
+        )
     if chosen := chosen_properties(text.setup):
         yield "properties", f"only {', '.join(chosen)}", f"only the {len(chosen)} of --property"
     yield from note_rows(text.notes)

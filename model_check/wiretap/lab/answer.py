@@ -36,8 +36,8 @@ _ADVICE = {
     "nobody is elected": "check that votes are granted and counted, and that the winner sends "
     "heartbeats; raft-ref explore --wire FILE shows the recording",
     "persists nothing": "persist the term, the vote and the log; until then, add --no-restarts",
-    "no command reaches": "check that a lagging server gets entries or a snapshot, and applies them; "
-    "raft-ref explore --wire FILE shows where the recording stalls",
+    "no command reaches": "check that a lagging server gets entries or a snapshot, and applies "
+    "them; raft-ref explore --wire FILE shows where the recording stalls",
     "cut short": "look in the run's output for a loop that never sleeps, or try --real-time",
 }
 """By a part of the reason for ``inconclusive``."""
