@@ -260,7 +260,8 @@ def _(s):
 def _(s):
     is_owed = s.message.term > s.old.term and last_entry(s.message) >= s.old.position
     is_given = s.new.term == s.message.term and s.new.vote == s.message.source
-    return is_owed and {1, s.message.source} - s.old.voters and not (has_leader(s) or is_given)
+    is_sticky = has_leader(s) or getattr(s.old.state.role, "in_contact", False)
+    return is_owed and {1, s.message.source} - s.old.voters and not (is_sticky or is_given)
 
 
 @breaks("REMOVED-LEADER", "HeartbeatTimeout HeartbeatTimeout ClientRequest", "AppendEntries")

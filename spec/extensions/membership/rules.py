@@ -11,7 +11,7 @@ from raft_ref import election, members, replication, role_name
 from raft_ref.events import HeartbeatTimeout
 from raft_ref.extensions import membership, snapshots
 from raft_ref.messages import AppendEntries, InstallSnapshot, RequestVote
-from raft_ref.types import Candidate, Index, Members
+from raft_ref.types import Candidate, Follower, Index, Members
 from spec.describe import members_text, position_text, term_text
 from spec.extensions.disk.evidence import reported_members
 from spec.observation.monitor_state import MonitorState
@@ -275,6 +275,8 @@ def vote_stranger(step: ObservedStep) -> Mismatch | None:
     request, before, after = step.received(RequestVote), step.before, step.after.state
     if request is None or request.term <= before.state.current_term or step.has_leader:
         return None
+    if isinstance(before.state.role, Follower) and before.state.role.in_contact:
+        return None  # a contact that only time ends may outlast the leader's term
     log = before.state.log
     is_behind = (request.last_log_term, request.last_log_index) < (log.last_term, log.last_index)
     are_voters = before.members.is_voter(request.source) and before.members.is_voter(before.id)
