@@ -4,19 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import filterfalse
+from typing import Any
 
 from model_check.explorer.address import UNBOUNDED, ClusterAddress, cluster_of
 from model_check.explorer.moves import AddressError
 from model_check.explorer.recordings import setup_for
 from model_check.explorer.run import SubjectAction
 from model_check.kernel.actions import Occur
+from model_check.kernel.counterexample import Moment
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.schedule import Schedule
 from model_check.oracle.schedules.interpreter import play_once
 from model_check.oracle.schedules.steps import EventStep, TextSchedule
 from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.stall import Stall
 from model_check.oracle.wire.messages import understood
-from raft_ref import ClientRequest
+from raft_ref import ClientRequest, ContactLost, TransferTimeout
 from spec.monitor.profiles import PAPER
 
 
@@ -33,7 +37,17 @@ def on_adapter(schedule: Schedule | TextSchedule, setup: ForeignSetup) -> Sequen
     played = play_once(unchecked, _with_known_commands(schedule))
     if played.verdict == "inconclusive":
         raise AddressError(played.reason)
-    return [moment.action for moment in played.replay.run.moments]
+    run = played.replay.run
+    healed = run.violation.begins if isinstance(run.violation, Stall) else len(run.moments)
+    kept = (*run.moments[:healed], *filterfalse(_is_idle_timer, run.moments[healed:]))
+    return [moment.action for moment in kept]
+
+
+def _is_idle_timer(moment: Moment[Any, Any, Any, Any]) -> bool:
+    """A healing phase also fires timers that do not run, which the explorer does not offer."""
+    event = moment.action.event if isinstance(moment.action, Occur) else None
+    is_same = moment.outcome is not None and moment.outcome.state == moment.before
+    return is_same and isinstance(event, ContactLost | TransferTimeout)
 
 
 def on_core(

@@ -56,8 +56,11 @@ def test_the_core_refuses_the_vote_that_servers_without_the_rule_grant() -> None
 @pytest.mark.parametrize("name", sorted(each.stem for each in PEERS.glob("findings/*.md")))
 def test_each_finding_opens_at_what_its_page_names(name: str) -> None:
     assert name in finding_files(), "record it: see docs/how-to/change-the-code.md"
-    last = PAGES.page(PAGES.opened(name)).here.alarms
-    assert any(each.name in page_of(name) or each.explanation in page_of(name) for each in last)
+    last, text = PAGES.page(PAGES.opened(name)).here.alarms, page_of(name)
+    if "**Consequence**: can stop progress (Progress)" in text:  # no single step is at fault
+        assert not last
+    else:
+        assert any(each.name in text or each.explanation in text for each in last)
     assert PAGES.answer(f"open={name}", is_part=True).status == 200
 
 

@@ -25,7 +25,7 @@ from model_check.oracle.adapter.schedule import Schedule
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.libraries.catalogue import choose
 from model_check.oracle.schedules.steps import TextSchedule
-from spec.monitor.profiles import PAPER, PROFILES, Profile
+from spec.monitor.profiles import PAPER, PROFILES, Profile, profile_named
 from tests.support.libraries import adapter_command
 from tests.support.paths import PEERS, ROOT
 
@@ -47,7 +47,7 @@ def replayed_by(name: str) -> tuple[Path, str] | None:
 
 
 def library_recording_of(name: str, file: Path, library: str) -> bytes:
-    profile = PROFILES[choose(library).library.profile]
+    profile = profile_named(choose(library).library.profile)
     return recording_of(name, adapter_command(library), read_schedule(file), profile)
 
 

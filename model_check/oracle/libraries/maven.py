@@ -13,6 +13,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from zipfile import ZipFile
 
 from model_check.oracle.libraries.checkout import Files, mirror
 from model_check.oracle.libraries.toolchain import OutputPatterns, Toolchain
@@ -94,8 +95,9 @@ class Maven(Toolchain):
         options = ["--release", "17", "-encoding", "UTF-8", "-proc:none", "-nowarn"]
         options.append("-XDstringConcat=inline")  # otherwise, each start generates code for it
         self.run("javac", *options, "-cp", output / "jars/*", "-d", classes, *sources)
-        # The JVM archives no classes from a directory.
-        Path(shutil.make_archive(str(classes), "zip", classes)).rename(output / self.program)
+        with ZipFile(output / self.program, "w") as jar:  # the JVM archives no loose classes
+            for path in sorted(classes.rglob("*")):
+                jar.write(path, path.relative_to(classes))
         shutil.rmtree(classes)
 
 

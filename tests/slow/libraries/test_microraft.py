@@ -74,9 +74,18 @@ def test_the_safety_bugs_show_on_the_public_api(tmp_path: Path) -> None:
     ]
 
 
-def test_only_its_timeout_abandons_a_transfer(tmp_path: Path) -> None:
+@pytest.mark.parametrize("heartbeats", [1, 6])
+def test_only_its_timeout_abandons_a_transfer(heartbeats: int, tmp_path: Path) -> None:
     (schedule := tmp_path / "run.txt").write_text(
-        "timeout 1\nsettle\ntransfer 1 -> 2\nheartbeat 1 x6\nrequest 1\nexpect last 1 = 1\n"
-        "transfer-timeout 1\nrequest 1\nexpect last 1 = 2\n"
+        f"timeout 1\nsettle\ntransfer 1 -> 2\nheartbeat 1 x{heartbeats}\nrequest 1\n"
+        "expect last 1 = 1\ntransfer-timeout 1\nrequest 1\nexpect last 1 = 2\n"
     )
     assert report_on(NAME, "conform", "replay", schedule)["verdict"] == "played"
+
+
+def test_an_exception_that_only_the_executor_gets_fails_the_step(tmp_path: Path) -> None:
+    (schedule := tmp_path / "run.txt").write_text(
+        "timeout 1\nsettle\ntransfer 1 -> 3\nchange 1 voters 1 2\nsettle 1 2\ntransfer-timeout 1\n"
+    )
+    explanation = report_on(NAME, "conform", "replay", schedule)["finding"]["explanation"]
+    assert explanation.startswith("survived NullPointerException in transferLeadership")
