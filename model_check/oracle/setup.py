@@ -62,6 +62,8 @@ class ForeignSetup:
             self.profile.replaced_properties if self.space.rules else ()
         )
         names = tuple(name for name in self.space.properties if name not in as_rules)
+        if self.space.rules:
+            names += tuple(sorted(self.profile.needed_properties.difference(names)))
         object.__setattr__(self, "space", replace(self.space, properties=names))
         object.__setattr__(self, "adapter", replace(self.adapter, voters=self.space.bounds.voters))
 

@@ -94,7 +94,8 @@ class Setup:
         """The properties to check, in the order of the specification."""
         names = {*self.properties} - self.ignored
         if self.rules:
-            names -= profile_named(self.profile).replaced_properties
+            profile = profile_named(self.profile)
+            names = (names | profile.needed_properties) - profile.replaced_properties - self.ignored
         return tuple(item for item in properties_of(self.bounds.features) if item.name in names)
 
     @property

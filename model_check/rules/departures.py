@@ -130,6 +130,13 @@ _BY_NEED = {
     "joint": _AFTER_JOINT,
     # Not reduced: the leader's next AppendEntries would always arrive before its reply.
     "read_commits": (_two_readers(max_term=1, candidates=(1,), requests=1, read_commits=True),),
+    "late_confirmations": (
+        NECESSITY["READ-CONFIRMED"].searches[0],
+        _two_readers(),
+        _two_readers(candidates=(1, 1)),
+        # The leader hands the cluster to the other server while the read is pending.
+        replace(_CHANGING[-1], rounds=1, configurations=((1, 2), (2,))),
+    ),
     "late_applying": (
         _two_readers(late_applying=True),
         _two_readers(max_term=1, max_log=2, candidates=(1,), late_applying=True),

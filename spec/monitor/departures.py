@@ -39,6 +39,11 @@ class Departure:
         return "late_applying" in self.keeps.needs
 
     @property
+    def trusts_redirects(self) -> bool:
+        """Whether it leaves the name in a redirect to the property ClientRedirection."""
+        return "informed_terms" in self.keeps.evidence
+
+    @property
     def keeps(self) -> StepConditions:
         """`tolerates`, as far as it is stated in conditions."""
         return self.tolerates if isinstance(self.tolerates, StepConditions) else StepConditions()
@@ -115,6 +120,7 @@ def _readable_by(rule: Rule) -> tuple[str, ...]:
         "commit",
         *(("vote",) if rule.group == "commit" else ()),
         *(("read.",) if rule.id == "READ-INDEX" else ()),
+        *(("sent.read_is_confirmed_as_begun",) if rule.group == "read" else ()),
         *(("change",) if rule.group == "membership" else ()),
         *(("nonvoter.self",) if rule.group == "vote" else ()),
     )

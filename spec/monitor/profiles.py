@@ -141,9 +141,15 @@ class Profile:
     def replaced_properties(self) -> frozenset[str]:
         """The properties that only restate a rule which it weakens. The rules of `REPLACING` are
         checked in their place."""
-        names = {_RESTATED.get(each.rule.id) for each in self.departures}
+        names = {_RESTATED.get(it.rule.id) for it in self.departures if not it.trusts_redirects}
         names |= {"LinearizableReads" for each in self.departures if each.answers_from_applied}
         return frozenset(filter(None, names))
+
+    @property
+    def needed_properties(self) -> frozenset[str]:
+        """The properties that judge what a weakened rule no longer can."""
+        names = {"ClientRedirection" for each in self.departures if each.trusts_redirects}
+        return frozenset(names - self.replaced_properties)
 
     @property
     def safety_departures(self) -> tuple[Departure, ...]:

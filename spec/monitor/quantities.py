@@ -20,7 +20,7 @@ from raft_ref.messages import (
 from raft_ref.types import Members, NodeState, PreCandidate
 from spec.extensions.membership.rules import is_direct_change
 from spec.extensions.snapshots.rules import snapshot_truthful
-from spec.monitor import read_quantities
+from spec.monitor import read_quantities, redirect_quantities
 from spec.monitor.read_quantities import is_half
 from spec.observation.observed_step import BARE_ROLES, ObservedStep
 
@@ -45,6 +45,7 @@ class Quantity(NamedTuple):
             "true_snapshots",
             "read_commits",
             "late_applying",
+            "late_confirmations",
         ]
         | None
     ) = None
@@ -133,12 +134,6 @@ def _request_sender(step: ObservedStep) -> Iterator[object]:
     request = step.received(AppendEntries) or step.received(InstallSnapshot)
     if request is not None and request.term == step.after.state.current_term:
         yield request.source
-
-
-def _named_have_led(step: ObservedStep) -> Iterator[bool]:
-    evidence = step.after.evidence
-    known = evidence.leaders.union(evidence.earlier_leaders or ())
-    return (each.leader is None or each.leader in known for each in step.redirected)
 
 
 def _commit_term(step: ObservedStep) -> Iterator[int]:
@@ -342,6 +337,13 @@ QUANTITIES: Mapping[str, Quantity] = {
     "sent.read_is_on_half": Quantity(
         "truth", "current_term role outputs", read_quantities.reads_are_on_half, "even_readers"
     ),
+    "sent.read_is_confirmed_as_begun": Quantity(
+        "truth",
+        "current_term role log commit_index outputs",
+        read_quantities.reads_are_confirmed_as_begun,
+        "late_confirmations",
+        "begun_reads",
+    ),
     "sent.read_is_of_leader": Quantity(
         "truth", "current_term role read", read_quantities.reads_are_of_leader
     ),
@@ -352,7 +354,10 @@ QUANTITIES: Mapping[str, Quantity] = {
         "truth", "applied read", read_quantities.reads_reflect_applied, "late_applying"
     ),
     "redirect.has_led": Quantity(
-        "truth", "current_term redirect", _named_have_led, evidence="earlier_leaders"
+        "truth", "current_term redirect", redirect_quantities.have_led, evidence="earlier_leaders"
+    ),
+    "redirect.is_informed": Quantity(
+        "truth", "current_term redirect", redirect_quantities.informed, evidence="informed_terms"
     ),
     "sent.leader_commit": Quantity(
         "index", "outputs", lambda step: (each.leader_commit for each in step.sent(AppendEntries))

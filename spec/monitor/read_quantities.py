@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 
 from raft_ref.messages import AppendEntries, AppendEntriesReply, ReadIndexReply
 from raft_ref.types import Index, Members, NodeId
+from spec.observation.monitor_state import updated_evidence
 from spec.observation.observed_step import ObservedStep
 
 
@@ -21,6 +22,14 @@ def reads_are_on_half(step: ObservedStep) -> Iterator[bool]:
         answered = reads.answered.items() if reads and step.leads else ()
         servers = [peer for peer, number in answered if number > read.round]
         yield read.is_confirmed or (step.leads and is_half(own.members, [own.id, *servers]))
+
+
+def reads_are_confirmed_as_begun(step: ObservedStep) -> Iterator[bool]:
+    """For each answered read, whether the term, voters and index of its beginning justify it."""
+    for answer, _ in step.answered_reads:
+        # The evidence after the step has already dropped the read.
+        begun = updated_evidence(step.before, step.event, step.after.state).begun_reads
+        yield any(each.allows(answer) for each in begun or ())
 
 
 def reads_are_of_leader(step: ObservedStep) -> Iterator[bool]:

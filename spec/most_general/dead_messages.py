@@ -53,6 +53,8 @@ def is_dead(
         return False
     if before.evidence.lease and before.evidence.lease.is_released_by(message):
         return False
+    if any(each.counts(message) for each in before.evidence.begun_reads or ()):
+        return False
     if message.term < state.current_term or claim_in(message):
         return message.term < state.current_term
     match message:

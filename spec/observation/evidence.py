@@ -32,8 +32,10 @@ from raft_ref.types import (
     NodeId,
     NodeState,
     PersistentState,
+    Term,
 )
 from spec.extensions.elections import evidence as elections
+from spec.extensions.reads.begun import BegunRead
 from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
 from spec.observation.events import UnknownMessage
 from spec.observation.variables import (
@@ -128,6 +130,11 @@ class Evidence:
     """For each earlier term to which a crash may return it: the log that was confirmed then."""
     unknown_messages: frozenset[UnknownMessage] = frozenset()
     """Messages that the monitor could not read: there may be more evidence than this."""
+    informed_terms: frozenset[Term] | None = None
+    """The terms that it has entered on a rejection, or has left with a known leader, from its
+    durable term on. Only departures read it; None unless one does."""
+    begun_reads: tuple[BegunRead, ...] | None = None
+    """The pending reads that began while it led. Likewise."""
 
     def only(self, names: frozenset[str]) -> Evidence:
         """The evidence with only these variables, the others as at first. Unknown messages are kept
@@ -142,7 +149,7 @@ class Evidence:
         starts = {name: each.start for name, each in EXPIRING_VARIABLES.items()}
         lease = LeaseEvidence(is_unanswered=False if sees_answers else None)
         starts |= {"highest_commit": 0, "reads": ReadEvidence(), "lease": lease}
-        starts |= {"deferred_commit": 0}
+        starts |= {"deferred_commit": 0, "informed_terms": frozenset(), "begun_reads": ()}
         starts |= {"effective_index": self.applied_unseen, "earlier_leaders": frozenset()}
         return replace(self, **{name: starts[name] for name in names & starts.keys()})
 
@@ -163,6 +170,8 @@ class Evidence:
             highest_commit=self.highest_commit,
             deferred_commit=self.deferred_commit,
             earlier_leaders=earlier,
+            informed_terms=self.informed_terms,
+            begun_reads=self.begun_reads,
             reads=self.reads and self.reads.in_next_term(),
             lease=self.lease and self.lease.in_next_term(),
             effective_index=self.effective_index,
@@ -193,7 +202,9 @@ class Evidence:
             return False
         if not {*(self.earlier_leaders or ())} >= {*(other.earlier_leaders or ())}:
             return False
-        if self.effective_index != other.effective_index:
+        if not {*(self.informed_terms or ())} >= {*(other.informed_terms or ())}:
+            return False
+        if (self.effective_index, self.begun_reads) != (other.effective_index, other.begun_reads):
             return False
         if (self.deferred_commit or 0) < (other.deferred_commit or 0):
             return False

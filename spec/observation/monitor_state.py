@@ -18,9 +18,11 @@ from raft_ref.events import (
 )
 from raft_ref.messages import (
     AppendEntries,
+    AppendEntriesReply,
     BasicMessage,
     InstallSnapshot,
     Message,
+    RequestVoteReply,
     as_append_entries,
 )
 from raft_ref.types import (
@@ -32,9 +34,11 @@ from raft_ref.types import (
     NodeId,
     NodeState,
     PersistentState,
+    Term,
 )
 from spec.extensions.disk.evidence import after_crash, holds_base, last_common_index
 from spec.extensions.elections import evidence as elections
+from spec.extensions.reads.begun import begun_after
 from spec.extensions.reads.evidence import ReadStep
 from spec.observation.changed import changed
 from spec.observation.events import ObservedEvent, UnknownMessage, may_bring_evidence
@@ -209,6 +213,8 @@ def updated_evidence(
         evidence = changed(evidence, effective_index=max(effective, log.snapshot_index))
     if evidence.deferred_commit is not None:
         evidence = changed(evidence, deferred_commit=_deferred_commit(before, event, after))
+    if evidence.informed_terms is not None and not is_same_term:
+        evidence = changed(evidence, informed_terms=_informed_terms(before, event, after, disk))
     if isinstance(after.role, Leader) and before.id not in evidence.leaders:
         evidence = changed(evidence, leaders=evidence.leaders | {before.id})
     if before.disk is not None:
@@ -220,10 +226,7 @@ def updated_evidence(
         keeps_members = log is state.log and evidence.effective_index is None
         later = members if keeps_members else _members(after, evidence, before.default_members)
         read_step = ReadStep(before.id, members, later, state, event, after, outputs, sent)
-        lease = evidence.lease and evidence.lease.updated(read_step)
-        reads = evidence.reads and evidence.reads.updated(read_step, lease)
-        if lease is not evidence.lease or reads is not evidence.reads:
-            evidence = changed(evidence, lease=lease, reads=reads)
+        evidence = _with_reads(evidence, read_step)
     message = event.message if isinstance(event, Receive) else None
     if isinstance(message, InstallSnapshot):
         message = as_append_entries(message)
@@ -238,6 +241,17 @@ def updated_evidence(
     return _with_event(evidence, taken_part(event, log), after, is_same_term=is_same_term)
 
 
+def _with_reads(evidence: Evidence, step: ReadStep) -> Evidence:
+    lease = evidence.lease and evidence.lease.updated(step)
+    before, begun = evidence.reads, evidence.begun_reads
+    reads = before and before.updated(step, lease)
+    if lease is not evidence.lease or reads is not before:
+        evidence = changed(evidence, lease=lease, reads=reads)
+    if begun is not None and before and reads and (begun or reads.pending):
+        evidence = changed(evidence, begun_reads=tuple(begun_after(begun, step, before, reads)))
+    return evidence
+
+
 def _deferred_commit(before: MonitorState, event: ObservedEvent, after: NodeState) -> Index:
     state, deferred = before.state, before.evidence.deferred_commit or 0
     if isinstance(event, Restart):
@@ -247,6 +261,23 @@ def _deferred_commit(before: MonitorState, event: ObservedEvent, after: NodeStat
         return deferred
     deferred = max(deferred, before.committable_index)
     return deferred if deferred > state.commit_index else 0
+
+
+def _informed_terms(
+    before: MonitorState, event: ObservedEvent, after: NodeState, disk: AsyncDisk | None
+) -> frozenset[Term]:
+    """`Evidence.informed_terms` after a step into another term."""
+    terms = {*(before.evidence.informed_terms or ())}
+    if before.evidence.leaders:
+        terms.add(before.state.current_term)
+    match event:
+        case Receive(AppendEntriesReply(success=False) | RequestVoteReply(vote_granted=False)):
+            terms |= {event.message.term} & {after.current_term}
+        case _:
+            pass
+    disk = disk or before.disk
+    durable = after.current_term if disk is None else disk.durable.current_term
+    return frozenset(each for each in terms if each >= durable)
 
 
 def _without_removed(evidence: Evidence, before: MonitorState, after: NodeState) -> Evidence:

@@ -21,6 +21,7 @@ from raft_ref import (
     HeartbeatTimeout,
     IndexMap,
     Log,
+    Members,
     NodeState,
     PersistentState,
     Restart,
@@ -40,6 +41,7 @@ from raft_ref.codec import (
     encode,
 )
 from raft_ref.schema import fields_of
+from spec.extensions.reads.begun import BegunRead
 from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import (
@@ -169,6 +171,8 @@ EVIDENCE_OF_ALL = Evidence(
     transfer_abandoned=True,
     highest_commit=3,
     deferred_commit=2,
+    informed_terms=frozenset({1}),
+    begun_reads=(BegunRead(1, 1, 0, 0, Members.all_voting((1, 2)), frozenset({1})),),
     earlier_leaders=frozenset({1}),
     effective_index=2,
     reads=ReadEvidence(answered=IndexMap(((1, 2),))),
@@ -183,7 +187,7 @@ def test_all_evidence_that_names_servers_is_renamed() -> None:
     renamed = rename(EVIDENCE_OF_ALL, SWAPPED)
     for field in fields(Evidence):
         is_renamed = getattr(renamed, field.name) != getattr(EVIDENCE_OF_ALL, field.name)
-        words = *SERVERS, "UnknownMessage", "ReadEvidence", "Log", "PersistentState"
+        words = *SERVERS, "UnknownMessage", "ReadEvidence", "BegunRead", "Log", "PersistentState"
         assert is_renamed == any(word in str(field.type) for word in words)
 
 
@@ -199,7 +203,7 @@ def test_evidence_is_kept_by_name() -> None:
             | APPLY_EVIDENCE
             | EXPIRING_EVIDENCE
             | READ_EVIDENCE
-            | {"deferred_commit"}
+            | {"deferred_commit", "informed_terms", "begun_reads"}
             | {"highest_commit", "earlier_leaders", "effective_index", "confirmed_earlier"}
         )
         == EVIDENCE_OF_ALL

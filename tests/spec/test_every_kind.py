@@ -149,6 +149,8 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
         "highest_commit",
         "deferred_commit",
         "earlier_leaders",
+        "informed_terms",
+        "begun_reads",
         "effective_index",
         "replaced_log",
         "confirmed_earlier",

@@ -56,6 +56,8 @@ BASE = Evidence(reads=ReadEvidence(), lease=LeaseEvidence())
         ({"confirmed_index": 1}, True),
         ({"highest_commit": 1}, True),
         ({"deferred_commit": 1}, True),
+        ({"informed_terms": frozenset({1})}, True),
+        ({"begun_reads": ()}, False),
         ({"earlier_leaders": frozenset({2})}, True),
         ({"reads": ReadEvidence(received=1)}, True),
         ({"reads": ReadEvidence(received=1, sent=1)}, False),

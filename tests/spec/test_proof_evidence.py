@@ -56,6 +56,8 @@ NOT_IN_PROOF = {
     "highest_commit",
     "deferred_commit",
     "earlier_leaders",
+    "informed_terms",
+    "begun_reads",
     "unknown_messages",
     "leaders",
     "lease",

@@ -195,6 +195,17 @@ def test_a_heartbeat_may_name_a_discarded_entry_that_was_acknowledged(
     assert isinstance(verdict, NotDecidable if may_be_true else Mismatch)
 
 
+def test_a_late_heartbeat_after_a_discarded_entry_breaks_only_the_rule_on_its_sender() -> None:
+    deposed = compacted(server(4, log=(A, C, C), commit=3), 2)
+    sent = AppendEntries(
+        source=1, destination=2, term=3, prev_log_index=1, prev_log_term=1, entries=(),
+        leader_commit=3,
+    )  # fmt: skip
+    checker = RuleChecker(unobserved=frozenset({DISCARDED}))
+    verdicts = checker.verdicts(step(deposed, HeartbeatTimeout(), deposed, sent))
+    assert [rule.id for rule, it in verdicts if isinstance(it, Mismatch)] == ["APPEND-LEADER"]
+
+
 INSTALL: RaftStep = Step(1, HELD, Receive(LATER), INSTALLED, (Restore(2, 2),))
 
 

@@ -21,6 +21,7 @@ from raft_ref import (
     ReadReady,
     TimeoutNow,
 )
+from spec.extensions.reads.begun import BegunRead
 from spec.extensions.reads.evidence import PendingRead, ReadEvidence
 from spec.observation.evidence import Evidence
 from tests.support.observed_steps import (
@@ -83,6 +84,16 @@ def with_read_at(index: int):
     return stays(leader, HeartbeatTimeout(), ReadReady(1, index), reads=reads, highest_applied=1)
 
 
+def answers_late(state):
+    """A read of term 1 is answered with a quorum of that term, and without."""
+    reads = ReadEvidence(pending=(PendingRead(1),))
+    begun = (BegunRead(1, 1, 0, 0, Members(OLD), each) for each in (OLD, NEW))
+    return [
+        stays(state, HeartbeatTimeout(), ReadReady(1, 0), reads=reads, begun_reads=(each,))
+        for each in begun
+    ]
+
+
 def commits_late(before, after, **known):
     """With the entry deferred, and without."""
     return [
@@ -113,6 +124,13 @@ STEPS = {
             evidence=Evidence(match_index=IndexMap(others)),
         )
         for others in (((3, 1),), ())
+    ],
+    "confirms-a-read-as-it-began": answers_late(server(2, 1, LEADER)),
+    "confirms-a-read-after-its-term": answers_late(server(2)),
+    "keeps-the-index-of-a-read": answers_late(server(2, 1, LEADER, (A,))),
+    "learns-the-leader-from-a-rejection": [
+        stays(server(2), ClientRequest("a"), NotLeader(3), informed_terms=frozenset({term}))
+        for term in (2, 1)
     ],
     "names-an-earlier-leader": [
         stays(server(2), ClientRequest("a"), NotLeader(named), earlier_leaders=S2)

@@ -117,6 +117,8 @@ def recording(
         evidence = replace(evidence, pre_votes=servers)
     if "earlier_leaders" in names and first.current_term > 0:
         evidence = replace(evidence, earlier_leaders=servers)
+    if "informed_terms" in names and first.current_term > 0:
+        evidence = replace(evidence, informed_terms=frozenset({first.current_term}))
     is_term_hidden = first.role == "leader" and first.log.beginning.last_term == first.current_term
     if evidence.reads and is_term_hidden:  # its own term may begin at any of the entries not shown
         evidence = replace(evidence, reads=replace(evidence.reads, inherited_index=0))

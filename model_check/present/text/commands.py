@@ -44,4 +44,4 @@ def chosen_properties(setup: ForeignSetup) -> tuple[str, ...]:
     names = setup.space.properties
     replaced = setup.profile.replaced_properties if setup.space.rules else ()
     usual = set(WITHOUT_REDIRECTS).difference(JUDGED_AS_RULES, replaced)
-    return () if set(names) == usual else names
+    return () if set(names) - setup.profile.needed_properties == usual else names

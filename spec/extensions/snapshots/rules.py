@@ -181,14 +181,17 @@ def without_discarded_heartbeats(step: ObservedStep) -> ObservedStep:
     """The step without heartbeats that name an acknowledged entry before the base.
 
     A leader may remember the term of that entry with the follower's progress, as openraft does. The
-    two logs match up to there, so even a wrong term would confirm nothing false.
+    two logs match up to there, so even a wrong term would confirm nothing false. The
+    acknowledgements of an earlier term are forgotten; APPEND-LEADER reports such a heartbeat.
     """
     log, match_index = step.after.state.log, step.after.evidence.match_index
 
     def is_discarded(output: Output) -> bool:
         match output:
             case Send(AppendEntries(entries=()) as sent):
-                last = min(log.snapshot_index - 1, match_index.get(sent.destination, 0))
+                last = log.snapshot_index - 1
+                if sent.term >= step.after.state.current_term:
+                    last = min(last, match_index.get(sent.destination, 0))
                 is_possible = 0 < sent.prev_log_term <= log.snapshot_term
                 return is_possible and 0 < sent.prev_log_index <= last
             case _:
