@@ -127,11 +127,11 @@ def explore_advice(file: str) -> str:
 
 
 def wire_causes(findings: Sequence[WireFinding], places: Mapping[str, str]) -> list[AnswerCause]:
-    """The findings of one run. The first stays first, since the others may follow from it; and it
-    has the run's worst harm. ``places`` has the source lines of some messages."""
+    """The findings of one run. The one that is proved earliest comes first, since the others may
+    follow from it; it has the run's worst harm. ``places`` has source lines of some messages."""
     if not findings:
         return []
-    first, *later = findings
+    first, *later = sorted(findings, key=_proved_at)
     cause, worst = _cause(first, places), min(findings, key=lambda each: rank(each.rule))
     harm = risk_of([first.rule])
     if worst is not first and worst.rule in SAFETY:
@@ -144,6 +144,11 @@ def wire_causes(findings: Sequence[WireFinding], places: Mapping[str, str]) -> l
     )
     later.sort(key=lambda each: rank(each.rule))
     return [replace(cause, rows=rows), *(_cause(each, places) for each in later)]
+
+
+def _proved_at(finding: WireFinding) -> int:
+    """Its last line of evidence: a later fault can make an earlier message look wrong."""
+    return max([finding.line, *(each.line for each in finding.messages)])
 
 
 def _cause(finding: WireFinding, places: Mapping[str, str]) -> AnswerCause:

@@ -9,6 +9,7 @@ from contextlib import nullcontext
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from model_check.cli import answers, ladder, maelstrom, output
 from model_check.cli.main import run
@@ -16,6 +17,8 @@ from model_check.kernel.deadline import COMPILING
 from model_check.ladder.plan import RUNGS
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.runs.stored import recorded_runs
+from model_check.wiretap.answer import wire_causes
+from model_check.wiretap.files import read_and_judge
 from model_check.wiretap.maelstrom.runs import judge_nodes
 from spec import formats
 from tests.ladder.test_baseline import KNOWN
@@ -113,6 +116,15 @@ def test_wire(answer, tmp_path, copies):
     assert "^ breaks RESTART-VOTE" in text
     assert ("and 23 more" in text) == (copies == 30)
     answer(1, "", *replay_in(text))
+
+
+def test_the_finding_with_the_earliest_evidence_is_the_cause(tmp_path):
+    path = tmp_path / "run.ndjson"
+    path.write_text(formats.page("wire_format").split("```json\n")[1].split("```")[0])
+    cause = read_and_judge(path, None)[1].findings[0]
+    evidence = [structs.replace(cause.messages[0], line=99)]
+    effect = structs.replace(cause, line=1, summary="an effect", messages=evidence)
+    assert wire_causes([effect, cause], {})[0].title == cause.summary
 
 
 @pytest.mark.parametrize(("bug", "code"), [(None, 0), ("truncates", 1)])
