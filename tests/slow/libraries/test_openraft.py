@@ -17,12 +17,14 @@ FEATURES = "snapshots", "membership", "reads", "slow_disk", "apply_thread"
 def test_the_adapter_passes_its_self_test(off: tuple[str, ...]) -> None:
     done = run_on("openraft", "adapter", "test", *(f"--option={each}=false" for each in off))
     assert done.returncode == 0, done.stdout + done.stderr
+    assert "may never end" not in done.stdout
 
 
 @pytest.mark.parametrize(
     ("name", "finding"),
     [
         ("deposed-leader-sends", "violates: LogMatching"),
+        ("deposed-leader-sends-a-chunk", "violates: SNAPSHOT-TRUTHFUL"),
         ("joint-left-both-ways", "violates: LeaderCompleteness"),
         ("purge-before-snapshot", "Raft::new fails"),
         ("read-after-restart", "violates: LinearizableReads"),
@@ -33,6 +35,20 @@ def test_a_known_bug_is_replayed(name: str, finding: str) -> None:
     done = run_on("openraft", "conform", "replay", RUNS / f"{name}.txt")
     assert done.returncode == 1, done.stderr
     assert finding in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("name", "rule"),
+    [
+        ("safe-read-after-term", "READ-LEADER"),
+        ("safe-read-after-change", "READ-CONFIRMED"),
+        ("safe-redirect", "REDIRECT-LEADER"),
+    ],
+)
+def test_safe_behaviour_is_allowed_and_not_hidden(name: str, rule: str) -> None:
+    run = RUNS / f"{name}.txt"
+    assert report_on("openraft", "schedule", run)["verdict"] == "played"
+    assert f"violates: {rule}" in run_on("openraft", "schedule", run, "--profile=strict").stdout
 
 
 def test_save_committed_prevents_the_stale_read() -> None:

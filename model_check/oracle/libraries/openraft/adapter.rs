@@ -2,6 +2,7 @@
 
 mod clients;
 mod disk;
+mod fingerprint;
 mod host;
 mod log_store;
 mod machine;
@@ -12,15 +13,13 @@ mod runtime;
 mod settings;
 mod types;
 
-use futures::future::RemoteHandle;
+use fingerprint::{digest, Activity, History, Visible};
 use host::SharedHost;
 use messages::{Payload, Request};
 use openraft::ServerState;
 use protocol::{About, Disk, Effects, Event, Id, Init, PendingWrite, Role, Server, State};
 use runtime::Executor;
 use settings::Settings;
-use std::collections::BTreeMap;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::{io, mem, rc::Rc, sync::Arc};
 use types::{index, members, Raft, RaftState};
 
@@ -32,14 +31,11 @@ struct Node {
     raft: Raft,
     executor: Executor,
     host: SharedHost,
-    /// The clients that read. Dropping a handle cancels its read.
-    readers: BTreeMap<u64, RemoteHandle<()>>,
     /// A copy of the core's state after the last event.
     core: RaftState,
-    /// A digest of all state that the adapter can see.
-    visible: u64,
-    /// A digest of the events that may have changed the rest: see `has_hidden_state`.
-    history: u64,
+    core_digest: u64,
+    visible: Visible,
+    history: History,
     has_received_chunks: bool,
 }
 
@@ -58,12 +54,16 @@ impl Server for Node {
     }
 
     fn handle(&mut self, event: Event) -> Effects {
-        let (before, event_text) = (self.visible, format!("{event:?}"));
+        let (before, mut activity) = (self.visible, Activity::None);
+        let event_digest = match &event {
+            Event::Deliver { from, payload } => digest((from, payload)),
+            other => digest(format!("{other:?}")),
+        };
         match event {
             Event::HeartbeatTimeout if !self.core.server_state.is_leader() => {}
-            Event::ElectionTimeout | Event::HeartbeatTimeout => self.executor.fire_timers(),
+            Event::ElectionTimeout | Event::HeartbeatTimeout => activity = self.fire_timers(),
             Event::ContactLost => self.executor.advance_clock(),
-            Event::Deliver { from, payload } => self.deliver(from, &payload),
+            Event::Deliver { from, payload } => activity = self.deliver(from, &payload),
             Event::Propose { command } => self.propose(command),
             Event::Read { read } => self.read(read),
             Event::Compact { index } => self.compact(index),
@@ -78,10 +78,10 @@ impl Server for Node {
             other => unreachable!("{other:?} is not among the declared events"),
         }
         let effects = self.finish_event();
-        if !self.has_hidden_state() {
-            self.history = 0;
-        } else if self.visible != before {
-            self.history = digest((self.history, before, event_text));
+        if self.has_hidden_state() {
+            self.history.record(event_digest, activity, before, self.visible);
+        } else {
+            self.history = History::default();
         }
         effects
     }
@@ -111,7 +111,7 @@ impl Server for Node {
     }
 
     fn fingerprint(&self) -> String {
-        format!("{} {}", self.visible, self.history)
+        digest((self.visible, self.history)).to_string()
     }
 }
 
@@ -130,32 +130,49 @@ impl Node {
             executor,
             host,
             core,
-            readers: BTreeMap::new(),
-            visible: 0,
-            history: 0,
+            core_digest: 0,
+            visible: Visible::default(),
+            history: History::default(),
             has_received_chunks: false,
         }
     }
 
-    fn deliver(&mut self, from: Id, payload: &str) {
+    fn fire_timers(&mut self) -> Activity {
+        let had_chunk = self.host.get().calls.sends_snapshot(); // its timer fires after the tick
+        self.executor.fire_timers(|| self.host.get().calls.note_timer());
+        if had_chunk {
+            Activity::Other
+        } else {
+            Activity::Tick
+        }
+    }
+
+    fn deliver(&mut self, from: Id, payload: &str) -> Activity {
         match serde_json::from_str(payload).expect("the payload is one of this adapter") {
             Payload::Response { call, response } => {
                 self.host.get().calls.resolve(from, call, response)
             }
-            Payload::Request { call, round, request } => {
+            Payload::Request { round, request, .. } => {
+                let (call, request) = (digest(payload), request.into_owned());
+                let mut activity = Activity::None;
                 if let Request::Snapshot(chunk) = &request {
                     self.catch_up();
                     self.host.get().machine.arriving = Some(chunk.meta.clone());
                     self.has_received_chunks |= !chunk.done;
-                    self.history = digest((self.history, payload));
+                    activity = Activity::Other;
                 }
                 let (raft, host) = (self.raft.clone(), self.host.clone());
                 self.executor.start(async move {
                     if let Some(response) = network::respond(&raft, request.clone()).await {
                         let meaning = host.get().describe_response(&request, round, &response);
-                        host.get().send(from, meaning, &Payload::Response { call, response });
+                        host.get().send(
+                            from,
+                            meaning,
+                            Payload::Response { call, response }.encoded(),
+                        );
                     }
                 });
+                activity
             }
         }
     }
@@ -175,18 +192,20 @@ impl Node {
             .attempt(async move { raft.with_raft_state(RaftState::clone).await })
             .expect("RaftCore answers")
             .unwrap_or_else(|error| panic!("RaftCore has stopped: {error}"));
-        let before = mem::replace(&mut self.core, core);
-        self.cancel_outdated_reads(&before);
+        if core != self.core {
+            self.core_digest = digest(format!("{core:?}")); // some fields have no getter
+            self.core = core;
+        }
 
         let host = &mut *self.host.get();
         host.machine.lags = host.settings.apply_thread;
         host.machine.arriving = None;
-        host.calls.waiting.retain(|_, caller| !caller.is_canceled());
+        host.calls.forget_ended();
         host.complete_fast_writes();
         let messages = mem::take(&mut host.disk.released);
-        let calls = (&host.calls.count, Vec::from_iter(host.calls.waiting.keys()));
-        let stored = serde_json::to_vec(&(&host.disk, &host.reads)).expect("it can be encoded");
-        self.visible = digest((format!("{:?}", self.core), self.refuses_votes(), calls, stored));
+        let core = (self.core_digest, self.refuses_votes(), self.matching());
+        let server = digest((core, host.disk.digest(), &host.reads.pending, host.reads.round));
+        self.visible = Visible { server, calls: host.calls.digest() };
         Effects { messages, ..mem::take(&mut host.effects) }
     }
 
@@ -196,17 +215,19 @@ impl Node {
             && self.core.vote_last_modified() == Some(self.executor.now())
     }
 
-    /// Counted votes, the progress of followers and the queues of tasks are private.
+    /// The last index that each follower is known to hold, if the server leads.
+    fn matching(&self) -> Option<Vec<Option<u64>>> {
+        let metrics = self.raft.metrics();
+        let followers = &metrics.borrow().replication;
+        Some(followers.as_ref()?.values().map(|id| id.map(|id| id.index)).collect())
+    }
+
+    /// Whether a task waits. Otherwise, all queues are empty and nothing is in flight.
     fn has_hidden_state(&self) -> bool {
         let host = self.host.get();
-        self.core.vote_ref().leader_id.node_id == host.id
-            || !host.calls.waiting.is_empty()
+        !host.calls.waiting.is_empty()
             || !host.reads.pending.is_empty()
             || host.machine.is_waiting()
             || self.has_received_chunks
     }
-}
-
-fn digest(value: impl Hash) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
 }

@@ -1,9 +1,8 @@
 //! The requests of clients and operators.
 
 use crate::protocol::{AnsweredRead, Id, Members};
-use crate::types::{index, members, RaftState};
+use crate::types::{index, members};
 use crate::Node;
-use futures::FutureExt;
 use openraft::{ChangeMembers, EmptyNode};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +20,7 @@ impl Node {
         let (raft, host) = (self.raft.clone(), self.host.clone());
         host.get().reads.round += u64::from(self.core.server_state.is_leader());
         host.get().reads.pending.insert(read);
-        let client = async move {
+        self.executor.start(async move {
             let result = raft.ensure_linearizable().await;
             let mut host = host.get();
             host.reads.pending.remove(&read);
@@ -29,23 +28,7 @@ impl Node {
                 let index = index(host.machine.applied);
                 host.effects.read_ready.push(AnsweredRead { read, index });
             }
-        };
-        let (task, handle) = client.remote_handle();
-        self.readers.insert(read, handle);
-        self.executor.start(task);
-    }
-
-    /// Clients give up when the term or the voters change. openraft confirms a read by those with
-    /// which it began. That is safe, but the rules count only by the current ones.
-    pub fn cancel_outdated_reads(&mut self, before: &RaftState) {
-        let [old, new] = [before, &self.core].map(|core| {
-            let membership = core.membership_state.effective().membership();
-            (core.vote_ref().leader_id, membership.get_joint_config())
         });
-        if old != new {
-            self.readers.clear();
-            self.host.get().reads.pending.clear();
-        }
     }
 
     /// openraft purges only entries that its snapshot covers, and that it is not sending.

@@ -5,13 +5,13 @@
 //! back until raft-ref completes that write, and a crash undoes them. To its peers, this is a server
 //! whose inputs queue up behind a slow disk.
 
-use crate::protocol::{Members, Message};
-use crate::types::{members, Entry, LogId, Membership, SnapshotMeta, Vote};
+use crate::fingerprint::digest;
+use crate::protocol::{Body, Members, Message};
+use crate::types::{members, Entry, LogId, Membership, SnapshotMeta, Terms, Vote};
 use openraft::EntryPayload;
-use serde::Serialize;
 use std::collections::{BTreeMap, VecDeque};
 
-#[derive(Clone, Default, Serialize)]
+#[derive(Clone, Default)]
 pub struct Contents {
     pub vote: Vote,
     pub log: BTreeMap<u64, Entry>,
@@ -22,13 +22,23 @@ pub struct Contents {
     pub base_members: Members,
 }
 
-#[derive(Serialize)]
+impl Contents {
+    /// A digest without the entries, which the reported state has.
+    fn digest(&self) -> u64 {
+        let Vote { leader_id, committed } = self.vote;
+        let ends = [self.purged, self.committed].map(|id| id.map(|id| id.index));
+        let snapshot = self.snapshot.as_ref().map(|meta| &meta.snapshot_id);
+        digest((leader_id.term, leader_id.node_id, committed, ends, snapshot, self.log.len()))
+    }
+}
+
 pub struct Write {
     pub contents: Contents,
     pub messages: Vec<Message>,
+    /// Whether a message has left ahead of this write, with a term or an entry that it stores.
+    pub is_overtaken: bool,
 }
 
-#[derive(Serialize)]
 pub struct Disk {
     /// The contents that the server reads.
     pub cached: Contents,
@@ -50,8 +60,27 @@ impl Disk {
         Self { cached: durable.clone(), durable, writes: VecDeque::new(), released: Vec::new() }
     }
 
-    pub fn flush(&mut self) {
-        self.writes.push_back(Write { contents: self.cached.clone(), messages: Vec::new() });
+    pub fn digest(&self) -> u64 {
+        let writes = self.writes.iter().map(|it| (it.contents.digest(), it.is_overtaken));
+        digest((self.cached.digest(), self.durable.digest(), Vec::from_iter(writes)))
+    }
+
+    pub fn flush(&mut self, terms: Terms) {
+        let (stored, sent) = match self.writes.back() {
+            Some(write) => (&write.contents, &write.messages),
+            None => (&self.durable, &self.released),
+        };
+        let is_new =
+            |index| self.cached.log.contains_key(&index) && !stored.log.contains_key(&index);
+        let is_overtaken = sent.iter().any(|message| match &message.body {
+            _ if message.term > terms.of(stored.vote.leader_id) => true,
+            Body::AppendEntries { prev_log_index, entries, .. } => {
+                !entries.is_empty() && is_new(prev_log_index + entries.len() as u64)
+            }
+            _ => false,
+        });
+        let contents = self.cached.clone();
+        self.writes.push_back(Write { contents, messages: Vec::new(), is_overtaken });
     }
 
     /// Stores the commit index along with the latest write, which keeps runs short.

@@ -6,7 +6,6 @@ use crate::network::Calls;
 use crate::protocol::{Effects, Id, Reads, Stored};
 use crate::runtime::idle;
 use crate::settings::Settings;
-use crate::types::Vote;
 use std::cell::{RefCell, RefMut};
 use std::{collections::BTreeSet, rc::Rc};
 
@@ -37,12 +36,20 @@ impl Host {
         self.granted.retain(|&granted| granted == term);
     }
 
-    /// A leader's writes never lag. It goes on leading after a restart, which the rules allow only
-    /// if the crash has lost nothing.
+    pub fn flush(&mut self) {
+        self.disk.flush(self.settings.terms);
+    }
+
+    /// A leader's write lags only if a message has overtaken it. Otherwise the core has waited for
+    /// it, and a crash meanwhile is the same as one before the event. Running ahead would show a
+    /// leader that loses entries and goes on leading, as it does after every restart.
     pub fn complete_fast_writes(&mut self) {
-        let leads = |vote: Vote| vote.committed && vote.leader_id.node_id == self.id;
-        let is_fast = !self.settings.slow_disk || leads(self.disk.cached.vote);
-        while !self.disk.writes.is_empty() && (is_fast || leads(self.disk.durable.vote)) {
+        let leads = |it: &Contents| it.vote.committed && it.vote.leader_id.node_id == self.id;
+        while let Some(write) = self.disk.writes.front() {
+            let is_of_leader = leads(&self.disk.cached) || leads(&self.disk.durable);
+            if self.settings.slow_disk && (write.is_overtaken || !is_of_leader) {
+                return;
+            }
             self.disk.complete_write();
         }
     }
@@ -87,8 +94,8 @@ impl SharedHost {
     /// Writes to the disk, after every message that does not wait for this write has left.
     pub async fn write(&self, change: impl FnOnce(&mut Contents)) {
         idle().await;
-        let disk = &mut self.get().disk;
-        change(&mut disk.cached);
-        disk.flush();
+        let mut host = self.get();
+        change(&mut host.disk.cached);
+        host.flush();
     }
 }

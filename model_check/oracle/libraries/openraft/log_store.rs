@@ -62,7 +62,7 @@ impl RaftLogStorage<Types> for SharedHost {
         host.get().disk.cached.log.extend(entries.into_iter().map(|it| (it.log_id.index, it)));
         drop(SteppedRuntime::spawn(async move {
             idle().await;
-            host.get().disk.flush();
+            host.get().flush();
             callback.log_io_completed(Ok(()));
         }));
         Ok(())

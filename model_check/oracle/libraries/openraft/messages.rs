@@ -7,11 +7,18 @@ use openraft::error::InstallSnapshotError;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use openraft::raft::{InstallSnapshotRequest, InstallSnapshotResponse};
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 
 #[derive(Serialize, Deserialize)]
-pub enum Payload {
-    Request { call: u64, round: u64, request: Request },
+pub enum Payload<'a> {
+    Request { epoch: u64, round: u64, request: Cow<'a, Request> },
     Response { call: u64, response: Response },
+}
+
+impl Payload<'_> {
+    pub fn encoded(&self) -> String {
+        serde_json::to_string(self).expect("a payload can be encoded")
+    }
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -33,12 +40,11 @@ pub enum Response {
 type Meaning = (Vote, Body);
 
 impl Host {
-    pub fn send(&mut self, to: Id, (vote, body): Meaning, payload: &Payload) {
+    pub fn send(&mut self, to: Id, (vote, body): Meaning, payload: String) {
         let term = self.settings.terms.of(vote.leader_id);
         if matches!(body, Body::RequestVoteReply { vote_granted: true, .. }) {
             self.granted.insert(term);
         }
-        let payload = serde_json::to_string(payload).expect("a payload can be encoded");
         self.disk.send(Message { from: self.id, to, term, body, payload });
     }
 

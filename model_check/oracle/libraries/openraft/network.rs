@@ -1,5 +1,6 @@
 //! Remote calls. The request and the response are one message each.
 
+use crate::fingerprint::{digest, Activity};
 use crate::host::SharedHost;
 use crate::messages::{Payload, Request, Response};
 use crate::protocol::Id;
@@ -10,30 +11,75 @@ use openraft::network::RPCOption;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use openraft::raft::{InstallSnapshotRequest, InstallSnapshotResponse};
 use openraft::{EmptyNode, RaftNetwork, RaftNetworkFactory};
-use std::collections::BTreeMap;
+use std::borrow::Cow;
+use std::collections::{btree_map::Entry, BTreeMap};
 
 type CallResult<T, E = Infallible> = Result<T, RPCError<Id, EmptyNode, RaftError<Id, E>>>;
 
+/// A response names its call by the digest of the request's payload. So a late response also answers
+/// a retry of the same request, unless the caller has learnt something from that peer in between.
 #[derive(Default)]
 pub struct Calls {
-    /// The calls to each peer. The count survives a crash, so no response fits a later call.
-    pub count: BTreeMap<Id, u64>,
-    pub waiting: BTreeMap<(Id, u64), oneshot::Sender<Response>>,
+    /// By peer, a number in each request. It rises with every response that brings news, and
+    /// survives a crash.
+    epochs: BTreeMap<Id, u64>,
+    pub waiting: BTreeMap<(Id, u64), Call>,
+}
+
+pub struct Call {
+    caller: oneshot::Sender<Response>,
+    is_heartbeat: bool,
+    is_chunk: bool,
+    /// Whether a timer has fired since the call began. A tick queues a heartbeat behind it.
+    has_seen_timer: bool,
 }
 
 impl Calls {
-    fn begin(&mut self, peer: Id, caller: oneshot::Sender<Response>) -> u64 {
-        let call = self.count.entry(peer).or_default();
-        *call += 1;
-        self.waiting.insert((peer, *call), caller);
-        *call
+    fn epoch(&mut self, peer: Id) -> &mut u64 {
+        self.epochs.entry(peer).or_default()
+    }
+
+    /// Returns the payload of the request.
+    fn begin(&mut self, peer: Id, round: u64, request: &Request, call: Call) -> String {
+        self.forget_ended();
+        loop {
+            let (epoch, request) = (*self.epoch(peer), Cow::Borrowed(request));
+            let payload = Payload::Request { epoch, round, request }.encoded();
+            if let Entry::Vacant(free) = self.waiting.entry((peer, digest(&payload))) {
+                free.insert(call);
+                return payload;
+            }
+            *self.epoch(peer) += 1; // another task waits with the same request
+        }
     }
 
     /// Does nothing if the call has ended.
-    pub fn resolve(&mut self, peer: Id, call: u64, response: Response) {
-        if let Some(caller) = self.waiting.remove(&(peer, call)) {
-            let _ = caller.send(response);
+    pub fn resolve(&mut self, peer: Id, call: u64, response: Response) -> Activity {
+        let Some(call) = self.waiting.remove(&(peer, call)) else { return Activity::None };
+        let is_success = matches!(response, Response::Append(AppendEntriesResponse::Success));
+        let _ = call.caller.send(response);
+        if call.is_heartbeat && is_success {
+            return Activity::HeartbeatAnswered;
         }
+        *self.epoch(peer) += 1;
+        Activity::Other
+    }
+
+    pub fn note_timer(&mut self) {
+        self.waiting.values_mut().for_each(|call| call.has_seen_timer = true);
+    }
+
+    pub fn forget_ended(&mut self) {
+        self.waiting.retain(|_, call| !call.caller.is_canceled());
+    }
+
+    pub fn sends_snapshot(&self) -> bool {
+        self.waiting.values().any(|call| call.is_chunk)
+    }
+
+    pub fn digest(&self) -> u64 {
+        let waiting = self.waiting.iter().map(|(name, call)| (name, call.has_seen_timer));
+        digest((&self.epochs, Vec::from_iter(waiting)))
     }
 }
 
@@ -54,9 +100,16 @@ impl Client {
     fn call(&self, request: Request) -> oneshot::Receiver<Response> {
         let (caller, response) = oneshot::channel();
         let mut host = self.host.get();
-        let (call, round) = (host.calls.begin(self.peer, caller), host.reads.round);
+        let call = Call {
+            caller,
+            is_heartbeat: matches!(&request, Request::Append(it) if it.entries.is_empty()),
+            is_chunk: matches!(request, Request::Snapshot(_)),
+            has_seen_timer: false,
+        };
+        let round = host.reads.round;
+        let payload = host.calls.begin(self.peer, round, &request, call);
         let meaning = host.describe_request(&request, round);
-        host.send(self.peer, meaning, &Payload::Request { call, round, request });
+        host.send(self.peer, meaning, payload);
         response
     }
 }

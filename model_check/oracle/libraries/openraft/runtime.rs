@@ -89,7 +89,7 @@ impl Executor {
     }
 
     /// Lets all calls time out, and the ticker tick once.
-    pub fn fire_timers(&mut self) {
+    pub fn fire_timers(&mut self, before_each: impl Fn()) {
         self.advance_clock();
         let mut timers = self.scheduler.timers.take();
         timers.retain(|(_, timer)| !timer.is_canceled());
@@ -97,6 +97,7 @@ impl Executor {
         let due = timers.partition_point(|(deadline, _)| *deadline <= self.now());
         self.scheduler.timers.replace(timers.split_off(due));
         for (_, timer) in timers {
+            before_each();
             let _ = timer.send(());
             self.run();
         }
