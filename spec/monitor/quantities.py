@@ -172,6 +172,10 @@ def _candidate_has_led(step: ObservedStep) -> Iterator[bool]:
         yield request.source in step.before.evidence.leaders
 
 
+def _by_snapshot(step: ObservedStep) -> Iterator[bool]:
+    yield bool(step.before.evidence.in_contact) and step.before.evidence.in_log_contact is False
+
+
 def _has_late_quorum(step: ObservedStep) -> Iterator[bool]:
     granted = {step.after.id, *(step.before.evidence.late_pre_votes or ())}
     reply = step.received(PreVoteReply)
@@ -371,6 +375,7 @@ QUANTITIES: Mapping[str, Quantity] = {
     "election.candidate_has_led": Quantity(
         "truth", "current_term", _candidate_has_led, evidence="leaders"
     ),
+    "election.contact_by_snapshot": Quantity("truth", "", _by_snapshot, evidence="in_log_contact"),
     "election.has_late_quorum": Quantity(
         "truth", "current_term", _has_late_quorum, evidence="late_pre_votes"
     ),

@@ -130,6 +130,8 @@ class Evidence:
     """For each earlier term to which a crash may return it: the log that was confirmed then."""
     unknown_messages: frozenset[UnknownMessage] = frozenset()
     """Messages that the monitor could not read: there may be more evidence than this."""
+    in_log_contact: bool | None = _variable(ExpiringVariable(False, elections.in_log_contact))
+    """Whether it is `in_contact` by an AppendEntries. Only departures read it."""
     informed_terms: frozenset[Term] | None = None
     """The terms that it has entered on a rejection, or has left with a known leader, from its
     durable term on. Only departures read it; None unless one does."""

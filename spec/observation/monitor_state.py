@@ -228,6 +228,7 @@ def updated_evidence(
         read_step = ReadStep(before.id, members, later, state, event, after, outputs, sent)
         evidence = _with_reads(evidence, read_step)
     message = event.message if isinstance(event, Receive) else None
+    is_snapshot = isinstance(message, InstallSnapshot)
     if isinstance(message, InstallSnapshot):
         message = as_append_entries(message)
         event = Receive(message)
@@ -236,7 +237,7 @@ def updated_evidence(
             event, message = Receive(replace(message, source=min(evidence.leaders))), None
     asked = before.members.peers(before.id) if isinstance(event, QuorumCheck) else ()
     removes = evidence.sent_timeout_now is not None and _removes_target(before, after, evidence)
-    election_step = elections.ElectionStep(event, message, after, sent, asked, removes)
+    election_step = elections.ElectionStep(event, message, after, sent, asked, removes, is_snapshot)
     evidence = _without_removed(_with_expiring(evidence, election_step), before, after)
     return _with_event(evidence, taken_part(event, log), after, is_same_term=is_same_term)
 

@@ -73,7 +73,7 @@ def test_a_crowded_pass_says_long_lists_in_fewer_words(profile):
     )
     assert shown.count(f"{len(rules)} rules on reads") == 2
     assert "the log cannot be observed" in shown
-    assert "acking committed entries unchecked" in shown or "12 deviations in pre-votes" in shown
+    assert "acking committed entries unchecked" in shown or "14 deviations in pre-votes" in shown
 
 
 def test_the_reason_for_inconclusive_is_whole():

@@ -92,6 +92,12 @@ def _(s, old):
     return s.new.role == "follower" and (lasts or shows_leader(s))
 
 
+@defines("in_log_contact", False)
+def _(s, old):
+    lasts = old and s.on not in ("ContactLost", "ElectionTimeout", "Restart")
+    return s.new.role == "follower" and (lasts or s.on_current("AppendEntries"))
+
+
 @defines("silent_peers", NOBODY)
 def _(s, old):
     heard = {s.message.source} if getattr(s.message, "term", None) == s.new.term else NOBODY

@@ -202,6 +202,19 @@ STEPS = {
         stays(server(), pre_vote(), answer(2, granted=True), in_contact=True, leaders=led)
         for led in (S2, S3)
     ],
+    "votes-after-a-snapshot": [
+        step(
+            server(),
+            request_vote(2),
+            server(2),
+            evidence=Evidence(in_contact=True, in_log_contact=by_log),
+        )
+        for by_log in (False, True)
+    ],
+    "pre-votes-after-a-snapshot": [
+        stays(server(), pre_vote(), answer(2, granted=True), in_contact=True, in_log_contact=by_log)
+        for by_log in (False, True)
+    ],
     "timeout-now-has-no-term": [
         step(server(2), hand_over(source=2), server(3, 1, CANDIDATE)),
         step(

@@ -18,6 +18,7 @@ _OLD_VOTE = "keeping a vote into a new term"
 _LOSER = "a defeated candidate clearing its vote"
 _FORMER_LEADER = "voting at once for the former leader"
 _NON_MEMBERS = "refusing candidates that are no voters"
+_AFTER_SNAPSHOT = "voting right after a snapshot"
 _BY_VOTE = "learning commits from vote messages"
 _LEADER_AS_VOTE = "recording the elected leader as the vote"
 
@@ -52,6 +53,7 @@ ALLOWED: Mapping[str, str] = {
     "non-voter-does-not-vote": "a non-voter ignoring candidates",
     "non-voter-stands": "a non-voter starting an election",
     "nonvoter-keeps-its-vote": "a non-voting candidate voting for another",
+    "pre-votes-after-a-snapshot": _AFTER_SNAPSHOT,
     "pre-votes-for-its-former-leader": _FORMER_LEADER,
     "pre-votes-spread-the-term": "leaving requests of old terms unanswered",
     "reads-at-the-applied-index": "reading at the applied index",
@@ -66,6 +68,7 @@ ALLOWED: Mapping[str, str] = {
     "timeout-now-has-no-term": "obeying a TimeoutNow of any term",
     "vote-claims-a-commit": _BY_VOTE,
     "vote-confirms-the-log": _BY_VOTE,
+    "votes-after-a-snapshot": _AFTER_SNAPSHOT,
     "votes-for-its-former-leader": _FORMER_LEADER,
 }
 """By the id of a built-in deviation: the behaviour that it allows."""

@@ -33,6 +33,8 @@ class ElectionStep(NamedTuple):
     """The peers, if the event is a quorum check."""
     removes_target: bool
     """Whether a leader commits, and puts into effect, a change that may take its target's vote."""
+    is_snapshot: bool = False
+    """Whether ``received`` stands for an InstallSnapshot."""
 
 
 def pre_votes(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:
@@ -61,6 +63,11 @@ def in_contact(value: bool, step: ElectionStep) -> bool:
     if isinstance(step.received, AppendEntries):
         return value or step.received.term == step.after.current_term
     return value and not isinstance(step.event, (ContactLost, ElectionTimeout, Restart))
+
+
+def in_log_contact(value: bool, step: ElectionStep) -> bool:
+    """As `in_contact`, but a snapshot begins none."""
+    return in_contact(value, step) and (value or not step.is_snapshot)
 
 
 def silent_peers(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:

@@ -89,3 +89,11 @@ def test_an_exception_that_only_the_executor_gets_fails_the_step(tmp_path: Path)
     )
     explanation = report_on(NAME, "conform", "replay", schedule)["finding"]["explanation"]
     assert explanation.startswith("survived NullPointerException in transferLeadership")
+
+
+def test_a_chunk_of_a_former_leader_is_no_contact(tmp_path: Path) -> None:
+    text = (FILES / "gets-a-chunk-without-a-leader.txt").read_text("utf-8")
+    (schedule := tmp_path / "run.txt").write_text(
+        text.replace("timeout 3", "contact-lost 3") + "timeout 2\nsettle 2 3\nexpect leader 2\n"
+    )
+    assert report_on(NAME, "conform", "replay", schedule)["verdict"] == "played"

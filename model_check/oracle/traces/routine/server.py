@@ -320,13 +320,14 @@ class RoutineServer:
         applied = self._applied if has_applied else 0
         highest, effective = before.highest_commit, before.effective_index
         reads, silent, contact = self._reads, before.silent_peers, before.in_contact
-        leaders = set() if self._leads else self._heard
+        leaders, by_log = set() if self._leads else self._heard, before.in_log_contact
         evidence = changed(
             before,
             reads=reads and reads.reads,
             lease=reads and reads.lease,
             leaders=before.leaders | leaders,
             in_contact=None if contact is None else contact or bool(leaders),
+            in_log_contact=None if by_log is None else by_log or bool(leaders),
             silent_peers=silent and silent - self._heard,
             match_index=IndexMap(tuple(sorted(self._match.items()))),
             confirmed_index=self._confirmed,
