@@ -94,6 +94,8 @@ class RunRecorder:
                 *self._provided(*_OF_LEADERS),
             ):
                 yield from self._cause(node, name)
+                if name == "lease_expired":  # the next quorum check may need new answers
+                    yield from self._cause(node, "heartbeat_timeout")
                 yield from self._settle()
             for each in self._states:
                 yield from self._cause(each, "contact_lost")
