@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Literal, TypeAlias
 
+from model_check.oracle.guided.details import members_in
 from model_check.oracle.guided.environment import Environment
 from model_check.oracle.guided.rates import Rates
 from model_check.oracle.guided.run import RunMove
@@ -19,13 +20,17 @@ from raft_ref.disk import WriteCompleted
 from spec.monitor.run import MonitoredStep
 
 _Act: TypeAlias = Literal[
-    "pause", "append", "change", "compact", "cut_off", "depose", "heal", "late", "elect"
+    "choose", "pause", "append", "change", "compact", "cut_off", "heal", "late", "elect"
 ]
-"""An act on the slow server; clients and operators turn to the leader. With *late*, the messages
-arrive that the slow server has missed."""
+"""An act on the slow server; clients and operators turn to the leader. *Choose* draws that server
+and the further acts. With *late*, the messages arrive that it has missed."""
 _Episode: TypeAlias = tuple[_Act, ...]
 
-_OVERWRITTEN: _Episode = "pause", "append", "depose", "append", "append", "heal", "late"
+_OF_LEADERS: tuple[_Episode, ...] = (
+    ("pause", "append", "cut_off", "elect", "heal", "late"),
+    ("pause", "append", "cut_off", "elect", "append", "heal", "late"),
+    ("pause", "cut_off", "elect", "append", "compact", "heal", "late"),
+)
 """The next leader replaces entries that the slow server has not written."""
 _OF_FOLLOWERS: tuple[_Episode, ...] = (
     ("pause", "append", "cut_off", "append", "append", "compact", "heal", "late"),
@@ -36,9 +41,10 @@ _OF_FOLLOWERS: tuple[_Episode, ...] = (
 _AFTER_SNAPSHOT: _Episode = "append", "elect", "elect", "compact", "heal", "late"
 """Some of these follow, in any order, while a snapshot is written."""
 
-AT_COMMIT, AT_SNAPSHOT = 0.2, 0.6
-"""The chance that an episode begins when a leader commits, and when a snapshot arrives."""
-SKIPPED = 0.1
+AT_START, AT_COMMIT, AT_SNAPSHOT = 0.4, 0.15, 0.7
+"""The chance that an episode begins with a run, when a leader commits, and when a snapshot arrives.
+Later in a run, the cluster can seldom spare a server."""
+SKIPPED = 0.05
 """The chance that an act is left out."""
 PATIENCE = 10
 """The steps for each server after which the next act comes, even if the cluster is still busy."""
@@ -55,6 +61,7 @@ class BacklogEnvironment(Environment[M]):
     """Inserts episodes, each about one slow server. No other fault occurs between their acts, since
     most would spoil the episode. The pause outlasts the acts by a few ordinary moves."""
 
+    _is_new = True
     _slow: NodeId = 0
     _acts: _Episode = ()
     _calm_until = _paused_until = 0
@@ -74,6 +81,10 @@ class BacklogEnvironment(Environment[M]):
     def moves(self) -> Iterator[RunMove[M]]:
         """In an episode, the next act comes once the cluster is quiet."""
         run, now = self.run, len(self.run.moves)
+        if self._is_new:
+            self._is_new = False
+            if self._chance.random() < AT_START:
+                self._acts = "elect", "choose"
         if now < self._calm_until and (move := self._calm_move()):
             self._paused_until += 1
             return iter([move])
@@ -99,9 +110,17 @@ class BacklogEnvironment(Environment[M]):
             if not self._paused and chance.random() < AT_SNAPSHOT:
                 self._begin(node, ("pause", *chance.sample(_AFTER_SNAPSHOT, 2)))
         elif not self.is_in_episode and node == self._leader() and chance.random() < AT_COMMIT:
-            slow = chance.choice((node, *self.run.nodes))
-            acts = _OVERWRITTEN if slow == node else chance.choice(_OF_FOLLOWERS)
-            self._begin(slow, ("heal", *acts) if self._cut else acts)
+            self._begin(node, ("heal", "choose") if self._cut else ("choose",))
+
+    def _choose(self, leader: NodeId) -> None:
+        chance, nodes = self._chance, self.run.nodes
+        members = members_in(self.run.states[leader - 1].log)
+        voters = members.voters if members else nodes
+        spare = [each for each in nodes if len(voters) > 2 or each not in voters]
+        if leader in spare and chance.random() < 0.5:
+            self._begin(leader, chance.choice(_OF_LEADERS))
+        elif spare := [each for each in spare if not members or each in members.servers]:
+            self._begin(chance.choice(spare), chance.choice(_OF_FOLLOWERS))
 
     def _begin(self, slow: NodeId, acts: _Episode) -> None:
         self._slow, self._calm_until = slow, 0
@@ -119,9 +138,13 @@ class BacklogEnvironment(Environment[M]):
                 yield work
 
     def _pause(self) -> None:
-        kinds = WriteCompleted(), WriteCompleted(), WriteCompleted(), ApplyTurn()
-        possible = [each for each in kinds if type(each) in self.run.servers.events]
-        self._paused = RunMove(self._slow, self._chance.choice(possible))
+        events = self.run.servers.events
+        has_work = self._slow not in self._leaders() and not {"append", "change"}.isdisjoint(
+            self._acts
+        )
+        applies = ApplyTurn in events and has_work and self._chance.random() < 0.35
+        writes = WriteCompleted in events and not applies
+        self._paused = RunMove(self._slow, WriteCompleted() if writes else ApplyTurn())
 
     def _perform(self, act: _Act) -> Iterator[RunMove[M]]:
         run, leader = self.run, self._leader()
@@ -133,10 +156,14 @@ class BacklogEnvironment(Environment[M]):
         elif act == "heal":
             self._heal()
             yield from self._planned() or ()
-        elif act in ("cut_off", "depose"):
-            yield from self._react(self._slow, act)
+        elif act == "cut_off":
+            self._split([self._slow])
+            yield from self._react(leader, "request") if leader == self._slow else ()
         elif act == "elect" or leader is None:
+            self._failed_elections = 0  # or else the partition may end
             yield from self._elect()
+        elif act == "choose":
+            self._choose(leader)
         elif act == "compact":
             yield from run.moves_for(leader, Compact(run.states[leader - 1].commit_index))
         else:
