@@ -127,7 +127,7 @@ class Evidence:
     replaced_log: Log | None = None
     """The committed part of a log that a snapshot has replaced, while a crash may bring it back."""
     confirmed_earlier: tuple[PersistentState, ...] = ()
-    """For each earlier term to which a crash may return it: the log that was confirmed then."""
+    """The confirmed log before each new term or snapshot that a crash may undo."""
     unknown_messages: frozenset[UnknownMessage] = frozenset()
     """Messages that the monitor could not read: there may be more evidence than this."""
     in_log_contact: bool | None = _variable(ExpiringVariable(False, elections.in_log_contact))

@@ -135,7 +135,7 @@ class MonitorState:
                 it for it in evidence.confirmed_earlier if it.current_term == state.current_term
             )
             held = (last_common_index(each.log, state.log) for each in known)
-            confirmed = next(held, evidence.confirmed_index)
+            confirmed = max([*held, evidence.confirmed_index])
             evidence = replace(evidence, confirmed_index=confirmed, confirmed_earlier=())
         return replace(self, state=state, evidence=evidence)
 
@@ -220,7 +220,7 @@ def updated_evidence(
     if before.disk is not None:
         evidence = _with_replaced_log(evidence, before, log)
         stored = (disk or before.disk).durable.current_term
-        evidence = _with_confirmed_earlier(evidence, before, range(stored, after.current_term))
+        evidence = _with_confirmed_earlier(evidence, before, after, stored)
     if evidence.reads or evidence.lease:
         members = before.members
         keeps_members = log is state.log and evidence.effective_index is None
@@ -365,12 +365,16 @@ def _with_replaced_log(evidence: Evidence, before: MonitorState, after: Log) -> 
     return replace(evidence, replaced_log=log.truncate_from(committed + 1))
 
 
-def _with_confirmed_earlier(evidence: Evidence, before: MonitorState, terms: range) -> Evidence:
-    """``terms`` are the earlier ones to which a crash may return the server after the step."""
+def _with_confirmed_earlier(
+    evidence: Evidence, before: MonitorState, after: NodeState, stored: Term
+) -> Evidence:
+    """A crash may undo the terms after ``stored``, and a snapshot that has replaced the log."""
     known, state = evidence.confirmed_earlier, before.state
+    terms = range(stored, after.current_term + (evidence.replaced_log is not None))
     if not known and state.current_term not in terms:
         return evidence
-    if confirmed := before.evidence.confirmed_index:
+    is_left = state.current_term != after.current_term or not holds_base(state.log, after.log)
+    if is_left and (confirmed := before.evidence.confirmed_index):
         known += (PersistentState(state.current_term, log=state.log.truncate_from(confirmed + 1)),)
     kept = (each for each in known if each.current_term in terms)
     return changed(evidence, confirmed_earlier=tuple(kept))
