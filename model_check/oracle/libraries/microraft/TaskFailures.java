@@ -1,5 +1,4 @@
 import io.microraft.exception.RaftNodeFatalException;
-import java.util.Arrays;
 import java.util.logging.Handler;
 import java.util.logging.Level;
 import java.util.logging.LogRecord;
@@ -34,11 +33,12 @@ final class TaskFailures extends Handler {
 
   private static String describe(Throwable thrown) {
     String outcome = thrown instanceof RaftNodeFatalException ? "terminated by " : "survived ";
-    String place = Arrays.stream(thrown.getStackTrace())
-        .filter(it -> it.getClassName().startsWith(LIBRARY.getName())).findFirst()
-        .map(it -> " in " + it.getMethodName() + ", " + it.getFileName() + ":" + it.getLineNumber())
-        .orElse("");
-    return outcome + thrown.getClass().getSimpleName() + place + ": " + thrown.getMessage();
+    String start = outcome + thrown.getClass().getSimpleName(), end = ": " + thrown.getMessage();
+    for (StackTraceElement frame : thrown.getStackTrace()) {
+      if (!frame.getClassName().startsWith(LIBRARY.getName())) continue;
+      return start + " in " + frame.getMethodName() + end + "\n  at " + frame;
+    }
+    return start + end;
   }
 
   @Override
