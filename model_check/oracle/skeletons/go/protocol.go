@@ -11,7 +11,10 @@ import (
 	"io"
 	"log"
 	"os"
+	"path"
+	"runtime"
 	"strconv"
+	"strings"
 )
 
 // Server is one server of your Raft, with its disk. A panic counts as a failure of that server.
@@ -249,6 +252,19 @@ type dispatcher struct {
 	servers  map[uint64]Server
 }
 
+// panicSite is the place of the current panic, outside the runtime and loggers.
+func panicSite() string {
+	var callers [32]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(3, callers[:])])
+	for frame, more := frames.Next(); more; frame, more = frames.Next() {
+		name := frame.Function
+		if !strings.HasPrefix(name, "runtime.") && !strings.Contains(name, ".Panic") {
+			return fmt.Sprintf(" at %s:%d", path.Base(frame.File), frame.Line)
+		}
+	}
+	return ""
+}
+
 func (d *dispatcher) answer(line []byte) (reply any) {
 	r := &request{}
 	if err := json.Unmarshal(line, r); err != nil {
@@ -260,7 +276,7 @@ func (d *dispatcher) answer(line []byte) (reply any) {
 		case AdapterError:
 			reply = r.failed(codeMalformed, cause)
 		default:
-			reply = r.failed(codeCrash, "panic: ", cause)
+			reply = r.failed(codeCrash, "panic", panicSite(), ": ", cause)
 		}
 	}()
 	switch {
