@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Iterator
 
@@ -105,6 +106,7 @@ def _steps(lasso: Lasso, dead: str) -> Iterator[KeyStep]:
     before, steps = lasso.run.initial, (*lasso.stem, *lasso.cycle)
     cycle = f"the run repeats from step {len(lasso.stem) + 1}, for ever"
     cycle += f": a cycle of {count(len(lasso.cycle), 'step')}"
+    dead = re.sub(r"(\d)>(\d)", r"from S\1 to S\2", dead.replace(",", ", "))
     words = {"tick": "time passes", "the links change": f"the dead links are now: {dead}"}
     for number, step in enumerate(steps, start=1):
         effects = [

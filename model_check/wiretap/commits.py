@@ -279,7 +279,10 @@ class CommitChecks:
         if log and len({line for line, _ in citations}) == 1:
             citations.append((self.known[server].told_line, "the highest commit that it heard of"))
         if index <= held and (found := self._tree.term_at(term, held)):
-            summary = f"{does}, but a majority holds only entries up to {held}, of term {found[0]}"
+            summary = (
+                f"{does}, but no entry of term {term} is on a majority yet: a majority holds only "
+                f"entries up to {held}, of term {found[0]}"
+            )
             self._breaches.add("COMMIT-CURRENT-TERM", at[0], summary, *citations)
         else:
             reached = "no entry" if held == self._origins.empty else f"only index {held}"

@@ -27,6 +27,7 @@ from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.severity import risk_of, severity_of
 from model_check.present.text.summary import (
     as_rows,
+    count,
     describe_servers,
     describe_unreproduced,
     describe_violation,
@@ -257,7 +258,7 @@ def text_of_replay(redone: ReplayResult) -> VerdictText:
     )
     return replace(
         verdict_text(redone, otherwise, rows),
-        scope=f"one run of {len(run.moments)} actions",
+        scope=f"one run of {len(run.moments)} actions on {count(len(run.initial), 'server')}",
         advice="raft-ref conform searches other runs",
     )
 

@@ -57,6 +57,8 @@ def lab_answer(report: LabReport, command: Sequence[str], fields: str | None) ->
         details |= {"again"} if is_repeatable else set()
     if run and run.failure:
         causes.append(_cause(run.failure, report))
+        if run.failure.kind == "deadlock":  # it explains what the messages only hint at
+            details.add("hint")
     runs = f"{report.runs:,} of {report.planned:,} runs in {report.time} time"
     return ShortAnswer(
         headline=f"{report.verdict}: {report.reason}",
