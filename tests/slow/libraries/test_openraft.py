@@ -27,6 +27,7 @@ def test_the_adapter_passes_its_self_test(off: tuple[str, ...]) -> None:
         ("deposed-leader-sends-a-chunk", "violates: SNAPSHOT-TRUTHFUL"),
         ("joint-left-both-ways", "violates: LeaderCompleteness"),
         ("purge-before-snapshot", "Raft::new fails"),
+        ("purge-loses-the-members", "violates: MEMBERS-LATEST"),
         ("read-after-restart", "violates: LinearizableReads"),
         ("removed-leader-restarts", "violates: Progress"),
     ],
