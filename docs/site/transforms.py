@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 from docutils import nodes
+from jinja2 import Template
 from sphinx.addnodes import download_reference, pending_xref
 from sphinx.transforms.post_transforms import SphinxPostTransform
 from sphinx.util.docutils import SphinxDirective
@@ -79,12 +81,17 @@ def _may_link(node: nodes.Element | None) -> bool:
     return node is None or (not isinstance(node, _WITHOUT_LINKS) and _may_link(node.parent))
 
 
+@cache
+def _figure_template(site: str) -> Template:
+    return environment(__package__, site=site).get_template("figure.html.j2")
+
+
 def _figure(name: str, docname: str) -> nodes.raw:
     """The diagram of a run that the explorer can open, with a link to there."""
     pages = ExplorerPages()
     address = pages.opened(name)
     page = pages.page(replace(address, at=None) if address.run else address)
-    template = environment(__package__, site=_to_root(docname)).get_template("figure.html.j2")
+    template = _figure_template(_to_root(docname))
     diagram = page.diagram(len(address.run) or DRAWN)
     return nodes.raw("", template.render(name=name, page=page, diagram=diagram), format="html")
 

@@ -63,7 +63,8 @@ class Table(StepReader):
         """
         init = StepReader.of(adapter, cluster).init
         try:
-            return Table(init, adapter.identity(init), path)
+            # Only a file needs the identity, which takes a digest of the whole executable.
+            return Table(init, {} if path is None else adapter.identity(init), path)
         except BaseException:
             cluster.close()
             raise
