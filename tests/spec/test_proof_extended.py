@@ -239,7 +239,8 @@ def _no_proving(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         Theory, "obligations", lambda *_: [Obligation("lemma", "a", "", 0, {}, FALSE)]
     )
-    monkeypatch.setattr(ExtendedTheory, "obligations", lambda *_: all_obligations()[:1])
+    first = next(ExtendedTheory().obligations())
+    monkeypatch.setattr(ExtendedTheory, "obligations", lambda *_: [first])
 
 
 @pytest.mark.usefixtures("_no_proving")
