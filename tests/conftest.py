@@ -41,6 +41,9 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 # pytest-xdist gives it to its processes; tables would be as wide as the terminal it was started in.
 os.environ.pop("COLUMNS", None)
 
+# These options are for this run, not for the runs of pytest that tests start.
+os.environ.pop("PYTEST_ADDOPTS", None)
+
 # Most tests read figures and whole runs. tests/support/answers.py turns it off for the others.
 os.environ["RAFT_REF_VERBOSE"] = "1"
 

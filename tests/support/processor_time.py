@@ -42,8 +42,9 @@ def _limited() -> Generator[None]:
 
 
 def pytest_collection_finish() -> None:
-    """Load the engine and fill the caches of hypothesis, which no test should be charged for."""
+    """Load the engine, late imports and the caches of hypothesis: no test is charged for these."""
     if LIMIT in os.environ:
+        import pydot  # noqa: F401 - it may have no bytecode yet
         from hypothesis import find, strategies
 
         from model_check.raft.bounds import Bounds
