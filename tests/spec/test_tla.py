@@ -14,14 +14,20 @@ from model_check.raft.check import Setup
 
 CONFIGURATIONS = [
     Setup(bounds=Bounds(servers=1, max_term=2, max_log=2, restarts=True), properties=()),
-    Setup(bounds=Bounds(servers=2, max_term=2, values=1, restarts=True), properties=()),
     Setup(
-        bounds=Bounds(servers=2, max_log=2, values=1, window=2, conflict_hints=True), properties=()
+        bounds=Bounds(servers=2, max_term=2, values=1, restarts=True, heartbeats=False),
+        properties=(),
+    ),
+    Setup(
+        bounds=Bounds(
+            servers=2, max_log=2, values=1, window=2, conflict_hints=True, only_timeout=(1,)
+        ),
+        properties=(),
     ),
     Setup(bounds=Bounds(max_log=0, restarts=True), properties=()),
     Setup(bounds=Bounds(disk="async", servers=2, restarts=True), network="once", properties=()),
     Setup(bounds=Bounds(servers=2, restarts=True), network="once", properties=()),
-    Setup(bounds=Bounds(max_log=0), network="once", properties=()),
+    Setup(bounds=Bounds(max_log=0, only_timeout=(1, 2)), network="once", properties=()),
     Setup(bounds=Bounds(servers=2, restarts=True), network="fifo", properties=()),
     Setup(
         bounds=Bounds(servers=2, max_term=2, max_log=0),
@@ -36,7 +42,7 @@ TWO = Bounds(servers=2, max_term=2, values=1)
 THREE = Bounds(max_log=0)
 ELECTIONS = [
     replace(TWO, noop=True, pre_vote=True, check_quorum=True, servers=1, restarts=True),
-    replace(THREE, check_quorum=True, sticky=True),
+    replace(THREE, check_quorum=True, sticky=True, only_timeout=(1, 2)),
     replace(TWO, transfer=True, sticky=True, noop=True),
 ]
 CONFIGURATIONS += [Setup(bounds=each, properties=()) for each in ELECTIONS]

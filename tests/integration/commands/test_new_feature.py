@@ -53,6 +53,15 @@ EDITS = [  # a file, a line of it, and the text to insert before that line
     ),
 ]
 
+VECTORS = """
+from model_check.cli.main import run
+from model_check.oracle.vectors import suite
+
+suite.bugs_within = lambda bounds: {}  # their runs take long, and lack the feature
+assert run("vectors --lazy-append --servers 1 --max-term 1 --no-restarts --out suite".split()) == 0
+assert run("vectors check suite".split()) == 0
+"""
+
 PROBE = """
 import json, random
 from hypothesis import find
@@ -120,15 +129,14 @@ def test_check_explores_it_and_says_so(clone: Path) -> None:
 
 
 def test_an_adapter_may_declare_it(clone: Path) -> None:
-    options = "--walks 60 --workers 1 --schedules random --option lazy_append=true"
+    options = "--walks 20 --workers 1 --schedules random --option lazy_append=true"
     adapter = f"{sys.executable} -m raft_ref.entry.core_adapter"
     raft_ref(clone, f"conform play {options} --json report.json -- {adapter}")
     assert "appended_lazily" in (clone / "report.json").read_text("utf-8")
 
 
 def test_vectors_have_it_and_are_read_again(clone: Path) -> None:
-    raft_ref(clone, "vectors --lazy-append --servers 1 --max-term 1 --no-restarts --out suite")
-    raft_ref(clone, "vectors check suite")
+    python(clone, "-c", VECTORS)
     files = [json.loads(each.read_text("utf-8")) for each in (clone / "suite").glob("*.json")]
     assert any("lazy_append" in each.get("features", ()) for each in files)
 

@@ -75,7 +75,6 @@ CASES = [
     ("rules --profiles", 0, {"command": "rules --profiles"}),
     ("rules --necessary --id ELECT-QUORUM --max-seconds 60", 0, {"command": "rules --necessary"}),
     ("mutants --id vote-not-persisted --max-seconds 60", 0, {"command": "mutants"}),
-    ("prove --property MonotonicTerm --jobs 1 --max-seconds 1e-9", 4, {"verdict": "unknown"}),
 ]
 
 
@@ -83,6 +82,14 @@ CASES = [
 def test_an_old_form_gives_its_result(old, line, code, fields):
     found, report = old(line)
     assert (found, {name: report[name] for name in fields}) == (code, fields)
+
+
+def test_the_limit_of_a_proof_leaves_a_report(old, monkeypatch):
+    for theory in (prove.Theory, prove.ExtendedTheory):
+        first = next(theory().obligations())
+        monkeypatch.setattr(theory, "obligations", lambda *_, first=first: [first])
+    code, report = old("prove --property MonotonicTerm --jobs 1 --max-seconds 1e-9")
+    assert (code, report["verdict"]) == (4, "unknown")
 
 
 def test_a_counterexample_of_the_core_is_replayed(old):

@@ -13,17 +13,21 @@ import doctest
 import io
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
+from unittest import mock
 
 import pytest
 
+from model_check.cli import main as cli
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import prepared
+from raft_ref.entry import OURS
 from tests.support.markdown import DOCS, FENCED, README, name_of
 from tests.support.paths import ROOT
 
@@ -63,6 +67,12 @@ class Shown(NamedTuple):
     @property
     def takes_long(self) -> bool:
         return self.command.startswith(TAKES_LONG)
+
+    @property
+    def needs_shell(self) -> bool:
+        """Whether it is more than a short call of the unchanged ``raft-ref`` with literal words."""
+        is_plain = re.fullmatch(r"raft-ref ([\w ./:=,+@-]|'[^']*')*", self.command)
+        return not is_plain or self.takes_long or self.change is not None
 
     @property
     def exit_code(self) -> int:
@@ -153,14 +163,21 @@ def cloned(target: Path) -> Path:
     return target
 
 
+_UNFINISHED = shutil.ignore_patterns("*.pyc.*")
+"""Bytecode that another process is about to rename."""
+
+
 def without_a_venv(target: Path) -> dict[str, str]:
-    """An environment in which ``raft-ref`` is that of the clone, its engine compiled already."""
+    """An environment in which ``raft-ref`` is that of the clone, compiled already."""
     prepared.prepare(Deadline())
-    shutil.copytree(prepared.directory(), target / "model_check/kernel/engine/__pycache__")
+    for source in (each for package in OURS for each in (ROOT / package).rglob("__pycache__")):
+        shutil.copytree(source, target / source.relative_to(ROOT), ignore=_UNFINISHED)
+    engine = target / "model_check/kernel/engine/__pycache__"
+    shutil.copytree(prepared.directory(), engine, ignore=_UNFINISHED, dirs_exist_ok=True)
     script = target / ".venv/bin/raft-ref"
     script.parent.mkdir(parents=True)
     path = f"import sys; sys.path.insert(0, {str(target)!r})"
-    main = f"{path}; from model_check.cli.main import main; main()"
+    main = f"{path}; from raft_ref.entry.cli import main; main()"
     script.write_text(f'#!/bin/sh\nexec "{sys.executable}" -c "{main}" "$@"\n')
     script.chmod(0o755)
     return with_path(script.parent, Path(sys.executable).parent)
@@ -187,6 +204,18 @@ def run(command: str, clone: Path, environment: dict[str, str]) -> subprocess.Co
     )
     assert "Traceback" not in done.stderr, done.stderr
     return done
+
+
+def run_in_process(command: str, environment: dict[str, str]) -> subprocess.CompletedProcess[str]:
+    """As `run` in the current directory. Starting Python takes longer than most commands."""
+    with (
+        mock.patch.dict(os.environ, environment, clear=True),
+        contextlib.redirect_stdout(io.StringIO()) as out,
+        contextlib.redirect_stderr(io.StringIO()) as err,
+    ):
+        code = cli.run(shlex.split(command)[1:])
+    assert "Traceback" not in err.getvalue(), err.getvalue()
+    return subprocess.CompletedProcess(command, code, out.getvalue(), err.getvalue())
 
 
 def make(change: Change, clone: Path) -> None:
@@ -254,9 +283,11 @@ def assert_as_shown(
         for each in to_run:
             if isinstance(each, Code):
                 problems.append(run_python(each, names))
-                continue
-            where = clone if each.change is None else changed(each.change, tmp_path)
-            problems.append(each.problem(run(each.command, *where)))
+            elif each.needs_shell:
+                where = clone if each.change is None else changed(each.change, tmp_path)
+                problems.append(each.problem(run(each.command, *where)))
+            else:
+                problems.append(each.problem(run_in_process(each.command, clone[1])))
     finally:
         if "cluster" in names:
             names["cluster"].stop()

@@ -36,8 +36,12 @@ def test_the_sources_are_formatted(name, pattern, formatter):
 
 def test_the_pytest_plugin_takes_a_library(tmp_path):
     require_tools("etcd-raft")
-    command = [sys.executable, "-m", "pytest", "--raft-schedules=random", "--raft-walks=1"]
-    command += ["-k", "random", "--raft-option=workarounds=true"]
+    command = [sys.executable, "-m", "pytest", "--raft-schedules=mutants"]
+    command += [
+        "-k",
+        "vote-not-persisted or truncate-without-conflict",
+        "--raft-option=workarounds=true",
+    ]
     done = attempt([*command, "--raft-library=etcd-raft"], tmp_path)
     assert "runs without a violation" in done.stdout, done.stdout + done.stderr
     done = attempt([*command, "--raft-library=etcd-raft", "--raft-source=."], tmp_path)

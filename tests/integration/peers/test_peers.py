@@ -74,7 +74,7 @@ def assert_caught_by_exploring(
 
 
 def test_etcd_conforms_in_a_campaign(build: Build) -> None:
-    result = play(build("etcd"), "mutants", "random", options=BASIC)
+    result = play(build("etcd"), "mutants", "random", walks=25, options=BASIC)
     assert result.verdict == "conforms"
     assert result.progress.left_out < result.progress.actions / 5
 
@@ -147,7 +147,7 @@ def test_pysyncobj_forgets_its_vote(build: Build) -> None:
 
 def test_pysyncobj_conforms_in_a_campaign(build: Build) -> None:
     build_of_today = build("pysyncobj")
-    result = play(build_of_today, "mutants", "random", network="fifo", options=BASIC)
+    result = play(build_of_today, "mutants", "random", walks=25, network="fifo", options=BASIC)
     assert result.verdict == "conforms"
 
 

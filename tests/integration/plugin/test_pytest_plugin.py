@@ -26,8 +26,9 @@ RUNS = sum(MUTANTS[name].bounds.servers == 3 for name in recorded_runs().keys() 
 
 
 def pytest_in(directory: Path, *arguments: str, **environment: str) -> tuple[int, str]:
-    command = [sys.executable, "-m", "pytest", "-p", "no:xdist", "-q", *arguments]
-    env = {**os.environ, **environment}
+    """Without other plugins, which double the time to start. `test_foreign_names` has them."""
+    command = [sys.executable, "-m", "pytest", "-p", "raft-ref", "-q", *arguments]
+    env = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", **environment}
     done = subprocess.run(  # noqa: S603
         command, cwd=directory, capture_output=True, text=True, check=False, env=env
     )
@@ -168,7 +169,7 @@ def test_an_adapter_that_ends_fails_one_test_and_skips_the_others(tmp_path: Path
 
 @pytest.mark.parametrize("cache", ["none", "not to be written"])
 def test_without_a_cache_a_finding_is_saved_elsewhere(cache: str, tmp_path: Path) -> None:
-    buggy = ["--raft-adapter", TOY, "--raft-option", "bug=forgets-vote", "-x"]
+    buggy = ["--raft-adapter", TOY, "--raft-option", "bug=forgets-vote", "-k", "vote-not-persisted"]
     without = ["-p", "no:cacheprovider"] if cache == "none" else []
     (tmp_path / ".pytest_cache").write_text("a file where a directory should be")
     temporary = tmp_path / "temporary"

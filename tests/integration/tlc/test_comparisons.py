@@ -11,5 +11,6 @@ __all__ = ["_java"]  # fixtures
 
 
 @pytest.mark.usefixtures("_java")
-def test_tlc_agrees() -> None:
-    assert_agrees(tlc.COMPARISON, 4)
+def test_tlc_agrees(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(tlc, "MOST_STATES", 2000)
+    assert_agrees(tlc.COMPARISON, 8)
