@@ -100,6 +100,9 @@ impl Peer {
     }
 
     pub fn compact(&mut self, index: u64) {
+        if self.is_collecting() {
+            return; // a synchronous server compacts between one `Ready` and the next batch
+        }
         if self.node.mut_store().compact(index).expect("a compaction of applied entries") {
             self.writes.push_back(Write { image: self.node.store().image(), ..Write::default() });
             if !self.is_asynchronous() {
