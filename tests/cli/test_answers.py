@@ -72,7 +72,7 @@ def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
 
 
 def test_a_failure_of_conform_is_replayed_as_printed(answer):
-    text = answer(1, "conform --schedules mutants --option bug=votes-twice", *TOY)
+    text = answer(1, "conform --schedules mutants --workers 1 --option bug=votes-twice", *TOY)
     assert "[1] SAFETY BUG: " in text
     assert "S3 votes for S1 in term 1" in text
     assert answer(1, "", *replay_in(text)).split("replay")[0] == text.split("replay")[0]
@@ -91,7 +91,7 @@ def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
     runs = {each: recorded_runs()[each] for each in bugs}
     monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
     (tmp_path / "known.toml").write_text(KNOWN)
-    words = "conform --schedules mutants --option bug=votes-twice --baseline"
+    words = "conform --schedules mutants --workers 1 --option bug=votes-twice --baseline"
     text = answer(0, words, tmp_path / "known.toml", *TOY)
     assert text.startswith("violates: nothing new")
     assert "the baseline accepts" in text

@@ -8,6 +8,7 @@ import shlex
 import pytest
 
 from model_check.cli.main import run
+from tests.oracle.small import escalating
 from tests.oracle.test_conform import TOY
 
 TWO_LEADERS = """\
@@ -59,6 +60,7 @@ def test_the_replay_of_a_failure_names_its_consequence(tmp_path, capsys):
     assert "consequence  crashes a server" in capsys.readouterr().out
 
 
+@escalating()
 def test_a_directory_gets_each_finding_with_its_command(tmp_path, capsys):
     search = "conform play --workers 1 --schedules mutants --option bug=ignores-logs --json -"
     search += " --save-schedule"

@@ -83,6 +83,7 @@ def test_a_departure_of_an_adapter_is_taken_up(opened: Opened, tmp_path: Path) -
 def test_a_finding_of_conform(opened: Opened, tmp_path: Path) -> None:
     file = str(tmp_path / "run.txt")
     options = "--schedules=mutants", "--option=bug=votes-twice", f"--save-schedule={file}"
+    options += ("--workers=1",)
     assert run(["conform", "play", *options, *TOY]) == 1
     page = opened("--replay", file, *TOY, request="do=restart-1&copy=command")
     assert "breaks VOTE-ONCE" in page

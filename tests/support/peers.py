@@ -108,7 +108,8 @@ def play(
     setup = ForeignSetup(
         adapter=adapter, space=space, profile=PROFILES[profile], escalates=escalates
     )
-    return run_campaign(setup, Plan(kinds=kinds, walks=walks))
+    workers = 1 if walks <= 100 else None  # they take longer to start than a few runs to play
+    return run_campaign(setup, Plan(kinds=kinds, walks=walks, workers=workers))
 
 
 def diagnoses(result: Campaign | Conformance) -> set[str]:
