@@ -54,7 +54,7 @@ from raft_ref import (
     role_name,
 )
 from raft_ref.disk import AsyncDisk, Write
-from spec.monitor.profiles import PROFILES, Profile
+from spec.monitor.profiles import Profile, profile_named
 from spec.observation.observed_step import BARE_ROLES
 
 DIRECTORY = Path(__file__).with_name("findings")
@@ -182,7 +182,7 @@ def read_recording(path: Path) -> tuple[ExploredSubject, Schedule]:
     """Servers that take the steps of a recording, and its actions."""
     recording = msgspec.json.decode(path.read_bytes(), type=FindingRecord)
     schedule = parse_schedule(bytes(recording.schedule))
-    setup = setup_for(schedule, ("./adapter",), PROFILES[recording.profile]).declaring(
+    setup = setup_for(schedule, ("./adapter",), profile_named(recording.profile)).declaring(
         recording.features
     )
     node, hidden = _RecordedNode(recording, schedule), frozenset(recording.hidden)
