@@ -207,6 +207,21 @@ def test_a_candidate_that_forgets_its_vote_hides_no_follower_that_does(conform, 
     assert conform("forgets-vote", "--schedules=mutants")[0] == 1
 
 
+def test_the_entry_of_a_failure_keeps_only_the_kinds_of_events_that_it_needs():
+    found = signature("Totality", "snapshot", "restart", "lost write", "learner")
+    assert found.generalized([]).needs == {"snapshot"}
+    assert signature("Totality", "restart").generalized([]).needs == {"restart"}
+
+
+def test_a_wrong_quorum_of_even_clusters_hides_none_of_odd_clusters():
+    found = signature("COMMIT-QUORUM", event="AppendEntriesReply", voters="even")
+    many = [
+        signature("COMMIT-QUORUM", str(each), event="WriteCompleted", voters="even")
+        for each in range(ENOUGH)
+    ]
+    assert found.generalized(many).step_table == {"voters": ["even"]}
+
+
 def test_an_entry_leaves_out_the_way_to_a_single_voter():
     found = signature("VOTE-REQUEST-DURABLE", "single voter", "membership change", "learner")
     assert found.generalized([]).needs == {"single voter"}

@@ -69,32 +69,37 @@ class Signature:
     def generalized(self, observed: Collection[Signature]) -> Signature:
         """The signature of a shortened run as an entry of a baseline: without the conditions that
         it has by chance, as far as the other ``observed`` violations tell."""
-        wider = self.at_any_step
+        wider = replace(self.at_any_step, needs=self._lasting_needs(observed))
+        return replace(wider, step=self._common_step([self, *filter(wider.covers, observed)]))
+
+    def _lasting_needs(self, observed: Collection[Signature]) -> frozenset[str]:
         if rare := unusual(self.needs):
-            alike = filter(replace(wider, needs=rare).covers, observed)
-            needs = self.needs.intersection(*(each.needs for each in alike))
-            wider = replace(wider, needs=without_background(needs))
-        elif SINGLE_VOTER in self.needs:  # by a change, or from the start
-            wider = replace(wider, needs=without_background(self.needs) - {CHANGE})
-        elif self.violates == TOTALITY and essential(self.needs - OF_ELECTIONS):
-            wider = replace(wider, needs=self.needs - OF_ELECTIONS)  # its text says enough
-        similar = [self, *filter(wider.covers, observed)]
+            alike = filter(replace(self.at_any_step, needs=rare).covers, observed)
+            return without_background(self.needs.intersection(*(each.needs for each in alike)))
+        if SINGLE_VOTER in self.needs:  # by a change, or from the start
+            return without_background(self.needs) - {CHANGE}
+        if self.violates == TOTALITY:  # its text and its file say the rest
+            return essential(self.needs - OF_ELECTIONS) or self.needs
+        return self.needs
+
+    def _common_step(self, similar: Collection[Signature]) -> frozenset[tuple[str, str]]:
         most = {"role": MOST_VALUES, "event": MOST_VALUES}
         if len({each.needs for each in similar}) >= ENOUGH:
             most = dict.fromkeys(OF_STEPS, 1) | most
-        elif rare or (self.violates == TOTALITY and essential(self.needs)):
+        elif unusual(self.needs) or (self.violates == TOTALITY and essential(self.needs)):
             most = {}  # the entry is narrow already, and few steps are known
         elif essential(self.needs):
             del most["event"]  # it may be a write that is completed, or the step before it
         if set[str]().union(*(each.values("event") for each in similar)) > {"WriteCompleted"}:
-            most = {"role": 1}  # it shows whenever an output leaves, which may be at any step
+            # It shows whenever an output leaves, which may be at any step.
+            most = {"role": 1, "voters": most.get("voters", 0)}
         step: set[tuple[str, str]] = set()
         for name, limit in most.items():
             each = [it.values(name) for it in similar]
             if all(each) and len(values := set[str]().union(*each)) <= limit:
                 step.update((name, value) for value in values)
         # Most runs have an odd number of voters, so that says little.
-        return replace(wider, step=frozenset(step - {("voters", "odd")}))
+        return frozenset(step - {("voters", "odd")})
 
     def __str__(self) -> str:
         step = ", ".join(f"{name} {' or '.join(it)}" for name, it in self.step_table.items())
