@@ -23,7 +23,7 @@ from typing import Any, Generic
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline, OutOfTime, enforced
 from model_check.kernel.explore import COMPILING
 from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interrupts_to_the_parent
-from model_check.ladder.claims import Claims
+from model_check.ladder.claims import FindingClaims
 from model_check.ladder.reference import missed_situations
 from model_check.ladder.rungs import Depth, Rung
 from model_check.ladder.subject import F, RungResult, Subject
@@ -126,7 +126,7 @@ class _Queue(Generic[F]):
     ) -> None:
         self._subject, self._deadline, self._workers = subject, deadline, workers
         self._stop_at_first = stop_at_first
-        self._claims = (Claims(claims, place) for place in itertools.count())
+        self._claims = (FindingClaims(claims, place) for place in itertools.count())
         self.compiler: Thread | None = None
         """Waits for the engine to be compiled."""
         self._waiting: deque[Rung] = deque()

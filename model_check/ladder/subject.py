@@ -12,7 +12,7 @@ from typing import Any, Generic, NamedTuple, Self, TypeVar
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
-from model_check.ladder.claims import Claims
+from model_check.ladder.claims import FindingClaims
 from model_check.ladder.rungs import Rung, SubjectKind
 from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE
 from model_check.oracle.baseline.signature import Baseline, Signature, covering
@@ -98,7 +98,7 @@ class RungResult(Generic[F]):
     known: frozenset[int] = frozenset()
     """The entries of the baseline that have accepted a violation."""
     deferred: frozenset[str] = frozenset()
-    """The labels of the violations that it has left to an earlier rung; see `Claims`."""
+    """The labels of the violations that it has left to an earlier rung; see `FindingClaims`."""
     seconds: float = 0.0
     source: CheckResult | Campaign | None = None
     """The exploration of a core, or the campaign, that these figures are from."""
@@ -130,7 +130,7 @@ class Subject(ABC, Generic[F]):
     network: NetworkName = "replayable"
     fallbacks: Fallbacks = FALLBACKS
     baseline: Baseline = ()
-    claims: Claims | None = None
+    claims: FindingClaims | None = None
     """Only a worker's copy has them."""
     tolerated: tuple[RungFault[F], ...] = ()
     """The faults because of which `profile` has some of the fallbacks."""

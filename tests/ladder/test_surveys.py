@@ -76,7 +76,7 @@ def test_a_later_rung_leaves_a_finding_to_an_earlier_rung():
 
 
 def test_a_claim_that_is_not_kept_loses_no_finding(monkeypatch):
-    monkeypatch.setattr("model_check.ladder.claims.Claims.is_taken", lambda *_: True)
+    monkeypatch.setattr("model_check.ladder.claims.FindingClaims.is_taken", lambda *_: True)
     subject, workers = CoreSubject(mutant="vote-not-persisted"), Workers(Copying(), 2)
     found = climb(subject, [guided("core", 200)], Deadline(), workers=workers)
     assert "RESTART-VOTE" in found.results[0].violated

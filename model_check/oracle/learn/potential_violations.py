@@ -42,7 +42,7 @@ from spec.rule_forms import Mismatch, NotDecidable, Rule
 SINGLE_PASS = 4
 """A pass with all evidence is given up after a quarter of the steps that separate passes need."""
 
-_Step: TypeAlias = Step[NodeState, ForeignEvent, ForeignOutput]
+_LearntStep: TypeAlias = Step[NodeState, ForeignEvent, ForeignOutput]
 
 
 class PotentialViolation(NamedTuple):
@@ -121,7 +121,7 @@ def check_rules(
 
 def _monitored_steps(
     node: ForeignNode, table: Table, checker: RuleChecker, rules: Sequence[Rule], deadline: Deadline
-) -> Iterator[_Step]:
+) -> Iterator[_LearntStep]:
     """Each step of ``table``, with each value of the evidence for ``rules`` that may precede it."""
 
     def is_known(possible: EnabledStep[NodeState, ForeignEvent]) -> bool:
@@ -135,7 +135,7 @@ def _monitored_steps(
 
 
 def _check(
-    steps: Iterable[_Step], rules: Sequence[Rule], checker: StepChecker, result: RuleCheck
+    steps: Iterable[_LearntStep], rules: Sequence[Rule], checker: StepChecker, result: RuleCheck
 ) -> int:
     """Add the verdicts of ``rules`` to ``result``. Returns the number of the steps."""
     first = result.steps
