@@ -177,6 +177,8 @@ class _Healer(Generic[M]):
         """Let each server time out several times in a row. In some libraries, candidates that take
         turns always spoil each other's election, which random timeouts would not."""
         for node in (each for each in self._turns for _ in range(IN_A_ROW)):
+            if not self._goals.leaders():  # the last leader may have been deposed at once
+                self._end_contact(self._goals.up)
             self._cause(node, ElectionTimeout())
             if self._goals.leader() is not None:
                 raise _End(TURNS_FAIL)
@@ -223,12 +225,15 @@ class _Healer(Generic[M]):
             silent &= goals.members(leader).servers
         if QuorumCheck in self._run.servers.events:  # otherwise, this may be their check
             silent = silent.difference(leaders)
-        for node in sorted(silent & self._in_contact):
-            self._in_contact.remove(node)
-            self._cause(node, ContactLost())
+        self._end_contact(silent)
         if (late := next(filter(silent.__contains__, self._turns), None)) is not None:
             self._turns.append(self._turns.pop(self._turns.index(late)))
             self._cause(late, ElectionTimeout())
+
+    def _end_contact(self, nodes: frozenset[NodeId]) -> None:
+        for node in sorted(nodes & self._in_contact):
+            self._in_contact.remove(node)
+            self._cause(node, ContactLost())
 
     def _pursue(self) -> None:
         """End the phase if its goals are reached. Clients ask once for what the next goal needs."""

@@ -46,6 +46,11 @@ def test_half_of_the_voters_may_commit_only_if_they_never_change(
     assert "COMMIT-QUORUM" in done.stdout.splitlines()[0]
 
 
+def test_no_step_both_sends_as_leader_and_steps_down() -> None:
+    run = FILES / "safe/steps-down-at-a-heartbeat.txt"
+    assert report_on(NAME, "conform", "replay", run)["verdict"] == "played"
+
+
 def output_of(tool: str, *arguments: str | Path) -> str:
     command = [Maven.find_tool(tool), *arguments]
     done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603

@@ -52,6 +52,11 @@ def test_safe_behaviour_is_allowed_and_not_hidden(name: str, rule: str) -> None:
     assert f"violates: {rule}" in run_on("openraft", "schedule", run, "--profile=strict").stdout
 
 
+@pytest.mark.parametrize("name", ["refused-chunk", "candidates-take-turns"])
+def test_an_odd_but_correct_run_is_not_reported(name: str) -> None:
+    assert report_on("openraft", "conform", "replay", RUNS / f"{name}.txt")["finding"] is None
+
+
 def test_save_committed_prevents_the_stale_read() -> None:
     run = RUNS / "read-after-restart.txt"
     report = report_on("openraft", "schedule", run, "--option=save_committed=true")

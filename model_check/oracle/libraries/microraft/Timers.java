@@ -14,6 +14,7 @@ import io.microraft.model.message.RaftMessage;
 final class Timers {
   private static final long BACKOFF_ROUNDS_PER_SECOND = 4;
 
+  private final RaftNodeImpl node;
   private final RaftState state;
   private final SteppedExecutor executor;
   private final ManualClock clock;
@@ -22,6 +23,7 @@ final class Timers {
   private int transferRetries;
 
   Timers(RaftNodeImpl node, SteppedExecutor executor, ManualClock clock) {
+    this.node = node;
     this.executor = executor;
     this.clock = clock;
     state = node.state();
@@ -43,7 +45,8 @@ final class Timers {
 
   /** Runs the tasks of one heartbeat period, in which every backoff ends. */
   void heartbeatTimeout() {
-    if (!leads) return;
+    // HeartbeatTask's check comes first, or one step would both send as leader and step down.
+    if (!leads || node.demoteToFollowerIfQuorumHeartbeatTimeoutElapsed()) return;
     for (int round = 0; round < periodSeconds * BACKOFF_ROUNDS_PER_SECOND; round++) {
       executor.fire(LeaderBackoffResetTask.class);
     }

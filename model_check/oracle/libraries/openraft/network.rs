@@ -10,7 +10,7 @@ use openraft::error::{Infallible, InstallSnapshotError, RPCError, RaftError, Rem
 use openraft::network::RPCOption;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use openraft::raft::{InstallSnapshotRequest, InstallSnapshotResponse};
-use openraft::{EmptyNode, RaftNetwork, RaftNetworkFactory};
+use openraft::{EmptyNode, RaftNetwork, RaftNetworkFactory, Vote};
 use std::borrow::Cow;
 use std::collections::{btree_map::Entry, BTreeMap};
 
@@ -29,7 +29,8 @@ pub struct Calls {
 pub struct Call {
     caller: oneshot::Sender<Response>,
     is_heartbeat: bool,
-    is_chunk: bool,
+    /// The sender's vote, if the request is a chunk of a snapshot.
+    chunk_vote: Option<Vote<Id>>,
     /// Whether a timer has fired since the call began. A tick queues a heartbeat behind it.
     has_seen_timer: bool,
 }
@@ -55,6 +56,9 @@ impl Calls {
 
     /// Does nothing if the call has ended.
     pub fn resolve(&mut self, peer: Id, call: u64, response: Response) -> Activity {
+        if self.would_depose_later(peer, call, &response) {
+            return Activity::None;
+        }
         let Some(call) = self.waiting.remove(&(peer, call)) else { return Activity::None };
         let is_success = matches!(response, Response::Append(AppendEntriesResponse::Success));
         let _ = call.caller.send(response);
@@ -63,6 +67,16 @@ impl Calls {
         }
         *self.epoch(peer) += 1;
         Activity::Other
+    }
+
+    /// The refusal of a chunk would be queued until the peer's other call ends, and then change the
+    /// term in a step without a message. So it is dropped: a later delivery has the same effect.
+    fn would_depose_later(&self, peer: Id, call: u64, response: &Response) -> bool {
+        let Response::Snapshot(response) = response else { return false };
+        let vote = self.waiting.get(&(peer, call)).and_then(|call| call.chunk_vote);
+        let mut calls = self.waiting.range((peer, 0)..=(peer, u64::MAX));
+        vote.is_some_and(|vote| response.vote > vote)
+            && calls.any(|(_, other)| other.chunk_vote.is_none())
     }
 
     pub fn note_timer(&mut self) {
@@ -74,7 +88,7 @@ impl Calls {
     }
 
     pub fn sends_snapshot(&self) -> bool {
-        self.waiting.values().any(|call| call.is_chunk)
+        self.waiting.values().any(|call| call.chunk_vote.is_some())
     }
 
     pub fn digest(&self) -> u64 {
@@ -103,7 +117,11 @@ impl Client {
         let call = Call {
             caller,
             is_heartbeat: matches!(&request, Request::Append(it) if it.entries.is_empty()),
-            is_chunk: matches!(request, Request::Snapshot(_)),
+            chunk_vote: if let Request::Snapshot(chunk) = &request {
+                Some(chunk.vote)
+            } else {
+                None
+            },
             has_seen_timer: false,
         };
         let round = host.reads.round;
