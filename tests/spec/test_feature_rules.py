@@ -39,6 +39,7 @@ from raft_ref import (
 )
 from spec.monitor.checker import STRICT, RuleChecker
 from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
+from spec.observation.events import UnknownMessage
 from spec.property_forms import Step
 from spec.rules import FEATURE_RULES, RULES, rules_of
 from tests.spec.test_diagnoses import assert_reads_well
@@ -158,6 +159,12 @@ LEGAL: dict[str, History] = {
         [append(term=2, source=1)],
     ),
     "refuses in term 0": (server(0), pre_vote(1), [answer(0, granted=False)]),
+    "ends a transfer at a forwarded request": (
+        *HANDED_OVER,
+        UnknownMessage(2, "Transfer"),
+        ClientRequest("b"),
+        LONGER,
+    ),
     "ignores TimeoutNow": (server(), ORDERED),
     "ignores a PreVote for its term as a follower": (server(), pre_vote(1)),
     "ignores a PreVote": (server(), pre_vote()),

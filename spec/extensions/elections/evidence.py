@@ -98,5 +98,7 @@ def sent_timeout_now(value: bool, step: ElectionStep) -> bool:
         return False
     if any(isinstance(message, TimeoutNow) for message in step.sent):
         return True
+    if isinstance(step.event, UnknownMessage) and step.after.role.transferee is None:
+        return False  # it may be a request that another server has forwarded
     ends = TransferTimeout, QuorumCheck, ElectionTimeout, TransferRequest
     return value and not isinstance(step.event, ends)
