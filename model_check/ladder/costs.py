@@ -27,6 +27,7 @@ from model_check.oracle.consequences.causes import (
     all_causes,
     blamed,
     earlier_harm,
+    effective,
     precursors,
     routine_rules,
     serve_liveness,
@@ -99,6 +100,8 @@ class _Case(Generic[F]):
     fault: RungFault[F]
     guide: Guide
     breaches: Sequence[RuleViolation]
+    suspects: Sequence[RuleViolation]
+    """The breaches that may be to blame."""
     is_of_rung: bool
     follows_harm: bool
     """Whether it is of a rule, a failure or a stall that comes only after a violated property."""
@@ -164,7 +167,11 @@ class _Costs(Generic[F]):
         breaches = [it for it in rule_violations(run.initial, steps, checker) if it not in known]
         is_harm = fault.names[0] in SAFETY and fault.names[0] not in RULES_BY_ID
         is_late = not is_harm and earlier_harm(run.initial, steps, checker) is not None
-        return _Case(fault, guide_of(run, steps), breaches, is_of_rung, is_late)
+        able = effective(breaches, steps)
+        suspects = [it for it in breaches if it in able or it.rule.id == fault.names[0]]
+        if is_harm and serve_liveness(each.rule.id for each in suspects):
+            suspects = breaches
+        return _Case(fault, guide_of(run, steps), breaches, suspects, is_of_rung, is_late)
 
     # --- causes --------------------------------------------------------------------------------
 
@@ -172,9 +179,9 @@ class _Costs(Generic[F]):
         label, routine = case.fault.labels[0], self._routine
         elsewhere = self._precursors.sets.get(label, ())
         # Another rule in the run may be a harmless departure that no rung has met.
-        known = [each for each in case.breaches if each.rule.id in self._of_rungs]
+        known = [each for each in case.suspects if each.rule.id in self._of_rungs]
         rules = blamed(
-            case.name, known or case.breaches, routine, elsewhere, after_harm=case.follows_harm
+            case.name, known or case.suspects, routine, elsewhere, after_harm=case.follows_harm
         )
         if not rules and case.name in SAFETY:  # the rungs have met only rules of liveness
             early = (it for it in precursors(case.breaches, routine) if it in self._of_rungs)

@@ -17,7 +17,13 @@ from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import DEPTHS
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.consequences.causes import Blame, all_causes, blamed, single_causes
+from model_check.oracle.consequences.causes import (
+    Blame,
+    all_causes,
+    blamed,
+    effective,
+    single_causes,
+)
 from model_check.oracle.foreign import failures
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.guided.precursors import Precursors
@@ -30,6 +36,9 @@ from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref import ClientRequest, Restart
+from spec.monitor.run import RuleViolation
+from spec.property_forms import Step
+from spec.rules import RULES_BY_ID
 from tests.ladder.test_costs import breaches
 from tests.ladder.test_ladder import TOY, Copying, rung_named
 from tests.support import in_process
@@ -65,6 +74,13 @@ def test_bugs_that_are_planted_together_stay_apart(other, monkeypatch):
     bugs = "vote-not-persisted", other
     monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 30))
     assert_apart(causes_of(with_bugs(monkeypatch, *bugs), guided("core", 300)), bugs)
+
+
+@pytest.mark.parametrize(("crashing", "count"), [(1, 2), (2, 1)])
+def test_a_message_ahead_of_its_write_is_blamed_only_after_a_crash(crashing, count):
+    rules = RULES_BY_ID["VOTE-REQUEST-DURABLE"], RULES_BY_ID["VOTE-ONCE"]
+    broken = [RuleViolation(1, 1, each, None) for each in rules]
+    assert effective(broken, [None, Step(crashing, None, Restart(), None, ())]) == broken[-count:]
 
 
 def test_a_later_rung_leaves_a_finding_to_an_earlier_rung():

@@ -20,7 +20,7 @@ from model_check.oracle.foreign.signatures import RunSignatures, signatures_in
 from model_check.oracle.guided.judge import Judge
 from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.guided.servers import Checks, M, Servers
-from raft_ref import ClientRequest, NodeState, ReadRequest
+from raft_ref import ClientRequest, NodeState, ReadRequest, Restart
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import MonitoredStep, RuleViolation
 from spec.properties import PROPERTIES
@@ -71,6 +71,20 @@ def signatures_of(finding: Finding, checker: RuleChecker) -> RunSignatures:
     """The signatures of a finding; after `earlier_harm`, those of the cause of that harm."""
     run = finding.run
     return signatures_in(run, checker, earlier_harm(run.initial, [*monitored_steps(run)], checker))
+
+
+def effective(
+    breaches: Sequence[RuleViolation], steps: Sequence[MonitoredStep | None]
+) -> list[RuleViolation]:
+    """The breaches that can explain the end of a run. A message that leaves ahead of its write
+    explains nothing unless its server crashes later."""
+    numbered = enumerate(steps, start=1)
+    crashes = {it.node: at for at, it in numbered if it and isinstance(it.event, Restart)}
+    return [
+        each
+        for each in breaches
+        if not each.rule.id.endswith("-DURABLE") or each.action <= crashes.get(each.node, 0)
+    ]
 
 
 def blamed(
