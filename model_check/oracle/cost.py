@@ -61,6 +61,13 @@ THROWS = "throws an exception"
 _RANKS = {name: rank for rank, name in enumerate(CONSEQUENCES)}
 
 
+def risks_no_data(name: str) -> bool:
+    """Whether this is a rule that a server can break and still be safe. The proof does not need the
+    rules on reported members, but a server with the wrong members counts the wrong quorums."""
+    rule = RULES_BY_ID.get(name)
+    return bool(rule and rule.serves_liveness) and name not in ("MEMBERS-LATEST", "MEMBERS-APPLIED")
+
+
 def rank(name: str) -> int:
     """The place of a violation among the `CONSEQUENCES`; a mere rule comes after all."""
     return _RANKS.get(name, len(_RANKS))
@@ -93,7 +100,7 @@ class Cost:
     @property
     def order(self) -> tuple[int, int]:
         """A key that puts the worst first."""
-        is_safe = all(RULES_BY_ID[each].serves_liveness for each in self.rules)
+        is_safe = all(map(risks_no_data, self.rules))
         return COST_KINDS.index(self.kind), rank(self.violated[0]) if self.violated else is_safe
 
     @property

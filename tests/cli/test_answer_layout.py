@@ -135,3 +135,8 @@ def test_only_a_rule_of_liveness_without_harm_is_safe():
 def test_each_assumption_of_the_proof_has_a_brief_form(features):
     brief = brief_assumptions_for(features, is_asynchronous=True)
     assert len(brief) == len(assumptions_for(features, is_asynchronous=True))
+
+
+def test_wrong_members_are_not_called_safe():
+    names = "MEMBERS-LATEST", "MEMBERS-APPLIED", "TRANSFER-TARGET"
+    assert [severity_of([each]) for each in names] == ["BROKEN RULE", "BROKEN RULE", "safe"]

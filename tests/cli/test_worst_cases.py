@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from model_check.oracle.cost import risks_no_data
 from model_check.present.text.severity import risk_of
 from model_check.present.text.worst_cases import WORST_CASES
 from spec.rules import ALL_RULES
 
 
-def test_exactly_the_rules_of_liveness_have_a_worst_case() -> None:
-    assert WORST_CASES.keys() == {rule.id for rule in ALL_RULES if rule.serves_liveness}
+def test_exactly_the_rules_that_risk_no_data_have_a_worst_case() -> None:
+    assert WORST_CASES.keys() == {rule.id for rule in ALL_RULES if risks_no_data(rule.id)}
 
 
 def test_a_worst_case_is_named_only_if_nothing_does_harm() -> None:

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE, essential, unusual
+from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE, essential
 from model_check.oracle.cost import CONSEQUENCES, DAMAGE, THROWS, Cost
 from model_check.oracle.describe import AnyReplay
 from model_check.oracle.stall import Stall
@@ -91,15 +91,14 @@ class ExplainedRun:
         else:
             parts = [self.harm, f"breaks {rules}" if rules else title]
         needs = self._needs() if severity_of(names, self.harmful) != "safe" else ""
-        # A shortened run may have a restart or a snapshot where something else would do.
-        label = "needs" if self.cost and len(unusual(self.cost.needs)) == 1 else "seen with"
+        # A shortened run may have any of these where something else would do.
         details = "; ".join(filter(None, parts[1:]))
         return AnswerCause(
             severity="EXCEPTION" if self.harm == THROWS else severity_of(names, self.harmful),
             title=title,
-            summary=f"{parts[0]}{needs and f' ({label} {needs})'}: {details}",
+            summary=f"{parts[0]}{needs and f' (seen with {needs})'}: {details}",
             briefer=[details if name == TOTALITY else f"{parts[0]}: {details}"],
-            rows=[*self._rows(), (label, needs), ("harm", self._search())],
+            rows=[*self._rows(), ("seen with", needs), ("harm", self._search())],
             steps=story(self.run, self.breach, self._marks()),
         )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.cost import SAFETY
+from model_check.oracle.cost import SAFETY, risks_no_data
 from model_check.oracle.stall import PROGRESS
 from model_check.present.text.answer import AnswerRow, Severity
 from model_check.present.text.worst_cases import at_worst
@@ -32,8 +32,7 @@ def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity
         return "CRASH"
     if PROGRESS in names:
         return "PROGRESS BUG"
-    rules = (RULES_BY_ID.get(name) for name in names)
-    is_safe = all(it and it.serves_liveness and it.id not in harmful for it in rules)
+    is_safe = all(risks_no_data(name) and name not in harmful for name in names)
     return "safe" if is_safe else "BROKEN RULE"
 
 
@@ -48,7 +47,7 @@ def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
     if all(name in RULES_BY_ID and RULES_BY_ID[name].group == "client" for name in names):
         return "clients may be sent to the wrong server"
     rules = (RULES_BY_ID[name] for name in names if name in RULES_BY_ID)
-    group = next((each.group for each in rules if not each.serves_liveness), "")
+    group = next((each.group for each in rules if not risks_no_data(each.id)), "")
     return f"safety may be at risk: rules of this kind prevent {_PREVENTED.get(group, _LOST)}"
 
 

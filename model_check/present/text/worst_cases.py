@@ -1,4 +1,4 @@
-"""The worst effect of breaking each rule that serves only liveness, if all other rules hold."""
+"""The worst effect of breaking each rule that risks no data, if all other rules hold."""
 
 from __future__ import annotations
 
@@ -8,8 +8,6 @@ _DISRUPTION = "needless elections depose a working leader"
 _NO_LEADER = "no leader is elected"
 
 WORST_CASES: Mapping[str, str] = {
-    "MEMBERS-LATEST": _NO_LEADER,
-    "MEMBERS-APPLIED": _NO_LEADER,
     "CAMPAIGN-MEMBER": _DISRUPTION,
     "VOTE-STRANGER": _NO_LEADER,
     "REMOVED-LEADER": "the removed leader keeps the members from electing another",
