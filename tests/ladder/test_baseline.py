@@ -208,7 +208,7 @@ def test_a_candidate_that_forgets_its_vote_hides_no_follower_that_does(conform, 
 
 
 def test_the_entry_of_a_failure_keeps_only_the_kinds_of_events_that_it_needs():
-    found = signature("Totality", "snapshot", "restart", "lost write", "learner")
+    found = signature("Totality", "snapshot", "restart", "lost write", "single voter")
     assert found.generalized([]).needs == {"snapshot"}
     assert signature("Totality", "restart").generalized([]).needs == {"restart"}
 

@@ -76,10 +76,10 @@ class Signature:
         if rare := unusual(self.needs):
             alike = filter(replace(self.at_any_step, needs=rare).covers, observed)
             return without_background(self.needs.intersection(*(each.needs for each in alike)))
+        if self.violates == TOTALITY and (events := essential(self.needs - OF_ELECTIONS)):
+            return events  # its text and its file say the rest
         if SINGLE_VOTER in self.needs:  # by a change, or from the start
             return without_background(self.needs) - {CHANGE}
-        if self.violates == TOTALITY:  # its text and its file say the rest
-            return essential(self.needs - OF_ELECTIONS) or self.needs
         return self.needs
 
     def _common_step(self, similar: Collection[Signature]) -> frozenset[tuple[str, str]]:
