@@ -13,6 +13,7 @@ from spec.monitor.profiles import PROFILES, Profile
 BUILT_IN = *FALLBACKS, *(it for each in PROFILES.values() for it in each.departures)
 
 _LATE_COMMIT = "committing late, after a change of term or role"
+_LATE_READ = "finishing a read by the term and voters of its start"
 _OLD_TERM = "replies that carry an old term"
 _OLD_VOTE = "keeping a vote into a new term"
 _LOSER = "a defeated candidate clearing its vote"
@@ -36,6 +37,8 @@ ALLOWED: Mapping[str, str] = {
     "commits-what-was-claimed-earlier": _LATE_COMMIT,
     "commits-what-was-confirmed-earlier": _LATE_COMMIT,
     "commits-what-was-counted-earlier": _LATE_COMMIT,
+    "confirms-a-read-after-its-term": _LATE_READ,
+    "confirms-a-read-as-it-began": _LATE_READ,
     "counts-a-late-pre-vote": "counting late pre-votes",
     "empty-request-truncates": "truncating the log on a heartbeat",
     "follower-sends-its-snapshot": "followers sending snapshots",
@@ -46,6 +49,8 @@ ALLOWED: Mapping[str, str] = {
     "keeps-a-claimed-commit-index": "keeping leaderCommit for use as leader",
     "keeps-an-old-vote": _OLD_VOTE,
     "keeps-an-old-vote-while-refusing": _OLD_VOTE,
+    "keeps-the-index-of-a-read": _LATE_READ,
+    "learns-the-leader-from-a-rejection": "learning the leader from a rejection",
     "loser-clears-its-vote": _LOSER,
     "loser-forgets-its-vote": _LOSER,
     "moves-its-vote-to-the-leader": _LEADER_AS_VOTE,
