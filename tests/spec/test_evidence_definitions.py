@@ -122,6 +122,7 @@ def _(s, old):
     if any(getattr(s.old.state.role, "transferee", None) in half for half in last.halves):
         removed = False
     ends = s.on in ("TransferTimeout", "QuorumCheck", "ElectionTimeout", "TransferRequest")
+    ends |= s.on == "UnknownMessage" and getattr(s.new.state.role, "transferee", None) is None
     return s.new.leads and not removed and bool(s.out("TimeoutNow") or (old and not ends))
 
 
