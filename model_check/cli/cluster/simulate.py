@@ -33,13 +33,13 @@ def run_simulations(
 def _simulated(series: Series, jobs: int) -> Total:
     """Simulate the runs, with progress if standard error is a terminal."""
     total = Total()
-    with live_status("simulating") as update:
-        try:
+    try:
+        with live_status("simulating") as update:
             for each in run_and_judge_all(series, jobs):
                 total.add(each)
                 update(f"{total.runs:,} of {series.runs:,} runs")
-        except KeyboardInterrupt:
-            total.is_interrupted = True
+    except KeyboardInterrupt:
+        total.is_interrupted = True
     return total
 
 
