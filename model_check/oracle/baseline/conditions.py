@@ -10,7 +10,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
 from model_check.oracle.situations import Stance, situation_of
+from model_check.oracle.stall import PROGRESS
 from raft_ref import (
+    InstallSnapshot,
     Leader,
     Message,
     ReadRequest,
@@ -56,6 +58,13 @@ OF_ELECTIONS = frozenset(
     }
 )
 """Shortcuts to a new leader, which shortened runs tend to keep."""
+COUNTING = frozenset(
+    {
+        *("ELECT-QUORUM", "PREVOTE-QUORUM", "COMMIT-QUORUM", "QUORUM-CHECK"),
+        *("READ-CONFIRMED", "READ-REPLY", PROGRESS),
+    }
+)
+"""These depend on who counts in a quorum, so learners and joint configurations tell bugs apart."""
 
 
 def unusual(conditions: Iterable[str]) -> frozenset[str]:
@@ -67,6 +76,16 @@ def without_background(conditions: frozenset[str]) -> frozenset[str]:
     """The `unusual` conditions and those on reads and voters, without the way to them: a run may
     get there by a snapshot, a transfer or a restart, or by none."""
     return unusual(conditions) | conditions & {READ, FOLLOWER_READ, CHANGE, SINGLE_VOTER}
+
+
+def without_variations(conditions: frozenset[str], name: str) -> frozenset[str]:
+    """The kinds of requests and faults, without the form that these took in a run that violates
+    ``name``. Shortening leaves moves out, but never varies them."""
+    kept = {RESTART, COMPACTION, TRUNCATION, TRANSFER, READ, FOLLOWER_READ, CHANGE}
+    kept.update(each for each in conditions if each.startswith(DUPLICATE))
+    if name in COUNTING:
+        kept |= {JOINT, LEARNER}
+    return conditions & kept or conditions
 
 
 def essential(conditions: frozenset[str]) -> frozenset[str]:
@@ -116,7 +135,9 @@ def _of_event(step: MonitoredStep) -> Iterator[str]:
 
 def _of_log(step: MonitoredStep) -> Iterator[str]:
     old, new = step.before.log, step.after.log
-    if new.snapshot_index > old.snapshot_index:
+    # A library may send a snapshot without compacting its log.
+    sent = {type(each.message) for each in step.outputs if isinstance(each, Send)}
+    if new.snapshot_index > old.snapshot_index or InstallSnapshot in sent:
         yield COMPACTION
     elif isinstance(step.event, Receive) and new.term_at(old.last_index) != old.last_term:
         yield TRUNCATION

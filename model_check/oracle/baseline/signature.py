@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import TypeAlias
 
 from model_check.kernel.monitor import TOTALITY
@@ -16,12 +17,14 @@ from model_check.oracle.baseline.conditions import (
     essential,
     unusual,
     without_background,
+    without_variations,
 )
 
 ENOUGH = 12
 """A kind of step counts as a condition once violations with this many histories all had it."""
-MOST_VALUES = 3
+MOST_VALUES = 2
 """A violation that occurs in more roles, or on more kinds of events, is taken to occur in any."""
+_BACKGROUND = frozenset({"WriteCompleted", "ApplyTurn"})
 
 
 @dataclass(frozen=True)
@@ -66,13 +69,18 @@ class Signature:
         """A wider signature, which covers what probably has the same cause."""
         return Signature(self.violates, needs=essential(self.needs))
 
-    def generalized(self, observed: Collection[Signature]) -> Signature:
+    def generalized(
+        self, *searches: Collection[Signature], others: Iterable[Signature] = ()
+    ) -> Signature:
         """The signature of a shortened run as an entry of a baseline: without the conditions that
-        it has by chance, as far as the other ``observed`` violations tell."""
-        wider = replace(self.at_any_step, needs=self._lasting_needs(observed))
+        it has by chance, as far as the violations of independent ``searches`` and ``others``
+        tell."""
+        observed = [*chain(others, *searches)]
+        needs = self._lasting_needs(observed) or self._confirmed_needs(searches)
+        wider = replace(self.at_any_step, needs=needs)
         return replace(wider, step=self._common_step([self, *filter(wider.covers, observed)]))
 
-    def _lasting_needs(self, observed: Collection[Signature]) -> frozenset[str]:
+    def _lasting_needs(self, observed: Collection[Signature]) -> frozenset[str] | None:
         if rare := unusual(self.needs):
             alike = filter(replace(self.at_any_step, needs=rare).covers, observed)
             return without_background(self.needs.intersection(*(each.needs for each in alike)))
@@ -80,7 +88,14 @@ class Signature:
             return events  # its text and its file say the rest
         if SINGLE_VOTER in self.needs:  # by a change, or from the start
             return without_background(self.needs) - {CHANGE}
-        return self.needs
+        return None
+
+    def _confirmed_needs(self, searches: Iterable[Collection[Signature]]) -> frozenset[str]:
+        """The runs of a search extend each other, so they share conditions by descent. A finding
+        of no search is that of a fixed run, which recurs as it is."""
+        wider = replace(self.at_any_step, needs=without_variations(self.needs, self.violates))
+        is_rare = sum(any(map(wider.covers, each)) for each in searches) == 1
+        return wider.needs if is_rare else self.needs
 
     def _common_step(self, similar: Collection[Signature]) -> frozenset[tuple[str, str]]:
         most = {"role": MOST_VALUES, "event": MOST_VALUES}
@@ -90,7 +105,8 @@ class Signature:
             most = {}  # the entry is narrow already, and few steps are known
         elif essential(self.needs):
             del most["event"]  # it may be a write that is completed, or the step before it
-        if set[str]().union(*(each.values("event") for each in similar)) > {"WriteCompleted"}:
+        events = set[str]().union(*(each.values("event") for each in similar))
+        if len(events) > 1 and events & _BACKGROUND:
             # It shows whenever an output leaves, which may be at any step.
             most = {"role": 1, "voters": most.get("voters", 0)}
         step: set[tuple[str, str]] = set()
