@@ -47,6 +47,7 @@ from model_check.cli.output import STARTING, live_progress, live_status, require
 from model_check.cli.saving import prepare_saving, save_findings
 from model_check.cli.sinks import Sinks
 from model_check.cli.verbose import verbose_option
+from model_check.drive.baseline.signature import Baseline
 from model_check.kernel.deadline import enforced
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
@@ -57,7 +58,6 @@ from model_check.ladder.report import foreign_ladder_report
 from model_check.ladder.text import text_of_foreign_ladder
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.learn.exploration import Conformance, conform

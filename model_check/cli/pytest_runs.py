@@ -29,7 +29,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.baseline.file import read_baseline
+from model_check.oracle.baseline_file import read_baseline
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.foreign.fallbacks import accusation_in
 from model_check.oracle.libraries.catalogue import arguments_of, libraries

@@ -407,5 +407,33 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.raft.mutants.controls": "model_check.raft.mutants.log_controls",
     # --- after fe6c759 ---
-    "model_check.oracle.guided.situations": "model_check.oracle.situations",
+    "model_check.oracle.guided.servers": "model_check.drive.servers",
+    "model_check.oracle.guided.core": "model_check.drive.core",
+    "model_check.oracle.guided.run": "model_check.drive.run",
+    "model_check.oracle.guided.judge": "model_check.drive.judge",
+    "model_check.oracle.guided.details": "model_check.drive.details",
+    "model_check.oracle.guided.rarity": "model_check.drive.rarity",
+    "model_check.oracle.guided.shortening": "model_check.drive.shorten",
+    "model_check.oracle.guided.retaking": "model_check.drive.retaking",
+    "model_check.oracle.guided.goals": "model_check.drive.healing.goals",
+    "model_check.oracle.guided.healing": "model_check.drive.healing.phase",
+    "model_check.oracle.guided.healed": "model_check.drive.healing.healed",
+    "model_check.oracle.guided.environment": "model_check.drive.choosers.environment",
+    "model_check.oracle.guided.rates": "model_check.drive.choosers.rates",
+    "model_check.oracle.guided.requests": "model_check.drive.choosers.requests",
+    "model_check.oracle.guided.search": "model_check.drive.guided.search",
+    "model_check.oracle.guided.survey": "model_check.drive.guided.survey",
+    "model_check.oracle.guided.precursors": "model_check.drive.guided.precursors",
+    "model_check.oracle.stall": "model_check.drive.stall",
+    "model_check.oracle.cost": "model_check.drive.cost",
+    "model_check.oracle.consequences": "model_check.drive.consequences",
+    "model_check.oracle.adapter.configurations": (
+        "model_check.drive.configurations: last_members is_requestable change_towards"
+    ),
+    "model_check.oracle.guided.situations": "model_check.drive.situations",
+    "model_check.oracle.guided.replay": "model_check.drive.healing.replay: replay_healed",
+    "model_check.oracle.foreign.failures": (
+        "model_check.drive.failures: MOST_KINDS MOST_WASTE TOO_MANY is_failure is_known"
+    ),
+    "model_check.oracle.setup": "model_check.drive.configurations: voters_at_start",
 }

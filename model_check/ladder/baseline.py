@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 
+from model_check.drive.baseline.signature import Baseline, Signature, covering, widest
+from model_check.drive.cost import Cost
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.variants import other_variants
 from model_check.ladder.verdict import Climb
-from model_check.oracle.baseline.file import NewEntry
-from model_check.oracle.baseline.signature import Baseline, Signature, covering, widest
-from model_check.oracle.consequences.causes import signatures_of
-from model_check.oracle.cost import Cost
+from model_check.oracle.baseline_file import NewEntry
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult
+from model_check.oracle.foreign.signatures import signatures_of
 from spec.rules import RULES_BY_ID
 
 

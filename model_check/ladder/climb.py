@@ -20,6 +20,7 @@ from tempfile import TemporaryDirectory
 from threading import Thread
 from typing import Any, Generic
 
+from model_check.drive.failures import is_known
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline, OutOfTime, enforced
 from model_check.kernel.explore import COMPILING
 from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interrupts_to_the_parent
@@ -28,7 +29,6 @@ from model_check.ladder.reference import missed_situations
 from model_check.ladder.rungs import Depth, Rung
 from model_check.ladder.subject import F, RungResult, Subject
 from model_check.ladder.verdict import Climb
-from model_check.oracle.foreign.failures import is_known
 
 POLL = 0.2
 """Seconds between two looks at the compiler."""

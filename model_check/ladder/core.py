@@ -6,6 +6,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Self, cast
 
+from model_check.drive.consequences.guides import ClusterShape
+from model_check.drive.core import CoreServers, Swarm, bounds_with, events_with
+from model_check.drive.run import Run
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
@@ -16,9 +19,6 @@ from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
-from model_check.oracle.consequences.guides import ClusterShape
-from model_check.oracle.guided.core import CoreServers, Swarm, bounds_with, events_with
-from model_check.oracle.guided.run import Run
 from model_check.oracle.setup import foreign_milestones
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import CheckResult, Setup, check

@@ -11,6 +11,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Self
 
+from model_check.drive.baseline.signature import Signature, covering
+from model_check.drive.consequences.guides import ClusterShape, shape_of
+from model_check.drive.guided.variants import VariantRun
+from model_check.drive.run import Run
+from model_check.drive.shorten import shortened_within
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
@@ -21,17 +26,12 @@ from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subje
 from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
-from model_check.oracle.baseline.signature import Signature, covering
-from model_check.oracle.consequences.causes import signatures_of
-from model_check.oracle.consequences.guides import ClusterShape, shape_of
 from model_check.oracle.coverage import NO_COMMIT, shortfalls
 from model_check.oracle.foreign.fallbacks import first_breach, is_cleared
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, monitored_steps
 from model_check.oracle.foreign.reader import StepReader
+from model_check.oracle.foreign.signatures import signatures_of
 from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.shortening import shortened_within
-from model_check.oracle.guided.variants import VariantRun
 from model_check.oracle.learn.exploration import NEEDED, Conformance, conform
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import Plan

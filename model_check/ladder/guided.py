@@ -7,16 +7,16 @@ from dataclasses import replace
 from functools import partial
 from typing import Generic
 
+from model_check.drive.failures import TOO_MANY, is_known
+from model_check.drive.guided.search import GuidedSearch, Reach
+from model_check.drive.guided.survey import Survey
+from model_check.drive.run import Run
+from model_check.drive.servers import M, Servers
+from model_check.drive.shorten import shortened_within
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
-from model_check.oracle.foreign.failures import TOO_MANY, is_known
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.search import GuidedSearch, Reach
-from model_check.oracle.guided.servers import M, Servers
-from model_check.oracle.guided.shortening import shortened_within
-from model_check.oracle.guided.survey import Survey
 from spec.rules import RULES_BY_ID
 
 RESERVE, RESERVED_SHARE = 5.0, 0.1

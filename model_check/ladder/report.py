@@ -9,13 +9,13 @@ from typing import Literal, TypeVar
 
 import msgspec
 
+from model_check.drive.cost import Cost, CostKind
 from model_check.kernel.explore import Exploration, Verdict
 from model_check.ladder.detection import Detection
 from model_check.ladder.rungs import Depth
 from model_check.ladder.subject import F, RungResult
 from model_check.ladder.text import CORE_VERDICTS, milestone_names, notes_on_ladder
 from model_check.ladder.verdict import Climb
-from model_check.oracle.cost import Cost, CostKind
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.play.campaign import Campaign

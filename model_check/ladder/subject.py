@@ -9,21 +9,21 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any, Generic, NamedTuple, Self, TypeVar
 
+from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE
+from model_check.drive.baseline.signature import Baseline, Signature, covering
+from model_check.drive.consequences.guides import ClusterShape
+from model_check.drive.cost import Cost
+from model_check.drive.failures import is_known
+from model_check.drive.guided.search import Reach
+from model_check.drive.guided.variants import VariantRun
+from model_check.drive.run import Run
+from model_check.drive.servers import Servers
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.claims import FindingClaims
 from model_check.ladder.rungs import Rung, SubjectKind
-from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE
-from model_check.oracle.baseline.signature import Baseline, Signature, covering
-from model_check.oracle.consequences.guides import ClusterShape
-from model_check.oracle.cost import Cost
-from model_check.oracle.foreign.failures import is_known
 from model_check.oracle.foreign.signatures import RunSignatures
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.search import Reach
-from model_check.oracle.guided.servers import Servers
-from model_check.oracle.guided.variants import VariantRun
 from model_check.oracle.play.campaign import Campaign
 from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS

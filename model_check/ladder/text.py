@@ -10,6 +10,8 @@ from operator import attrgetter
 
 from rich.table import Table
 
+from model_check.drive.baseline.conditions import essential
+from model_check.drive.cost import Cost
 from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.detection import KNOWN_BUGS, detection
@@ -19,8 +21,6 @@ from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, RungResult, Subject
 from model_check.ladder.verdict import Climb, duration_text
-from model_check.oracle.baseline.conditions import essential
-from model_check.oracle.cost import Cost
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
 from model_check.oracle.setup import judged_vacuously

@@ -8,15 +8,15 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Generic, Literal
 
+from model_check.drive.cost import Cost
+from model_check.drive.healing.healed import Healed
+from model_check.drive.situations import Situation
 from model_check.ladder.detection import Detection, detection
 from model_check.ladder.plan import cost, ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
 from model_check.oracle.adapter.declarations import EVENT_TYPES
-from model_check.oracle.cost import Cost
 from model_check.oracle.coverage import NO_COMMIT, NO_LEADER
-from model_check.oracle.guided.healed import Healed
-from model_check.oracle.situations import Situation
 from model_check.raft.bounds import ASYNC_DISK
 from raft_ref import Compact
 from raft_ref.disk import WriteCompleted

@@ -32,13 +32,12 @@ explored again, beyond the bounds, with the timeouts, requests and restarts of a
 breaking the same rule violates a property.
 
 **Without exhaustive exploration**, `play` takes runs of the core on the implementation, and
-`guided` takes random runs that follow what the implementation does. Both check every step. So does
-`stateful`, in which hypothesis chooses the runs. `consequences` leads such runs on from a broken
-rule to a violated property, and `cost` says what that means to a user. A `baseline` recognizes
-known findings. `libraries` builds the adapters that are shipped for real libraries, and `skeletons`
+`guided` lets the searches of `model_check.drive` run on it. Both check every step. So does
+`stateful`, in which hypothesis chooses the runs. A `baseline_file` lists known findings.
+`libraries` builds the adapters that are shipped for real libraries, and `skeletons`
 has those from which users start.
 
 Read `setup`, then the packages `adapter`, `foreign`, `learn` and `play`, whose docstrings give the
-order of their modules. `coverage` decides whether finding nothing means anything, `stall` is the
-finding that progress has stopped, and `describe` turns runs into text.
+order of their modules. `coverage` decides whether finding nothing means anything, and `describe`
+turns runs into text.
 """

@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
+from model_check.drive.baseline.signature import Baseline
+from model_check.drive.configurations import voters_at_start
+from model_check.drive.stall import Stall
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.configurations import last_members
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import HealPart, NetworkPart, Schedule
-from model_check.oracle.baseline.signature import Baseline
-from model_check.oracle.stall import Stall
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS, settings_for
 from model_check.raft.vacuity import unexercised
-from raft_ref import NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.describe import DISCARDED
 from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
@@ -117,12 +116,6 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
         actions=tuple(moment.action for moment in run.moments[: stall.begins if stall else None]),
         heal=HealPart(without=tuple(sorted(stall.down))) if stall else None,
     )
-
-
-def voters_at_start(initial: Sequence[NodeState]) -> int | None:
-    """The number of voters in these initial states; None if all servers vote."""
-    voters = len(last_members(initial[0].log).voters)
-    return voters if 0 < voters < len(initial) else None
 
 
 def foreign_milestones(features: Collection[str], *, has_disk: bool) -> tuple[RaftMilestone, ...]:

@@ -9,9 +9,9 @@ from textwrap import fill
 from typing import NamedTuple
 
 import raft_ref
+from model_check.drive.stall import Stall
 from model_check.kernel.actions import Occur
 from model_check.kernel.monitor import Violation
-from model_check.oracle.stall import Stall
 from model_check.raft.check import RaftReplay, Setup
 from raft_ref.disk import WriteCompleted
 from raft_ref.files.text import printable
@@ -26,7 +26,7 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
     imports = [f"from raft_ref import {names}"] if names else []
     function, call = "kernel.counterexample import replay", "replay(setup.system(), actions)"
     if stall is not None:
-        function = "oracle.guided.replay import replay_healed"
+        function = "drive.healing.replay import replay_healed"
         call = f"replay_healed(setup, actions, down={sorted(stall.down)})"
     if any(isinstance(action, Occur) and action.event == WriteCompleted() for action in actions):
         imports.append("from raft_ref.disk import WriteCompleted")

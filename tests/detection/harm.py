@@ -21,16 +21,16 @@ from typing import NoReturn
 
 import msgspec
 
+from model_check.drive.choosers.environment import Environment
+from model_check.drive.choosers.rates import draw_rates
+from model_check.drive.choosers.requests import KINDS, random_event
+from model_check.drive.core import CoreServers, Swarm
+from model_check.drive.rarity import Rarity
+from model_check.drive.run import Run, RunMove
+from model_check.drive.servers import Stepped
 from model_check.kernel.counterexample import replay
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
-from model_check.oracle.guided.core import CoreServers, Swarm
-from model_check.oracle.guided.environment import Environment
-from model_check.oracle.guided.rarity import Rarity
-from model_check.oracle.guided.rates import draw_rates
-from model_check.oracle.guided.requests import KINDS, random_event
-from model_check.oracle.guided.run import Run, RunMove
-from model_check.oracle.guided.servers import Stepped
 from model_check.raft.bounds import ASYNC_DISK, OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS

@@ -7,11 +7,11 @@ from dataclasses import replace
 import pytest
 
 from model_check.cli.main import run
+from model_check.drive.baseline.conditions import COUNTING
+from model_check.drive.baseline.signature import ENOUGH, Signature
+from model_check.drive.consequences.culprits import Culprits
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.baseline.conditions import COUNTING
-from model_check.oracle.baseline.file import NewEntry, extend_baseline, read_baseline
-from model_check.oracle.baseline.signature import ENOUGH, Signature
-from model_check.oracle.consequences.culprits import Culprits
+from model_check.oracle.baseline_file import NewEntry, extend_baseline, read_baseline
 from model_check.oracle.foreign.failures import failure_label
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref.files.errors import InputError

@@ -18,6 +18,7 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.cli.options.values import DurationOption
+from model_check.drive.guided.search import Reach
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.engine.prepared import prepare
 from model_check.ladder.climb import Workers, climb
@@ -30,7 +31,6 @@ from model_check.ladder.rungs import DEPTHS, Rung, SubjectKind
 from model_check.ladder.subject import RungFault, RungResult, Subject
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.guided.search import Reach
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.own_core import CORE_FUNCTIONS, mutant_named

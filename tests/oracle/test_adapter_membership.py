@@ -12,20 +12,16 @@ from typing import Any
 
 import pytest
 
+from model_check.drive.configurations import change_towards, is_requestable, random_members
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.configurations import (
-    change_towards,
-    is_requestable,
-    require_initial_voters,
-)
+from model_check.oracle.adapter.configurations import require_initial_voters
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
 from model_check.oracle.learn.replay import replay_schedule
 from model_check.oracle.learn.table import Table
-from model_check.oracle.play.generators.membership import random_members
 from model_check.oracle.schedules.episodes import play_random_schedules
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import schedule_text

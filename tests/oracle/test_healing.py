@@ -12,6 +12,11 @@ import msgspec
 import pytest
 
 from model_check.cli.main import run as command
+from model_check.drive.guided.search import GuidedSearch
+from model_check.drive.healing import goals
+from model_check.drive.healing.phase import PERIODS, TURNS_FAIL, heal, lacking, stalled
+from model_check.drive.run import Run, RunMove
+from model_check.drive.shorten import shortened
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.features import ALL_FEATURES
@@ -19,13 +24,8 @@ from model_check.ladder.plan import RUNGS
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
-from model_check.oracle.guided import goals
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
-from model_check.oracle.guided.healing import PERIODS, TURNS_FAIL, heal, lacking, stalled
 from model_check.oracle.guided.replay import replay_healed_schedule
-from model_check.oracle.guided.run import Run, RunMove
-from model_check.oracle.guided.search import GuidedSearch
-from model_check.oracle.guided.shortening import shortened
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.oracle.setup import ForeignSetup, schedule_of

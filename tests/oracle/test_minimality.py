@@ -8,17 +8,17 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.drive import shorten as shortening
+from model_check.drive.guided.search import GuidedSearch
+from model_check.drive.healing.phase import heal
+from model_check.drive.retaking import Retaking
+from model_check.drive.run import Run
+from model_check.drive.shorten import shortened_within
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.shortening import in_sweeps, omitting, shorten
-from model_check.oracle.guided import shortening
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
-from model_check.oracle.guided.healing import heal
 from model_check.oracle.guided.replay import replay_healed_schedule
-from model_check.oracle.guided.retaking import Retaking
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.search import GuidedSearch
-from model_check.oracle.guided.shortening import shortened_within
 from model_check.oracle.play import campaign
 from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.player import Player

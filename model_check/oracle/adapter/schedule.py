@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from model_check.drive.configurations import is_requestable
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
-from model_check.oracle.adapter.configurations import is_requestable
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, foreign_message
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.events import (

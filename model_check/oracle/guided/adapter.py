@@ -8,6 +8,8 @@ from dataclasses import replace
 from functools import partial
 from typing import cast
 
+from model_check.drive.run import Run
+from model_check.drive.servers import Checks, Servers, Stepped
 from model_check.kernel.actions import Action
 from model_check.oracle.adapter import core as core_adapter
 from model_check.oracle.adapter.cluster import StepFailed
@@ -17,6 +19,7 @@ from model_check.oracle.adapter.observed import (
     ForeignEvent,
     ForeignReplay,
     ObservedState,
+    allows_sole_voter,
     observed_event,
 )
 from model_check.oracle.adapter.process import AdapterFailed
@@ -29,8 +32,6 @@ from model_check.oracle.foreign.finding import Finding, first_rule_violation
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep, monitored_step, outcome_of
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.servers import Checks, Servers, Stepped
 from model_check.oracle.guided.shortcuts import Shortcuts
 from model_check.oracle.play.player import Player
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
@@ -212,6 +213,9 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def arrival(self, message: ForeignMessage) -> ObservedEvent:
         return observed_event(Arrival(message))
+
+    def allows_sole_voter(self, state: NodeState) -> bool:
+        return allows_sole_voter(state)
 
     def backlog(self, state: NodeState) -> int:
         return cast(ObservedState, state).backlog

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeAlias
 
+from model_check.drive.failures import is_known
 from model_check.kernel.counterexample import replay, replayed
 from model_check.kernel.deadline import REPLAY_GRACE
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
@@ -16,7 +17,7 @@ from model_check.kernel.means import FASTEST, EngineName, Means, explore_system
 from model_check.oracle.adapter.declarations import StateField
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, describe_undelivered
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
-from model_check.oracle.foreign.failures import failure_label, is_known
+from model_check.oracle.foreign.failures import failure_label
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
 from model_check.oracle.foreign.result import ForeignResult
 from model_check.oracle.foreign.servers import ForeignSystem, foreign_system

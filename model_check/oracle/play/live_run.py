@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import cast
 
+from model_check.drive.baseline.monitor import BaselineMonitor
+from model_check.drive.baseline.signature import Baseline
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.oracle.adapter.observed import (
@@ -17,8 +19,6 @@ from model_check.oracle.adapter.observed import (
     leaving,
 )
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
-from model_check.oracle.baseline.monitor import BaselineMonitor
-from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor

@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from model_check.drive.baseline.signature import Baseline
 from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import ForeignAction
-from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.failures import waste_of

@@ -12,8 +12,8 @@ from contextlib import closing
 from dataclasses import replace
 from typing import NamedTuple
 
+from model_check.drive.failures import MOST_WASTE, TOO_MANY, is_known
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.foreign.failures import MOST_WASTE, TOO_MANY, is_known
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.play.campaign import (

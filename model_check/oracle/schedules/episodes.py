@@ -14,13 +14,13 @@ from itertools import permutations, product
 from random import Random
 from typing import NamedTuple
 
+from model_check.drive.configurations import random_members
+from model_check.drive.failures import is_known
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.shortening import by_halves, omitting, shorten
 from model_check.oracle.adapter.declarations import EVENT_TYPES
 from model_check.oracle.coverage import Coverage
-from model_check.oracle.foreign.failures import is_known
 from model_check.oracle.foreign.finding import Finding
-from model_check.oracle.play.generators.membership import random_members
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.shortening import minimal_finding
 from model_check.oracle.schedules.interpreter import play_on

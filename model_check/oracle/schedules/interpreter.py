@@ -11,6 +11,7 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
+from model_check.drive.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
@@ -37,7 +38,6 @@ from model_check.oracle.schedules.steps import (
     TextSchedule,
 )
 from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.stall import Stall
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from raft_ref import (
     ApplyTurn,

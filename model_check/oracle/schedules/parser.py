@@ -6,7 +6,7 @@ import json
 import re
 from functools import partial
 
-from model_check.oracle.adapter.configurations import is_requestable
+from model_check.drive.configurations import is_requestable
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
     APPLIES,

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
-from model_check.oracle.adapter.configurations import change_towards
+from model_check.drive.configurations import change_towards
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.wire.messages import ForeignMessage

@@ -13,6 +13,8 @@ from dataclasses import replace
 from itertools import groupby
 from typing import cast
 
+from model_check.drive.configurations import voters_at_start
+from model_check.drive.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import Arrival, ForeignReplay, ObservedState
 from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart
@@ -27,8 +29,7 @@ from model_check.oracle.schedules.steps import (
     MessageStep,
     fields_of,
 )
-from model_check.oracle.setup import ForeignSetup, voters_at_start
-from model_check.oracle.stall import Stall
+from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup

@@ -13,9 +13,9 @@ from functools import partial
 from itertools import chain
 from typing import Literal, TypeAlias
 
+from model_check.drive.configurations import last_members
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
-from model_check.oracle.adapter.configurations import last_members
 from model_check.oracle.adapter.declarations import EVENT_TYPES
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed

@@ -6,11 +6,11 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, NamedTuple, cast
 
-from model_check.oracle.adapter.configurations import change_towards, last_members
+from model_check.drive.configurations import change_towards, last_members
+from model_check.drive.run import Run, RunMove, Sending
+from model_check.drive.servers import Servers
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import AnyReplay
-from model_check.oracle.guided.run import Run, RunMove, Sending
-from model_check.oracle.guided.servers import Servers
 from model_check.oracle.stateful.failure import add_evidence, failure_of
 from model_check.raft.strategies.cluster import CheckedCluster, NumberedMessage
 from raft_ref import ChangeRequest, Leader, Members, NodeId, NodeState

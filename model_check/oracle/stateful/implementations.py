@@ -11,15 +11,15 @@ from dataclasses import dataclass, fields, replace
 from functools import cached_property
 from typing import Any
 
+from model_check.drive.core import CoreServers, Swarm
+from model_check.drive.run import Run
+from model_check.drive.servers import Servers
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import AnyReplay
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
-from model_check.oracle.guided.core import CoreServers, Swarm
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.servers import Servers
 from model_check.oracle.setup import ForeignSetup, unjudged
 from model_check.oracle.stateful.cluster import RunCluster, Source
 from model_check.oracle.stateful.failure import add_evidence

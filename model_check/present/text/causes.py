@@ -6,11 +6,11 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
+from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE, essential
+from model_check.drive.cost import CONSEQUENCES, DAMAGE, THROWS, Cost
+from model_check.drive.stall import Stall
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE, essential
-from model_check.oracle.cost import CONSEQUENCES, DAMAGE, THROWS, Cost
 from model_check.oracle.describe import AnyReplay
-from model_check.oracle.stall import Stall
 from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.crashes import brief_crash_line, crash_line, harm_of_failure
 from model_check.present.text.severity import risk_of, rule_row, severity_of

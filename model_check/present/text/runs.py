@@ -10,6 +10,7 @@ from typing import Literal, NamedTuple, TypeAlias
 from rich.table import Table
 from rich.text import Text
 
+from model_check.drive.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.describe import (
     AnyMessage,
@@ -20,7 +21,6 @@ from model_check.oracle.describe import (
     describe_message,
     describe_outputs,
 )
-from model_check.oracle.stall import Stall
 from model_check.oracle.state_changes import changes
 from raft_ref.files.text import abridged
 

@@ -10,8 +10,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from model_check.drive.cost import DAMAGE
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.cost import DAMAGE
 from model_check.oracle.describe import (
     AnyMessage,
     AnyMoment,

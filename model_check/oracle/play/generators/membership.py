@@ -8,15 +8,15 @@ configuration. Then servers restart, compact, read and stand for election, membe
 from __future__ import annotations
 
 import random
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 
-from model_check.oracle.adapter.configurations import change_towards, last_members
+from model_check.drive.configurations import change_towards, last_members, random_members
 from model_check.oracle.play.generators.partitions import PartitionedRun
 from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction, extension_events
-from raft_ref import ChangeRequest, Compact, Members, NodeId, Restart
+from raft_ref import ChangeRequest, Compact, NodeId, Restart
 from raft_ref.features import MEMBERSHIP
 
 
@@ -28,14 +28,6 @@ def membership_runs(
     bounds = with_features(Bounds(servers=servers, voters=voters, max_term=99, max_rounds=99), used)
     while True:
         yield _MembershipRun(bounds, chance).generate()
-
-
-def random_members(servers: Sequence[NodeId], chance: random.Random, fewest: int = 1) -> Members:
-    """Some of ``servers`` as voters, rarely one alone, and some of the others as learners."""
-    least = min(fewest if chance.random() < 0.3 else 2, len(servers))
-    voters = frozenset(chance.sample(servers, chance.randint(least, len(servers))))
-    learners = (each for each in servers if each not in voters and chance.random() < 0.5)
-    return Members(voters, learners=frozenset(learners))
 
 
 class _MembershipRun(PartitionedRun):
