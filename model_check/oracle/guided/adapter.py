@@ -1,4 +1,4 @@
-"""The servers behind an adapter, for guided runs."""
+"""The servers behind an adapter, for single runs."""
 
 from __future__ import annotations
 
@@ -11,35 +11,40 @@ from typing import cast
 from model_check.drive.run import Run
 from model_check.drive.servers import Checks, Servers, Stepped
 from model_check.kernel.actions import Action
+from model_check.kernel.node import Outcome
 from model_check.oracle.adapter import core as core_adapter
 from model_check.oracle.adapter.cluster import StepFailed
 from model_check.oracle.adapter.declarations import EVENT_TYPES
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
+    ForeignOutcome,
     ForeignReplay,
     ObservedState,
     allows_sole_voter,
     observed_event,
 )
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.replies import EventReply, InitOk
+from model_check.oracle.adapter.replies import EventReply, InitOk, ResetOk
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.adapter.states import ReadProgress
+from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.failures import failure_label, waste_of
-from model_check.oracle.foreign.finding import Finding, first_rule_violation
+from model_check.oracle.foreign.finding import Finding, finding_in, first_rule_violation
+from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
 from model_check.oracle.foreign.reader import StepReader
+from model_check.oracle.foreign.recheck import recheck
 from model_check.oracle.foreign.step import ForeignStep, monitored_step, outcome_of
 from model_check.oracle.guided.shortcuts import Shortcuts
-from model_check.oracle.play.player import Player
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import NodeId, NodeState
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.monitor.profiles import ProfileError
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
 from spec.properties import PROPERTY_NAMES
@@ -54,7 +59,7 @@ def provided_events(init: InitOk) -> frozenset[type]:
 
 
 def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
-    """The violation of ``run``, as a `Player` finds and confirms it on new processes.
+    """The violation of ``run``, as `recheck` finds it on a new process, and another repeats it.
 
     Raises:
         AdapterFailed: if it does not.
@@ -63,21 +68,23 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     # In a shortened run, something else may be violated first.
     space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
     baseline = setup.baseline if name in RULES_BY_ID else ()
-    with closing(Player(setup.adapter, space, setup.profile, baseline=baseline)) as player:
-        # A guided run does not keep the outcomes of its steps, which a confirmation compares.
-        played = player.take(each.action for each in run.moves)
-        finding = played.finding
-        if run.stall is not None and finding is None and _ends_in(played.run, run):
-            finding = Finding(replace(played.run, violation=run.stall), None)
-        if finding is None or finding.violation.property != name:
-            raise AdapterFailed(
-                f"the servers are not deterministic: a run violated {name}, but not on a new "
-                "process"
-            )
-        player.confirm(finding.run)
+    with closing(setup.adapter.start()) as cluster:
+        reader = StepReader.of(setup.adapter, cluster)
+        alone = replace(setup, space=space, baseline=baseline).declaring(reader.init.features)
+        servers = LiveServers(cluster, reader)
+        servers.reset()
+        taken, breach, _ = recheck(alone, reader, (it.action for it in run.moves), servers.step)
+    finding = finding_in(taken, breach)
+    if run.stall is not None and finding is None and _ends_in(taken, run):
+        finding = Finding(replace(taken, violation=run.stall), None)
+    if finding is None or finding.violation.property != name:
+        raise AdapterFailed(
+            f"the servers are not deterministic: a run violated {name}, but not on a new process"
+        )
+    confirm(setup.adapter, reader, finding.run)
     if finding.is_broken_rule:
         return finding
-    checker = setup.checker(player.reader.hidden)
+    checker = setup.checker(reader.hidden)
     return Finding(finding.run, first_rule_violation(finding.run, checker))
 
 
@@ -104,14 +111,22 @@ class AdapterServers(Servers[ForeignMessage]):
         self._given, self._adapter = setup, setup.adapter
         self._cluster = self._adapter.start()
         self._memoized: MemoizedServers | None = None
-        self._reader = reader = StepReader.of(self._adapter, self._cluster)
+        self.reader = reader = StepReader.of(self._adapter, self._cluster)
+        try:
+            setup = setup.declaring(reader.init.features)
+            checker = setup.checker(reader.hidden)
+        except ProfileError:
+            self._cluster.close()
+            raise
+        self.outcome: ForeignOutcome | None = None
+        """The outcome of the last step that the process has taken."""
         self._failed: StepFailed | None = None
         """The last failure in this process."""
         self.setup, self.initial = setup.space, reader.initial
         fingerprints = [each.fingerprint for each in reader.initial]
         self._shortcuts = Shortcuts(fingerprints) if shortcuts else None
         self.checks = Checks(
-            checker=setup.checker(reader.hidden),
+            checker=checker,
             properties=judgeable(setup.space.chosen_properties, reader.hidden)[0],
             milestones=foreign_milestones(setup.features, has_disk="disk" not in reader.hidden),
             baseline=setup.baseline,
@@ -171,16 +186,18 @@ class AdapterServers(Servers[ForeignMessage]):
             self._require_state(node, cast(ObservedState, states[node - 1]), reply)
 
     def _require_state(self, node: NodeId, expected: ObservedState, reply: EventReply) -> None:
-        found = self._reader.read_from(self._cluster, node, reply).state
+        found = self.reader.read_from(self._cluster, node, reply).state
         if self._shortcuts is None:  # nothing else here depends on fingerprints
             found = replace(found, fingerprint=expected.fingerprint)
         if found != expected:
-            raise self._cluster.failed(
-                f"the servers are not deterministic: after a reset and the same events, server "
-                f"{node} is in another state: "
-                f"{difference(ForeignStep(expected), ForeignStep(found))}",
-                reply,
+            fault = (
+                f"a reset of server {node} does not restore its initial state"
+                if isinstance(reply, ResetOk)
+                else "the servers are not deterministic: after a reset and the same events, "
+                f"server {node} is in another state"
             )
+            changed = difference(ForeignStep(expected), ForeignStep(found))
+            raise self._cluster.failed(f"{fault}: {changed}", reply)
 
     def occur(
         self, node: NodeId, state: NodeState, event: EnvironmentEvent
@@ -196,18 +213,18 @@ class AdapterServers(Servers[ForeignMessage]):
         try:
             (reply,) = self._cluster.perform(node, [event], from_start=False)
         except StepFailed as failed:
-            self._failed = failed
+            self._failed, self.outcome = failed, Outcome(state, failure=failed.description)
             self.waste += waste_of(failed)
             unchanged: MonitoredStep = Step(node, state, observed_event(event), state, ())
             return Stepped(unchanged, (), failure_label(failed.how))
-        learnt = self._reader.read_from(self._cluster, node, reply)
+        learnt = self.reader.read_from(self._cluster, node, reply)
         after = learnt.state
         if after is not state and after.fingerprint == state.fingerprint and after == state:
             # A search knows an idle step by identity, which must not depend on a cache.
             learnt = replace(learnt, state=state)
         if self._shortcuts is not None:
             self._shortcuts.add(node, state.fingerprint, event, learnt.state.fingerprint)
-        outcome = outcome_of(state, event, learnt, len(self.initial))
+        self.outcome = outcome = outcome_of(state, event, learnt, len(self.initial))
         step = monitored_step(node, state, event, outcome.state, outcome.outputs)
         return Stepped(step, outcome.messages)
 
