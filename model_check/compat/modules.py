@@ -426,6 +426,7 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.guided.precursors": "model_check.drive.guided.precursors",
     "model_check.oracle.stall": "model_check.drive.stall",
     "model_check.oracle.cost": "model_check.drive.cost",
+    "model_check.oracle.consequences.driver": "model_check.drive.goals",
     "model_check.oracle.consequences": "model_check.drive.consequences",
     "model_check.oracle.adapter.configurations": (
         "model_check.drive.configurations: last_members is_requestable change_towards"

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator
-from dataclasses import dataclass
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import count, takewhile
 from typing import Generic, NamedTuple, cast
 
@@ -11,6 +10,8 @@ from model_check.drive import details
 from model_check.drive.baseline.signature import Signature
 from model_check.drive.configurations import is_requestable
 from model_check.drive.judge import Judge, PropertyJudge
+from model_check.drive.links import RunLinks
+from model_check.drive.links import Sending as Sending
 from model_check.drive.rarity import numbered
 from model_check.drive.servers import M, Servers, Stepped
 from model_check.drive.situations import Detailed, Stance, situation_of, stance_of
@@ -54,17 +55,6 @@ from spec.rules import RULES_BY_ID
 _CLOCKS, _IDS = BoundedClockDrift(), UniqueIds()
 
 
-@dataclass(eq=False, slots=True)
-class Sending(Generic[M]):
-    """One sending of a message."""
-
-    message: M
-    arrival: ObservedEvent
-    link: tuple[NodeId, NodeId]
-    origin: int
-    """The place of the move that sent it."""
-
-
 class RunMove(NamedTuple, Generic[M]):
     """An action of a run."""
 
@@ -94,12 +84,9 @@ class Run(Generic[M]):
         self.states = [*servers.initial]
         self.stances = [self._stance(node) for node in self.nodes]
         self.moves: list[RunMove[M]] = []
-        self.pending: list[Sending[M]] = []
-        """The messages under way, the oldest first."""
-        self.delayed: list[Sending[M]] = []
-        """The messages that were held back."""
-        self.delivered: list[Sending[M]] = []
-        """On a replayable network, those that may arrive again."""
+        self._connect(RunLinks(servers.setup.network, servers.setup.max_in_flight))
+        self.sent: Sequence[Sending[M]] = ()
+        """The messages that the last move has put under way."""
         checks = servers.checks if only is None else servers.checks.only(only)
         kind = Judge if only is None or only in RULES_BY_ID else PropertyJudge
         self.judge = kind(checks, servers.initial)
@@ -118,8 +105,6 @@ class Run(Generic[M]):
         """The reads that have been neither answered nor refused, nor ended by a crash."""
         self.accepted: frozenset[type] = frozenset()
         """The classes of an operator's requests that have had an effect."""
-        self.overflows: tuple[tuple[NodeId, NodeId], ...] = ()
-        """For each message that was lost because its link was full, that link."""
         self.network = servers.setup.network
         self._led_with: dict[NodeId, Log] = {}
         """The log with which each server has last stepped down as leader."""
@@ -129,6 +114,12 @@ class Run(Generic[M]):
         """Likewise for a leader, the details of its followers; they last until the next step."""
         self._timers = _CLOCKS.initial() if LeaseExpired in servers.events else None
         self._removed = _IDS.initial()
+
+    def _connect(self, links: RunLinks[M]) -> None:
+        self.links: RunLinks[M] = links
+        self.pending: Sequence[Sending[M]] = links.pending
+        self.delayed: Sequence[Sending[M]] = links.delayed
+        self.delivered: Sequence[Sending[M]] = links.delivered
 
     @classmethod
     def of(
@@ -176,8 +167,8 @@ class Run(Generic[M]):
         """The run as it is now. Call `resume` before it takes a step."""
         other = shallow_copy(self)
         other.states, other.stances, other.moves = [*self.states], [*self.stances], [*self.moves]
-        other.pending, other.delayed = [*self.pending], [*self.delayed]
-        other.delivered, other.judge = [*self.delivered], self.judge.copy()
+        other._connect(self.links.copy())
+        other.judge = self.judge.copy()
         other._led_with, other._details = {**self._led_with}, {**self._details}
         other._of_followers = {}
         other.snapshots, other.rounds_begun = {**self.snapshots}, {**self.rounds_begun}
@@ -192,12 +183,7 @@ class Run(Generic[M]):
 
     def deliverable(self) -> list[Sending[M]]:
         """The pending messages that no other one is ahead of. Do not change the list."""
-        if self.network != "fifo":
-            return self.pending
-        heads: dict[tuple[NodeId, NodeId], Sending[M]] = {}
-        for each in self.pending:
-            heads.setdefault(each.link, each)
-        return [*heads.values()]
+        return self.links.deliverable()
 
     def moves_for(self, node: NodeId, event: EnvironmentEvent) -> Iterator[RunMove[M]]:
         """The moves that come closest to ``event``: none if it cannot occur, and first the expiries
@@ -281,29 +267,24 @@ class Run(Generic[M]):
 
     def hold_back(self, sending: Sending[M]) -> None:
         """Take a pending message out of a network that does not keep the order, for later."""
-        self.pending.remove(sending)
-        self.delayed.append(sending)
+        self.links.hold_back(sending)
 
     def release(self, count: int) -> None:
         """Let the last messages that were held back be under way again."""
-        self.pending += self.delayed[-count:]
-        del self.delayed[-count:]
+        self.links.release(count)
 
     def take(self, move: RunMove[M]) -> MonitoredStep | None:
         """Take a move that is possible. Returns its step; None for a loss, or if a server fails."""
         node, event, sending, is_loss = move
         state = self.states[node - 1]
         self.moves.append(move)
+        self.sent = ()
         if sending is None:
             assert event is not None
-            if self.network == "fifo" and isinstance(event, Restart):
-                self.pending = [each for each in self.pending if node not in each.link]
+            if isinstance(event, Restart):
+                self.links.disconnect(node)
             return self._record(self.servers.occur(node, state, event))
-        undelivered = self.pending if sending in self.pending else self.delayed
-        if sending in undelivered:
-            undelivered.remove(sending)
-            if self.network == "replayable":
-                self.delivered.append(sending)
+        self.links.consume(sending)
         return None if is_loss else self._record(self.servers.deliver(state, sending.message))
 
     def _record(self, stepped: Stepped[M]) -> MonitoredStep | None:
@@ -319,8 +300,8 @@ class Run(Generic[M]):
             if isinstance(step.before.role, Leader) and not isinstance(step.after.role, Leader):
                 self._led_with[step.node] = step.before.log
             self._details.pop(step.node, None)
-        for message in stepped.messages:
-            self._send(message)
+        if stepped.messages:
+            self.sent = [*filter(self.links.send, map(self._sending, stepped.messages))]
         if self._timers is not None and (fact := _CLOCKS.fact(cast(RaftStep, step))):
             self._timers = _CLOCKS.remember(self._timers, fact)
         if self.servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step))):
@@ -351,7 +332,7 @@ class Run(Generic[M]):
             (it.term for it in sent if isinstance(it, LeaderRequest) and it.round > earlier), None
         )
 
-    def _send(self, message: M) -> None:
+    def _sending(self, message: M) -> Sending[M]:
         link, arrival = (message.source, message.destination), self.servers.arrival(message)
         sending = Sending(message, arrival, link, len(self.moves) - 1)
         if isinstance(arrival, Receive):
@@ -359,15 +340,7 @@ class Run(Generic[M]):
                 self.snapshots[link] = sending
         elif not isinstance(self.snapshots.get(link, sending).arrival, Receive):
             self.snapshots[link] = sending
-        if self.network == "fifo":
-            if sum(each.link == link for each in self.pending) >= self.servers.setup.max_in_flight:
-                self.overflows += (link,)
-                return
-        elif self.network == "once" and any(
-            each.message == message for each in (*self.pending, *self.delayed)
-        ):
-            return
-        self.pending.append(sending)
+        return sending
 
     def _stance(self, node: NodeId) -> Stance:
         state: NodeState = self.states[node - 1]

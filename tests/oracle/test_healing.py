@@ -64,7 +64,7 @@ def played(servers, *steps):
     """Each step is a server, an event, and the servers whose messages then arrive."""
     run = Run(servers).resume()
     for node, event, among in steps:
-        run.pending.clear()
+        run.links.discard(run.pending)
         run.take(RunMove(node, event))
         while sending := next((it for it in run.pending if {*it.link} <= {*among}), None):
             run.take(RunMove(sending.link[1], None, sending))

@@ -4,8 +4,8 @@ The shortest run that breaks a rule rarely does harm. Mostly something must be a
 step, and the right server must be elected after it. The `search` looks for such a run, on any
 `model_check.drive.servers.Servers`:
 
-- A `driver` pursues goals, such as "S2 is elected" or "this entry is committed", with whatever
-  messages the servers send, and with as few of them as the servers are content with.
+- It pursues `model_check.drive.goals`, such as "S2 is elected" or "this entry is committed", with
+  whatever messages the servers send, and with as few of them as the servers are content with.
 - It follows `guides`: the run of the finding, and the known runs in which breaking the same rule
   violates a property. A guide is kept as the goals that its actions achieve.
 - From there it goes on by `tactics`, which repeat the misbehaviour or raise the stakes, and by

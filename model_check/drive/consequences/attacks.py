@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from model_check.drive.choosers.requests import VALUES
-from model_check.drive.consequences.driver import OF_ELECTIONS, content
 from model_check.drive.consequences.hazards import durable
 from model_check.drive.consequences.tactics import Tactics
+from model_check.drive.goals import OF_ELECTIONS, content
 from model_check.drive.servers import M
 from raft_ref import (
     AppendEntriesReply,

@@ -11,9 +11,9 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
-from model_check.drive.consequences.driver import GoalDriver, RunEnded
 from model_check.drive.consequences.monitor import HarmJudge
 from model_check.drive.cost import DAMAGE, HARM, SAFETY, rank
+from model_check.drive.goals import GoalDriver, RunEnded
 from model_check.drive.judge import Judge
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import Checks, M, Servers
@@ -36,6 +36,7 @@ def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> froze
         run.take(move)
         if run.violated == TOTALITY:
             raise RunEnded
+        run.violated = None
 
     driver = GoalDriver(run, take)
     with suppress(RunEnded):

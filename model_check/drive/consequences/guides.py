@@ -13,7 +13,7 @@ from functools import cache
 from typing import Any, Generic, NamedTuple
 
 from model_check.drive.configurations import voters_at_start
-from model_check.drive.consequences.driver import GoalDriver, content
+from model_check.drive.goals import GoalDriver, content
 from model_check.drive.run import Sending
 from model_check.drive.servers import M
 from model_check.kernel.actions import Deliver, Occur

@@ -7,6 +7,7 @@ from itertools import combinations
 from typing import Generic, NamedTuple, cast
 
 from model_check.drive.consequences.monitor import HarmJudge, Vote
+from model_check.drive.goals import holds
 from model_check.drive.run import Run
 from model_check.drive.servers import M
 from raft_ref import (
@@ -64,13 +65,6 @@ def durable(state: NodeState) -> PersistentState:
     """The state that a crash would leave."""
     disk = disk_of(state)
     return state.persistent if disk is None else disk.durable
-
-
-def holds(log: Log, other: Log, index: Index) -> bool:
-    """Whether ``log`` has the entry of ``other`` at ``index``, as far as snapshots show it."""
-    if index < max(log.snapshot_index, other.snapshot_index):
-        return index <= log.snapshot_index or holds(log, other, other.snapshot_index)
-    return log.term_at(index) == other.term_at(index)
 
 
 def _conflicts(log: Log, other: Log, until: Index) -> bool:

@@ -11,12 +11,12 @@ from typing import Generic, cast
 from model_check.drive.baseline.signature import Baseline
 from model_check.drive.consequences.attacks import Attacks
 from model_check.drive.consequences.causes import serve_liveness
-from model_check.drive.consequences.driver import GoalDriver, RunEnded
 from model_check.drive.consequences.guides import ClusterShape, Following, Guide
-from model_check.drive.consequences.hazards import Hazards
+from model_check.drive.consequences.hazards import Hazards, Outlook
 from model_check.drive.consequences.monitor import HarmJudge
 from model_check.drive.consequences.tactics import stressed_by, trigger_of
 from model_check.drive.cost import DAMAGE
+from model_check.drive.goals import GoalDriver, RunEnded
 from model_check.drive.healing.healed import Healed, RunHealer
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import M, Servers
@@ -137,11 +137,11 @@ class ConsequenceSearch(Generic[M]):
         for cue in guide.cues:
             while chance.random() < min(others, 0.6):
                 tactics.prepare()
-            breaches = driver.outlook.judge.breaches
+            breaches = cast(HarmJudge, driver.run.judge).breaches
             following.take(cue)
             if cue.elects and chance.random() < requests:
                 tactics.request()
-            if driver.outlook.judge.breaches > breaches:
+            if cast(HarmJudge, driver.run.judge).breaches > breaches:
                 self._keep(driver)
         self._keep(driver)
         self._go_on(driver, tactics, chance.randrange(3))
@@ -176,7 +176,7 @@ class ConsequenceSearch(Generic[M]):
 
     def _heals(self, driver: GoalDriver[M]) -> bool:
         """End a run that has only broken the rule with a healing phase, if one is due."""
-        judge, healer, before = driver.outlook.judge, self._healer, self._healed.steps
+        judge, healer, before = cast(HarmJudge, driver.run.judge), self._healer, self._healed.steps
         if not judge.breaches or judge.violations or healer.finding or PROGRESS in self.unwanted:
             return False
         healer.offer(driver.run, int(self._taken * (1 if self._serves_liveness else HEALING)))
@@ -210,7 +210,7 @@ class ConsequenceSearch(Generic[M]):
 
     def _keep(self, driver: GoalDriver[M]) -> None:
         """Keep the run, if it is among the shortest with its hazards, or by chance."""
-        hazards, run = driver.outlook.hazards(), driver.run
+        hazards, run = Outlook(driver.run).hazards(), driver.run
         key = len(run.nodes), hazards
         niche = self._niches.setdefault(key, _Niche())
         runs = niche.runs

@@ -8,8 +8,9 @@ from typing import Generic
 
 from model_check.drive.choosers.requests import KINDS, random_event
 from model_check.drive.configurations import change_towards, last_members
-from model_check.drive.consequences.driver import OF_ELECTIONS, GoalDriver
 from model_check.drive.consequences.guides import Guide
+from model_check.drive.consequences.hazards import Outlook
+from model_check.drive.goals import OF_ELECTIONS, GoalDriver
 from model_check.drive.run import RunMove, Sending
 from model_check.drive.servers import M
 from model_check.drive.situations import situation_of
@@ -59,7 +60,7 @@ class Tactics(Generic[M]):
         stressed: Collection[object],
     ) -> None:
         self._driver: GoalDriver[M] = driver
-        self._run, self._outlook, self._state = driver.run, driver.outlook, driver.state
+        self._run, self._outlook, self._state = driver.run, Outlook(driver.run), driver.state
         self._chance, self._triggers, self._stressed = chance, triggers, stressed
         self._features = driver.run.servers.checks.checker.features
 
@@ -293,7 +294,7 @@ class Tactics(Generic[M]):
     # --- repeating the misbehaviour ------------------------------------------------------------
 
     def _recent(self) -> list[Sending[M]]:
-        return self._run.pending[-RECENT:] + self._run.delivered[-RECENT:]
+        return [*self._run.pending[-RECENT:], *self._run.delivered[-RECENT:]]
 
     def _repeat_message(self) -> None:
         if recent := self._recent():

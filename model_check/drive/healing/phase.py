@@ -18,11 +18,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Generic, NamedTuple
 
 from model_check.drive.healing.goals import NO_QUORUM, Goals
 from model_check.drive.run import Run, RunMove, Sending
 from model_check.drive.servers import M, Servers
+from model_check.drive.stabilize import Stabilized, stabilize
 from model_check.drive.stall import PROGRESS, Stall
 from raft_ref import (
     ContactLost,
@@ -129,7 +131,7 @@ class _Healer(Generic[M]):
         self._before_each = before_each
         self._run: Run[M] = run.copy()
         self._run.is_judged, self._run.violated = False, None
-        self._begins, self._down, self._overflows = len(run.moves), down, len(run.overflows)
+        self._begins, self._down, self._overflows = len(run.moves), down, len(run.links.overflows)
         self._linked = frozenset(run.nodes) - down
         self._goals: Goals[M] = Goals(self._run, down)
         logs = {node: run.states[node - 1].log for node in sorted(self._linked)}
@@ -155,8 +157,8 @@ class _Healer(Generic[M]):
             if self._down and not self._goals.has_quorums():
                 raise _End(NO_QUORUM)
             if run.network != "fifo":
-                run.pending, run.delayed = [], []
-            self._settle()
+                run.links.discard([*run.pending, *run.delayed])
+            self._stabilize()
             self._pursue()
             marks.append(self._mark())
             while self._left > 0:
@@ -184,7 +186,7 @@ class _Healer(Generic[M]):
                 raise _End(TURNS_FAIL)
 
     def _excuse(self) -> str | None:
-        if any(map(self._linked.issuperset, self._run.overflows[self._overflows :])):
+        if any(map(self._linked.issuperset, self._run.links.overflows[self._overflows :])):
             return _FULL_LINK
         return self._goals.excuse()
 
@@ -251,35 +253,37 @@ class _Healer(Generic[M]):
     def _cause(self, node: NodeId, event: EnvironmentEvent) -> None:
         for move in self._run.moves_for(node, event):
             self._take(move)
-        self._settle()
+        self._stabilize()
 
-    def _settle(self) -> None:
-        """Let disks and threads finish, and deliver all messages. Some servers poll each other, so
-        an exchange that goes round in a circle loses its message, and timers get their turn."""
-        run, up, start = self._run, self._linked, len(self._run.moves)
-        repeated = Counter[Hashable]()
-        while (taken := len(run.moves) - start) < self._most_steps:
-            if own := next(run.work_left(self._turns), None):
-                self._take(own)
-            elif not (sending := next((it for it in run.pending if up.issuperset(it.link)), None)):
-                run.pending = run.pending if run.network == "fifo" else []
+    def _stabilize(self) -> None:
+        """Let disks and threads finish, and deliver all messages."""
+        run = self._run
+        take = partial(self._take_unless_circular, len(run.moves), Counter())
+        if stabilize(run, self._turns, limit=self._most_steps, take=take) is Stabilized.LIMIT:
+            self._left -= 1
+            self._lose([each for each in run.pending if self._linked.issuperset(each.link)])
+        elif run.network != "fifo":
+            run.links.discard(run.pending)
+
+    def _take_unless_circular(
+        self, start: int, repeated: Counter[Hashable], move: RunMove[M]
+    ) -> None:
+        """Some servers poll each other. So an exchange that goes round in a circle loses its
+        message, and timers get their turn."""
+        run, sending = self._run, move.sending
+        # Few exchanges are as long, and hashes take time.
+        if sending is not None and len(run.moves) - start > 8 * len(run.states):
+            repeated[key := (run.states[move.node - 1], sending.message)] += 1
+            if repeated[key] > 2:
+                self._lose([sending])
                 return
-            else:
-                node = sending.link[1]
-                if taken > 8 * len(run.states):  # few exchanges are as long, and hashes take time
-                    repeated[key := (run.states[node - 1], sending.message)] += 1
-                    if repeated[key] > 2:
-                        self._lose([sending])
-                        continue
-                self._take(RunMove(node, None, sending))
-        self._left -= 1
-        self._lose([each for each in run.pending if up.issuperset(each.link)])
+        self._take(move)
 
     def _lose(self, sendings: Iterable[Sending[M]]) -> None:
         run, self._is_endless = self._run, True
         for sending in sendings:
             if run.network != "fifo":
-                run.pending.remove(sending)
+                run.links.discard([sending])
             elif run.servers.setup.loss:
                 run.take(RunMove(sending.link[1], None, sending, is_loss=True))
             else:

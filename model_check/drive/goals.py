@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import Any, Generic
 
-from model_check.drive.consequences.hazards import Outlook, holds
 from model_check.drive.run import Run, RunMove, Sending
 from model_check.drive.servers import M
+from model_check.drive.stabilize import Stabilized, background_work, never, take_moves
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
-    ApplyTurn,
     ContactLost,
     ElectionTimeout,
     Follower,
@@ -20,7 +19,9 @@ from raft_ref import (
     Index,
     InstallSnapshot,
     Leader,
+    Log,
     NodeId,
+    NodeState,
     PreVote,
     PreVoteReply,
     QuorumCheck,
@@ -30,7 +31,6 @@ from raft_ref import (
     Term,
     TimeoutNow,
 )
-from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of
 
@@ -42,7 +42,6 @@ MOST_HEARTBEATS = 2
 OF_ELECTIONS = RequestVote, RequestVoteReply, PreVote, PreVoteReply
 OF_LOGS = AppendEntries, AppendEntriesReply, InstallSnapshot
 _STARTS = ElectionTimeout, TimeoutNow
-_BACKGROUND = WriteCompleted(), ApplyTurn()
 
 
 class RunEnded(Exception):
@@ -52,6 +51,13 @@ class RunEnded(Exception):
 def content(sending: Sending[Any]) -> object:
     """A message in the types of the core; of an unknown kind, its arrival."""
     return sending.arrival.message if isinstance(sending.arrival, Receive) else sending.arrival
+
+
+def holds(log: Log, other: Log, index: Index) -> bool:
+    """Whether ``log`` has the entry of ``other`` at ``index``, as far as snapshots show it."""
+    if index < max(log.snapshot_index, other.snapshot_index):
+        return index <= log.snapshot_index or holds(log, other, other.snapshot_index)
+    return log.term_at(index) == other.term_at(index)
 
 
 class GoalDriver(Generic[M]):
@@ -64,8 +70,6 @@ class GoalDriver(Generic[M]):
         self, run: Run[M], take: Callable[[RunMove[M]], None], slow: Collection[NodeId] = ()
     ) -> None:
         self.run: Run[M] = run
-        self.outlook: Outlook[M] = Outlook(run)
-        self.state = self.outlook.state
         self.slow = slow
         self._take: Callable[[RunMove[M]], None] = take
 
@@ -73,6 +77,10 @@ class GoalDriver(Generic[M]):
     def now(self) -> int:
         """The place of the next move."""
         return len(self.run.moves)
+
+    def state(self, node: NodeId) -> NodeState:
+        """The state of a server."""
+        return self.run.states[node - 1]
 
     def leads(self, node: NodeId) -> bool:
         """Whether a server believes that it leads."""
@@ -88,38 +96,37 @@ class GoalDriver(Generic[M]):
         """Cause an event, if it is possible."""
         for move in self.run.moves_for(node, event):
             self._take(move)
-        self._settle(node)
+        self._flush_unless_slow(node)
 
     def is_under_way(self, sending: Sending[M]) -> bool:
         """Whether a message can arrive, perhaps again."""
-        return sending in self.run.pending or sending in self.run.delivered
+        return self.run.links.is_pending(sending) or sending in self.run.delivered
 
     def deliver(self, sending: Sending[M]) -> None:
         """Deliver a message. On a link that keeps the order, those before it are lost, or else
         delivered."""
         run, node = self.run, sending.link[1]
-        while run.network == "fifo" and sending in run.pending:
-            head = next(each for each in run.pending if each.link == sending.link)
-            if head is sending:
-                break
+        while head := run.links.ahead_of(sending):
             self._take(RunMove(node, None, head, is_loss=run.servers.setup.loss))
         if self.is_under_way(sending):
             self._take(RunMove(node, None, sending))
-            self._settle(node)
+            self._flush_unless_slow(node)
 
     def write(self, node: NodeId) -> bool:
         """Complete a write, or else apply an entry that waits. Returns whether there was one."""
-        for event in _BACKGROUND:
-            for move in self.run.moves_for(node, event):
-                self._take(move)
-                return True
-        return False
+        if move := self._work(node):
+            self._take(move)
+        return move is not None
 
-    def flush(self, node: NodeId) -> None:
+    def _work(self, node: NodeId) -> RunMove[M] | None:
+        return next(self.run.work_left([node]), None)
+
+    def flush(self, node: NodeId) -> Stabilized:
         """Complete all writes."""
-        all(self.write(node) for _ in range(MOST_EXCHANGED))
+        work = background_work(self.run, [node])
+        return take_moves(self.run, work, limit=MOST_EXCHANGED, take=self._take)
 
-    def _settle(self, node: NodeId) -> None:
+    def _flush_unless_slow(self, node: NodeId) -> None:
         if node not in self.slow:
             self.flush(node)
 
@@ -134,35 +141,45 @@ class GoalDriver(Generic[M]):
         node: NodeId,
         other: NodeId,
         since: int,
-        until: Callable[[], bool] = lambda: False,
+        until: Callable[[], bool] = never,
         without: tuple[type, ...] = (),
         *,
         is_hasty: bool = False,
-    ) -> None:
+    ) -> Stabilized:
         """Deliver what two servers have sent each other ``since`` that move, ``until`` a goal is
         reached, ``without`` the messages of some kinds.
 
         A write is completed only if a message waits for it, or else if ``node`` has had all answers
         and is not ``hasty``.
         """
-        links, start = ((node, other), (other, node)), self.now
-        is_asked = False
-        for _ in range(MOST_EXCHANGED):
-            if until():
+        moves = self._exchanged(node, other, since, without, is_hasty=is_hasty)
+        return take_moves(self.run, moves, limit=MOST_EXCHANGED, until=until, take=self._force)
+
+    def _force(self, move: RunMove[M]) -> None:
+        if move.sending is None:
+            self._take(move)
+        else:
+            self.deliver(move.sending)
+
+    def _exchanged(
+        self, node: NodeId, other: NodeId, since: int, without: tuple[type, ...], *, is_hasty: bool
+    ) -> Iterator[RunMove[M]]:
+        links, asked = ((node, other), (other, node)), None
+        while True:
+            for it in self.run.links.oldest_first():
+                if it.origin >= since and it.link in links and not isinstance(content(it), without):
+                    asked = self.now if it.link[1] == other else None
+                    yield RunMove(it.link[1], None, it)
+            answers = (it for it in self.run.pending if it.link == (other, node))
+            if asked is not None and any(each.origin >= asked for each in answers):
                 return
-            sent = [it for it in self.run.pending if it.origin >= since and it.link in links]
-            if wanted := next((it for it in sent if not isinstance(content(it), without)), None):
-                start, is_asked = self.now, wanted.link[1] == other
-                self.deliver(wanted)
-                continue
-            is_answered = any(each.origin >= start and each.link[0] == other for each in sent)
-            if is_asked and is_answered:
+            is_due = asked is not None or self._has_waiting(other, node)
+            work = self._work(other) if is_due else None
+            if work is None and (not is_hasty or self._has_waiting(node, other)):
+                work = self._work(node)
+            if work is None:
                 return
-            is_due = is_asked or self._has_waiting(other, node)
-            if is_due and self.write(other):
-                continue
-            if (is_hasty and not self._has_waiting(node, other)) or not self.write(node):
-                return
+            yield work
 
     def _has_waiting(self, node: NodeId, receiver: NodeId) -> bool:
         disk = disk_of(self.state(node))
