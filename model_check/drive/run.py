@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
-from itertools import count, takewhile
-from typing import Generic, NamedTuple, cast
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import count, filterfalse, takewhile
+from typing import Any, Generic, NamedTuple, TypeVar, cast
 
-from model_check.drive import details
 from model_check.drive.baseline.signature import Signature
 from model_check.drive.configurations import is_requestable
 from model_check.drive.judge import Judge, PropertyJudge
 from model_check.drive.links import RunLinks
 from model_check.drive.links import Sending as Sending
-from model_check.drive.rarity import numbered
 from model_check.drive.servers import M, Servers, Stepped
-from model_check.drive.situations import Detailed, Stance, situation_of, stance_of
 from model_check.drive.stall import PROGRESS, Stall
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.monitor import TOTALITY
@@ -27,10 +25,7 @@ from raft_ref import (
     InstallSnapshot,
     Leader,
     LeaseExpired,
-    Log,
-    Members,
     NodeId,
-    NodeState,
     ReadLost,
     ReadReady,
     ReadRequest,
@@ -44,11 +39,11 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.messages import LeaderRequest
 from raft_ref.types import ReadId
+from spec.extensions.disk.evidence import disk_of
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.unique_ids import UniqueIds
 from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
-from spec.observation.events import ObservedEvent
 from spec.properties import RaftStep
 from spec.rules import RULES_BY_ID
 
@@ -73,6 +68,28 @@ class RunMove(NamedTuple, Generic[M]):
         return Lose(self.sending.message) if self.is_loss else Deliver(self.sending.message)
 
 
+class RunObserver(ABC):
+    """Derives something from the steps of a run that only some of its users need.
+
+    It keeps no reference to the run: searches turn off the collection of cyclic garbage.
+    """
+
+    @abstractmethod
+    def __init__(self, run: Run[Any]) -> None:
+        """Begin at the present state of ``run``."""
+
+    @abstractmethod
+    def notice(self, run: Run[Any], step: MonitoredStep) -> None:
+        """Learn of the step that ``run`` has just taken, before it is checked."""
+
+    @abstractmethod
+    def copy(self) -> RunObserver:
+        """An observer that knows the same, for a copy of the run."""
+
+
+_Observer = TypeVar("_Observer", bound=RunObserver)
+
+
 class Run(Generic[M]):
     """A run on ``servers``. Each step is checked; after a violation, no more may be taken.
 
@@ -82,7 +99,6 @@ class Run(Generic[M]):
     def __init__(self, servers: Servers[M], only: str | None = None) -> None:
         self.servers: Servers[M] = servers
         self.states = [*servers.initial]
-        self.stances = [self._stance(node) for node in self.nodes]
         self.moves: list[RunMove[M]] = []
         self._connect(RunLinks(servers.setup.network, servers.setup.max_in_flight))
         self.sent: Sequence[Sending[M]] = ()
@@ -101,17 +117,12 @@ class Run(Generic[M]):
         """By link, the last snapshot that was sent; without any, the last unknown message."""
         self.rounds_begun: dict[tuple[NodeId, ReadId], Term | None] = {}
         """For each read, the term in which its leader sent a new round for it, if it did."""
-        self.unanswered: frozenset[tuple[NodeId, ReadId]] = frozenset()
+        self.unanswered: set[tuple[NodeId, ReadId]] = set()
         """The reads that have been neither answered nor refused, nor ended by a crash."""
         self.accepted: frozenset[type] = frozenset()
         """The classes of an operator's requests that have had an effect."""
         self.network = servers.setup.network
-        self._led_with: dict[NodeId, Log] = {}
-        """The log with which each server has last stepped down as leader."""
-        self._details: dict[NodeId, tuple[Members | None, tuple[Hashable, ...]]] = {}
-        """The members in the log of a server, and its details, once they have been needed."""
-        self._of_followers: dict[NodeId, tuple[Hashable, ...]] = {}
-        """Likewise for a leader, the details of its followers; they last until the next step."""
+        self._observers: dict[type[RunObserver], Any] = {}
         self._timers = _CLOCKS.initial() if LeaseExpired in servers.events else None
         self._removed = _IDS.initial()
 
@@ -163,14 +174,27 @@ class Run(Generic[M]):
         known = self.judge.known
         return bool(known.baseline) and (end := self.ending) is not None and known.accepts(end)
 
+    def observer(self, kind: type[_Observer]) -> _Observer:
+        """Its observer of this kind, which sees all steps after the first call, also in copies."""
+        if kind not in self._observers:
+            self._observers[kind] = kind(self)
+        observer: _Observer = self._observers[kind]
+        return observer
+
+    def unchecked(self) -> Run[M]:
+        """A `copy` without observers, whose steps are not checked. Only a failure ends it."""
+        other = self.copy()
+        other.is_judged, other.violated, other._observers = False, None, {}
+        return other
+
     def copy(self) -> Run[M]:
         """The run as it is now. Call `resume` before it takes a step."""
         other = shallow_copy(self)
-        other.states, other.stances, other.moves = [*self.states], [*self.stances], [*self.moves]
+        other.states, other.moves = [*self.states], [*self.moves]
         other._connect(self.links.copy())
         other.judge = self.judge.copy()
-        other._led_with, other._details = {**self._led_with}, {**self._details}
-        other._of_followers = {}
+        other._observers = {kind: each.copy() for kind, each in self._observers.items()}
+        other.unanswered = {*self.unanswered}
         other.snapshots, other.rounds_begun = {**self.snapshots}, {**self.rounds_begun}
         return other
 
@@ -203,7 +227,7 @@ class Run(Generic[M]):
     def work_left(self, nodes: Iterable[NodeId]) -> Iterator[RunMove[M]]:
         """The next move of each disk and of each thread that applies, at these servers."""
         for node in nodes:
-            if "write" in self.stances[node - 1].pending:
+            if self._is_writing(node):
                 yield RunMove(node, WriteCompleted())
             if self.servers.backlog(self.states[node - 1]):
                 yield RunMove(node, ApplyTurn())
@@ -217,7 +241,7 @@ class Run(Generic[M]):
                 return Compact(index) if index > state.log.snapshot_index else None
             case ReadRequest():
                 pending = self.servers.reads(state).pending
-                return ReadRequest(next(each for each in count(1) if each not in pending))
+                return ReadRequest(next(filterfalse(pending.__contains__, count(1))))
             case LeaseExpired(number):
                 reads = self.servers.reads(state)
                 is_running = reads.expired < (number := min(number, reads.round))
@@ -225,7 +249,7 @@ class Run(Generic[M]):
                     return event if self.servers.takes_any_event else None
                 return LeaseExpired(number) if is_running else None
             case WriteCompleted():
-                return event if "write" in self.stances[node - 1].pending else None
+                return event if self._is_writing(node) else None
             case ApplyTurn():
                 return event if self.servers.backlog(state) else None
             case ChangeRequest() if self._removed.forbids(state, event):
@@ -236,32 +260,6 @@ class Run(Generic[M]):
                 return event if self.servers.allows_sole_voter(state) else None
             case _:
                 return event
-
-    def situation(self, move: RunMove[M]) -> Detailed:
-        """The situation of the step that ``move`` would cause."""
-        node, event, sending, _ = move
-        if sending is not None:
-            return self.situation_at(node, sending.arrival)
-        assert event is not None
-        situation, own = self.situation_at(node, event)
-        if situation.role != "leader":
-            return situation, own
-        if node not in self._of_followers:
-            found = details.of_followers(node, self.states, self.judge.rules.evidence(node))
-            self._of_followers[node] = numbered(found)
-        return situation, own + self._of_followers[node]
-
-    def situation_at(self, node: NodeId, event: ObservedEvent) -> Detailed:
-        """The situation of ``event`` at a server."""
-        state, evidence = self.states[node - 1], self.judge.rules.evidence(node)
-        if node not in self._details:
-            own = [*details.of_server(node, state, evidence, self._led_with.get(node))]
-            if not self.servers.is_transparent:
-                own += details.of_backlogs(state, self.servers.backlog(state))
-            self._details[node] = details.members_in(state.log), numbered(own)
-        members, of_server = self._details[node]
-        of_event = details.of_event(state, evidence, members, event)
-        return situation_of(self.stances[node - 1], state, event), of_server + of_event
 
     # --- taking moves --------------------------------------------------------------------------
 
@@ -293,13 +291,8 @@ class Run(Generic[M]):
         if stepped.failure is not None:
             self.violated, self.failure = TOTALITY, stepped.failure
             return None
-        self._of_followers.clear()
         if step.after is not step.before:
             self.states[step.node - 1] = step.after
-            self.stances[step.node - 1] = self._stance(step.node)
-            if isinstance(step.before.role, Leader) and not isinstance(step.after.role, Leader):
-                self._led_with[step.node] = step.before.log
-            self._details.pop(step.node, None)
         if stepped.messages:
             self.sent = [*filter(self.links.send, map(self._sending, stepped.messages))]
         if self._timers is not None and (fact := _CLOCKS.fact(cast(RaftStep, step))):
@@ -307,6 +300,8 @@ class Run(Generic[M]):
         if self.servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step))):
             self._removed = _IDS.remember(self._removed, ids)
         self._note_requests(step)
+        for observer in self._observers.values():
+            observer.notice(self, step)
         if self.is_judged:
             self.violated = self.judge.violated(step, self.states)
         return step
@@ -320,7 +315,7 @@ class Run(Generic[M]):
         if not self.unanswered:
             return
         if isinstance(step.event, Restart):
-            self.unanswered = frozenset(each for each in self.unanswered if each[0] != step.node)
+            self.unanswered = {each for each in self.unanswered if each[0] != step.node}
         for each in step.outputs:
             if isinstance(each, ReadReady | ReadLost):
                 self.unanswered -= {(step.node, each.id)}
@@ -342,6 +337,6 @@ class Run(Generic[M]):
             self.snapshots[link] = sending
         return sending
 
-    def _stance(self, node: NodeId) -> Stance:
-        state: NodeState = self.states[node - 1]
-        return stance_of(state, has_reads=bool(self.servers.reads(state).pending))
+    def _is_writing(self, node: NodeId) -> bool:
+        disk = disk_of(self.states[node - 1])
+        return disk is not None and bool(disk.writes)

@@ -16,6 +16,7 @@ from model_check.drive.choosers.rates import AimedMoment, Happening, Rates, Reac
 from model_check.drive.choosers.requests import KINDS, random_event
 from model_check.drive.run import Run, RunMove, Sending
 from model_check.drive.servers import M
+from model_check.drive.situation_observer import SituationObserver
 from raft_ref import (
     ApplyTurn,
     ClientRequest,
@@ -61,6 +62,7 @@ class Environment(Generic[M]):
         frequency: Callable[[Run[M], RunMove[M]], float],
     ) -> None:
         self.run: Run[M] = run
+        self._stances = run.observer(SituationObserver).stances
         self._chance = chance
         self._frequency: Callable[[Run[M], RunMove[M]], float] = frequency
         self._features = run.servers.checks.checker.features
@@ -94,7 +96,7 @@ class Environment(Generic[M]):
     def with_run(self, run: Run[M]) -> Environment[M]:
         """The same partitions and rates, for a copy of the run."""
         other = shallow_copy(self)
-        other.run = run
+        other.run, other._stances = run, run.observer(SituationObserver).stances
         return other
 
     def moves(self) -> Iterator[RunMove[M]]:
@@ -102,7 +104,7 @@ class Environment(Generic[M]):
         run, rates, draw = self.run, self._rates, self._chance.random
         if (planned := self._planned()) is not None:
             return planned
-        writing = [node for node, each in enumerate(run.stances, 1) if "write" in each.pending]
+        writing = [node for node, each in enumerate(self._stances, 1) if "write" in each.pending]
         if self._paused:
             writing = [n for n in writing if RunMove(n, WriteCompleted()) != self._paused]
         if writing and draw() < rates.writing:
@@ -159,7 +161,7 @@ class Environment(Generic[M]):
 
     def _moments(self, step: MonitoredStep) -> Iterator[AimedMoment]:
         before, after = step.before, step.after
-        leads, pending = isinstance(after.role, Leader), self.run.stances[step.node - 1].pending
+        leads, pending = isinstance(after.role, Leader), self._stances[step.node - 1].pending
         if after.voted_for not in (None, step.node, before.voted_for):
             yield "granted"
         if leads and not isinstance(before.role, Leader):
@@ -220,7 +222,7 @@ class Environment(Generic[M]):
         """The rarest of the messages that ``node`` has just sent, of some events and old messages
         there, and of another server's timeout; None unless it is `RARE`."""
         run, chance = self.run, self._chance
-        leads = run.stances[node - 1].role == "leader"
+        leads = self._stances[node - 1].role == "leader"
         names = _OF_LEADERS if leads else ("compact", "restart")
         moves = [_delivery(it) for it in self._under_way() if it.origin == len(run.moves) - 1]
         moves += filter(None, (self._drawn(name, node) for name in names))
@@ -266,7 +268,7 @@ class Environment(Generic[M]):
 
     def _leaders(self) -> list[NodeId]:
         """All servers that believe that they lead."""
-        return [node for node, each in enumerate(self.run.stances, 1) if each.role == "leader"]
+        return [node for node, each in enumerate(self._stances, 1) if each.role == "leader"]
 
     def _leader(self) -> NodeId | None:
         """A leader that reaches at least half of the servers, none of which is in a later term."""
@@ -323,9 +325,8 @@ class Environment(Generic[M]):
             return run.deliverable()
         if run.network == "fifo":
             return [each for each in run.deliverable() if each.link not in self._cut]
-        for sending in [each for each in run.pending if each.link in self._cut]:
-            run.hold_back(sending)
-        return run.pending
+        run.links.hold_back_on(self._cut)
+        return run.deliverable()
 
     def _delay(self, sendings: list[Sending[M]]) -> Iterator[RunMove[M]]:
         """Hold these messages back; on links that keep the order, lose them if that is allowed."""

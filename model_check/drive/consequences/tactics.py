@@ -13,6 +13,7 @@ from model_check.drive.consequences.hazards import Outlook
 from model_check.drive.goals import OF_ELECTIONS, GoalDriver
 from model_check.drive.run import RunMove, Sending
 from model_check.drive.servers import M
+from model_check.drive.situation_observer import stance_at
 from model_check.drive.situations import situation_of
 from raft_ref import (
     AppendEntriesReply,
@@ -337,4 +338,4 @@ def trigger_of(driver: GoalDriver[M], move: RunMove[M]) -> Hashable:
     """The situation of ``move``, whatever is pending."""
     event = move.event if move.sending is None else move.sending.arrival
     assert event is not None
-    return situation_of(driver.run.stances[move.node - 1], driver.state(move.node), event)[:4]
+    return situation_of(stance_at(driver.run, move.node), driver.state(move.node), event)[:4]

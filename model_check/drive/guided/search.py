@@ -18,6 +18,7 @@ from model_check.drive.healing.phase import lacking
 from model_check.drive.rarity import Rarity
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import M, Servers
+from model_check.drive.situation_observer import SituationObserver
 from model_check.drive.situations import Detailed, Situation
 from model_check.drive.stall import PROGRESS
 from model_check.kernel.explore import without_garbage_collection
@@ -161,12 +162,12 @@ class GuidedSearch(Generic[M]):
             each for each in run.servers.checks.milestones if each.name not in reach.milestones
         ]
         last: dict[NodeId, Hashable] = {}
-        idle = 0
+        idle, situations = 0, run.observer(SituationObserver)
         while reach.steps < (at_most if environment.is_in_episode else until):
             self._before_each()
             taken, discovery = len(run.moves), None
             for move in environment.moves():
-                situation = run.situation(move)
+                situation = situations.of_move(run, move)
                 step = run.take(move)
                 reach.steps += 1
                 if run.violated is not None and not self._goes_on_after(run):
@@ -219,8 +220,9 @@ class GuidedSearch(Generic[M]):
     def _frequency(self, run: Run[M], move: RunMove[M]) -> float:
         """How often the situation of a move has occurred; for a timeout, the rarest situation that
         the requests for votes would meet."""
+        situations = run.observer(SituationObserver)
         if not isinstance(move.event, ElectionTimeout):
-            return self._rarity.count(run.situation(move))
+            return self._rarity.count(situations.of_move(run, move))
         own = run.states[move.node - 1]
         request = RequestVote(
             source=move.node,
@@ -229,6 +231,10 @@ class GuidedSearch(Generic[M]):
             last_log_index=own.log.last_index,
             last_log_term=own.log.last_term,
         )
-        met = (run.situation_at(node, Receive(request)) for node in run.nodes if node != move.node)
-        own_count = self._rarity.count(run.situation(move))
+        met = (
+            situations.of_event(run, node, Receive(request))
+            for node in run.nodes
+            if node != move.node
+        )
+        own_count = self._rarity.count(situations.of_move(run, move))
         return min([own_count, *map(self._rarity.count, met)]) + own_count * IN_VAIN

@@ -21,6 +21,7 @@ from raft_ref import (
     ClientRequest,
     Compact,
     HeartbeatTimeout,
+    Leader,
     NodeId,
     ReadRequest,
     Restart,
@@ -120,7 +121,10 @@ class RunHealer(Generic[M]):
         chance, features = self._chance, run.servers.checks.checker.features
         leader = max(
             run.nodes,
-            key=lambda it: (run.stances[it - 1].role == "leader", run.states[it - 1].current_term),
+            key=lambda it: (
+                isinstance(run.states[it - 1].role, Leader),
+                run.states[it - 1].current_term,
+            ),
         )
         kinds = [each for each in _REQUESTS if each in run.servers.events]
         for kind in chance.choices(kinds, k=chance.randint(1, 3)):

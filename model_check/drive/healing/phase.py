@@ -129,8 +129,7 @@ class _Healer(Generic[M]):
         self, run: Run[M], down: frozenset[NodeId], before_each: Callable[[], None]
     ) -> None:
         self._before_each = before_each
-        self._run: Run[M] = run.copy()
-        self._run.is_judged, self._run.violated = False, None
+        self._run: Run[M] = run.unchecked()
         self._begins, self._down, self._overflows = len(run.moves), down, len(run.links.overflows)
         self._linked = frozenset(run.nodes) - down
         self._goals: Goals[M] = Goals(self._run, down)
