@@ -9,7 +9,7 @@ from random import Random
 from typing import Any, NamedTuple, cast
 
 from model_check.drive.choosers.requests import VALUES
-from model_check.drive.servers import Checks, Servers, Stepped
+from model_check.drive.servers import Checks, Scale, Servers, Stepped
 from model_check.kernel.actions import Action
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.network import Fifo
@@ -134,6 +134,15 @@ class CoreServers(Servers[Message]):
             variants = sorted(self._swarm.features & MEMBERSHIP)
             features = features.union(chance.sample(variants, min(1, len(variants))))
         return CoreServers(replace(self._shape, bounds=shape), self._swarm, features)
+
+    def scaled(self, scale: Scale) -> CoreServers:
+        """Within the features of its swarm. A command has about four characters."""
+        swarm, shape, batch = self._swarm, self._shape.bounds, scale.batch
+        shape = replace(shape, max_entries=batch, window=scale.window, max_size=4 * batch)
+        on = scale.on & swarm.features
+        rivals = {name for pair in EXCLUSIVE if not on.isdisjoint(pair) for name in pair}
+        features = (self._features - rivals - scale.off) | on | swarm.required
+        return CoreServers(replace(self._shape, bounds=shape), swarm, features)
 
     def simpler(self) -> Sequence[CoreServers]:
         """The core without one of the features that are on."""

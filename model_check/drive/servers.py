@@ -82,6 +82,17 @@ class Checks:
         )
 
 
+class Scale(NamedTuple):
+    """The settings that a large run asks for."""
+
+    batch: int
+    window: int
+    """Both in entries."""
+    on: frozenset[str]
+    off: frozenset[str]
+    """Features; those in neither set stay as they are."""
+
+
 class Servers(ABC, Generic[M]):
     """A cluster with fixed features."""
 
@@ -97,11 +108,17 @@ class Servers(ABC, Generic[M]):
     """Whether a server that was removed must never be added again."""
     is_transparent = False
     """Whether its states show everything, and it leaves nothing to a caller, as with a core."""
+    largest_burst = 1 << 13
+    """The most requests in a row that it takes at a tolerable cost."""
     waste = 0
     """The time that failures have taken so far, in steps."""
 
     def drawn(self, chance: Random) -> Servers[M]:
         """The servers for a new run; with other features, if these can be chosen."""
+        return self
+
+    def scaled(self, scale: Scale) -> Servers[M]:
+        """The same servers with these settings, as far as they can be chosen."""
         return self
 
     def simpler(self) -> Sequence[Servers[M]]:
