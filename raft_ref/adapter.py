@@ -172,6 +172,12 @@ class AdapterServer(ABC):
         """The leader that the server named to the client of the last `propose`."""
         raise Unsupported("the adapter has no method redirect")
 
+    def write_answers(self) -> list[Json]:
+        """What clients were told since the last call, each with its ``command`` or ``members``,
+        and an ``outcome``: ``accepted`` with ``index`` and ``term``, ``committed`` with ``index``,
+        ``refused`` if it is never applied, or ``unknown``."""
+        raise Unsupported("the adapter has no method write_answers")
+
     def close(self) -> None:  # noqa: B027 - most servers have nothing to release
         """Release resources other than memory. Called before a reset replaces this instance."""
 
@@ -251,6 +257,7 @@ class _AdapterHost:
             "unsupported": [name for name in _BASIC_EVENTS if not server.provides(name)],
             "reports": [
                 *(name for name in optional if _reports(server, name)),
+                *(["answers"] if _reports(server, "write_answers") else []),
                 *(field for field in _OPTIONAL_FIELDS if field in state),
                 *(["sole_voter_waits"] if server.sole_voter_waits() else []),
             ],
@@ -313,6 +320,8 @@ def _outputs(server: AdapterServer, kind: str) -> Json:
         outputs["restored"] = server.restored()
     if _reports(server, "read"):
         outputs["read_ready"] = server.read_ready()
+    if _reports(server, "write_answers"):
+        outputs["answers"] = server.write_answers()
     return outputs
 
 

@@ -70,6 +70,7 @@ from raft_ref.schema import fields_of
 from raft_ref.types import Members
 from spec.describe import base_text, members_text
 from spec.extensions.disk.evidence import disk_of
+from spec.observation.answers import ClientAnswer
 
 AnyEvent: TypeAlias = ServerEvent | ForeignEvent
 
@@ -320,6 +321,8 @@ def describe_output(output: Output | ForeignOutput) -> str:
             return f"drops read {read}"
         case ChangeRefused(reason):
             return f"refuses the change: {reason.replace('_', ' ')}"
+        case ClientAnswer():
+            return f"answers: {output}"
         case Appended() | ResetElectionTimer():
             return ""
         case _:

@@ -54,6 +54,7 @@ from raft_ref.tracing import message_part
 from raft_ref.types import Reads
 from spec.extensions.disk.evidence import DiskState, disk_of
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.observation.answers import answers_of_core
 from spec.observation.observed_step import ShutDown
 
 COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
@@ -104,7 +105,7 @@ class _Servers:
         core = self._core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
         self._node = with_disks(core, Replayable[Message]())
         self._configs = {node: bounds.config(node) for node in range(1, count + 1)}
-        reports = {"applied", "redirect", "in_contact", "transferee"}
+        reports = {"applied", "redirect", "answers", "in_contact", "transferee"}
         reports |= {*all_events_of(bounds.features)}
         reports |= {"disk"} if bounds.disk == "async" else set()
         reports |= {"members"} if bounds.membership != "none" else set()
@@ -161,6 +162,8 @@ class _Servers:
         if isinstance(event, ClientRequest):
             named = (each.leader for each in outcome.outputs if isinstance(each, NotLeader))
             reply["redirect"] = next(named, None)
+        if answers := [*answers_of_core(event, outcome.outputs)]:
+            reply["answers"] = answers
         if (outcome.state, pending) != place[:2]:
             place = self._place(node, outcome.state, pending)
         return place, reply | place.shown

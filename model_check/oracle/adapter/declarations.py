@@ -15,7 +15,7 @@ StateField: TypeAlias = Literal["current_term", "voted_for", "role", "log", "com
 """The fields of a state that every adapter gives, except those it lists as unobservable."""
 BASIC_EVENTS = tuple(name for name, kind in EVENT_KINDS.items() if kind.is_basic)
 """The events that every adapter can cause, except those it lists as unsupported."""
-OptionalName: TypeAlias = Literal["applied", "redirect", "disk"]
+OptionalName: TypeAlias = Literal["applied", "redirect", "disk", "answers"]
 """Fields and events that an adapter provides only if it lists them in `InitOk.reports`.
 
 ``disk`` stands for that field of a state, and for the event ``persist``.

@@ -17,7 +17,13 @@ from msgspec import UNSET, Struct, UnsetType
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
 from model_check.oracle.adapter.declarations import BASIC_NAMES, DECLARED_AS, SOLE_VOTER_WAITS
-from model_check.oracle.adapter.replies import AppliedPart, EventReply, ProposeOk, ResetOk
+from model_check.oracle.adapter.replies import (
+    AnswerPart,
+    AppliedPart,
+    EventReply,
+    ProposeOk,
+    ResetOk,
+)
 from model_check.oracle.adapter.states import DiskPart, ReadProgress, StatePart, StoredPart
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
@@ -55,6 +61,7 @@ from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.messages import LeaderRequest
 from spec.describe import servers_text
 from spec.extensions.disk.evidence import ReportedState, disk_of
+from spec.observation.answers import ClientAnswer
 from spec.observation.events import HarmlessMessage, ObservedEvent, UnknownMessage
 from spec.observation.observed_step import BARE_ROLES, ShutDown
 
@@ -113,7 +120,9 @@ class ForeignSend:
 
 
 ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
-ForeignOutput: TypeAlias = ForeignSend | Apply | NotLeader | Restore | ReadReady | ReadLost
+ForeignOutput: TypeAlias = (
+    ForeignSend | Apply | NotLeader | Restore | ReadReady | ReadLost | ClientAnswer
+)
 ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
 ForeignMoment: TypeAlias = Moment[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
 ForeignReplay: TypeAlias = Replay[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
@@ -223,22 +232,37 @@ def _log(entries: tuple[EntryPart, ...], base: _Base) -> Log:
 
 def reported_outputs(
     reply: EventReply, provided: frozenset[str]
-) -> tuple[tuple[Apply, ...], NodeId | None, Restore | None, tuple[ReadReady, ...]]:
+) -> tuple[
+    tuple[Apply, ...],
+    NodeId | None,
+    Restore | None,
+    tuple[ReadReady, ...],
+    tuple[ClientAnswer, ...],
+]:
     """The entries that the server applied, the leader that it named to a client, the snapshot that
-    it loaded, and the reads that it answered.
+    it loaded, the reads that it answered, and its answers to writes.
 
     Raises:
         AdapterProtocolError: if ``reply`` lacks a field that the adapter provides, or has one that
             it does not.
     """
     if isinstance(reply, ResetOk):  # a reset is not an event: nothing is reported of it
-        return (), None, None, ()
+        return (), None, None, (), ()
     _require_as_declared("the reply", reply, provided)
     applied = tuple(map(_applied, reply.applied)) if reply.applied else ()
     redirect = _value_or(reply.redirect, None) if isinstance(reply, ProposeOk) else None
     restored = Restore(reply.restored.index, reply.restored.term) if reply.restored else None
     answers = [ReadReady(each.read, each.index) for each in reply.read_ready]
-    return applied, redirect, restored, tuple(answers)
+    if reply.answers and "answers" not in provided:
+        raise AdapterProtocolError(
+            "the reply has the field 'answers', which init_ok does not list in reports"
+        )
+    return applied, redirect, restored, tuple(answers), tuple(map(_answer, reply.answers))
+
+
+def _answer(part: AnswerPart) -> ClientAnswer:
+    members = optional_members(part.members)
+    return ClientAnswer(part.outcome, part.command, members, part.index, part.term)
 
 
 def lost_reads(
@@ -377,7 +401,7 @@ def leaving(outputs: Iterable[ForeignOutput]) -> tuple[ForeignMessage, ...]:
     return tuple(each.message for each in sends if each.stage != "waiting")
 
 
-def as_core_output(output: ForeignOutput) -> Output | None:
+def as_core_output(output: ForeignOutput) -> Output | ClientAnswer | None:
     """``output`` as an output of the core; None for a message of an unknown kind, and for one that
     was made in an earlier step."""
     if not isinstance(output, ForeignSend):

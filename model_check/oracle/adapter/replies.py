@@ -27,7 +27,13 @@ from model_check.oracle.wire.events import (
     union_of,
 )
 from model_check.oracle.wire.messages import MESSAGE_TYPES, MessagePart
-from model_check.oracle.wire.values import EntryPart, Natural, NodeNumber, ProtocolPart
+from model_check.oracle.wire.values import (
+    ConfigurationPart,
+    EntryPart,
+    Natural,
+    NodeNumber,
+    ProtocolPart,
+)
 from raft_ref import ClientRequest
 from raft_ref.event_kinds import (
     EVENT_KINDS,
@@ -35,6 +41,7 @@ from raft_ref.event_kinds import (
 )
 from raft_ref.features import MEMBERSHIP, WITH_RULES
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.observation.answers import WriteOutcome
 
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
@@ -68,6 +75,32 @@ class AnsweredRead(ProtocolPart, frozen=True, kw_only=True):
 
     read: Natural
     index: Natural
+
+
+class AnswerPart(ProtocolPart, frozen=True, kw_only=True):
+    """What a client is told about its ``command``, or about its change to ``members``."""
+
+    outcome: WriteOutcome
+    command: str | None = None
+    members: ConfigurationPart | None = None
+    index: Natural | None = None
+    term: Natural | None = None
+
+    def __post_init__(self) -> None:
+        """Refuse fields that do not fit together.
+
+        Raises:
+            ValueError: with what to do.
+        """
+        if self.command is not None and self.members is not None:
+            raise ValueError("an answer has both command and members: give that of its request")
+        needed = {"accepted": ("index", "term"), "committed": ("index",)}.get(self.outcome, ())
+        for name in needed:
+            if getattr(self, name) is None:
+                raise ValueError(
+                    f"an answer with the outcome {self.outcome!r} lacks {name!r}: add it, or "
+                    "say 'unknown'"
+                )
 
 
 class AdapterReply(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag_field="type"):
@@ -134,6 +167,7 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     """The entries that it has passed to its state machine, in order."""
     restored: RestoredPart | None = None
     read_ready: tuple[AnsweredRead, ...] = ()
+    answers: tuple[AnswerPart, ...] = ()
 
     def all_messages(self) -> list[MessagePart]:
         """The messages that have left the server, and those that wait for its disk."""

@@ -50,6 +50,7 @@ def _as_reply(step: ForeignStep) -> dict[str, object]:
         "redirect": step.redirect,
         "restored": msgspec.to_builtins(step.restored),
         "read_ready": [{"read": each.id, "index": each.index} for each in step.answers],
+        "answers": [*map(_as_data, step.write_answers)],
         "fingerprint": step.state.fingerprint,
     }
 

@@ -43,6 +43,7 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import Released, disk_of
 from spec.monitor.run import MonitoredStep
+from spec.observation.answers import ClientAnswer
 from spec.property_forms import Step
 
 
@@ -57,6 +58,7 @@ class ForeignStep:
     """The leader that the server named to a client."""
     restored: Restore | None = None
     answers: tuple[ReadReady, ...] = ()
+    write_answers: tuple[ClientAnswer, ...] = ()
     failure: str | None = None
     """How the server failed, if it did. The step has no other effect then."""
 
@@ -72,6 +74,7 @@ def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
         next(named, None),
         next((output for output in outputs if isinstance(output, Restore)), None),
         tuple(output for output in outputs if isinstance(output, ReadReady)),
+        tuple(output for output in outputs if isinstance(output, ClientAnswer)),
         outcome.failure,
     )
 
@@ -130,6 +133,7 @@ def outcome_of(
         *redirects,
         *learnt.answers,
         *lost,
+        *learnt.write_answers,
     )
     return Outcome(learnt.state, outputs, carried)
 
@@ -162,7 +166,7 @@ def monitored_step(
     outputs: tuple[ForeignOutput, ...],
 ) -> MonitoredStep:
     """`in_core_terms` of the step with these parts."""
-    seen: list[Output | Released] = [*filter(None, map(as_core_output, outputs))]
+    seen: list[Output | Released | ClientAnswer] = [*filter(None, map(as_core_output, outputs))]
     if disk_of(after) is not None:
         left = frozenset(filter(None, map(understood, leaving(outputs)))) if outputs else None
         seen.append(Released(left) if left else _NONE_RELEASED)
