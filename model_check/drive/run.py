@@ -19,6 +19,7 @@ from model_check.kernel.monitor import TOTALITY
 from raft_ref import (
     ApplyTurn,
     ChangeRequest,
+    ClientRequest,
     Compact,
     ContactLost,
     ElectionTimeout,
@@ -48,6 +49,9 @@ from spec.properties import RaftStep
 from spec.rules import RULES_BY_ID
 
 _CLOCKS, _IDS = BoundedClockDrift(), UniqueIds()
+
+NEW_COMMAND = ClientRequest("v?")
+"""`Run.moves_for` turns it into the next of the commands v1, v2, ... that the run has not had."""
 
 
 class RunMove(NamedTuple, Generic[M]):
@@ -119,6 +123,8 @@ class Run(Generic[M]):
         """For each read, the term in which its leader sent a new round for it, if it did."""
         self.unanswered: set[tuple[NodeId, ReadId]] = set()
         """The reads that have been neither answered nor refused, nor ended by a crash."""
+        self.last_command = 0
+        """The highest number among its commands v1, v2, ..."""
         self.accepted: frozenset[type] = frozenset()
         """The classes of an operator's requests that have had an effect."""
         self.network = servers.setup.network
@@ -236,6 +242,8 @@ class Run(Generic[M]):
         """See `model_check.oracle.foreign.step.can_occur`."""
         state = self.states[node - 1]
         match event:
+            case ClientRequest(NEW_COMMAND.command):
+                return ClientRequest(f"v{self.last_command + 1}")
             case Compact(index):
                 index = min(index, state.log.last_index)
                 return Compact(index) if index > state.log.snapshot_index else None
@@ -310,6 +318,9 @@ class Run(Generic[M]):
         if isinstance(step.event, ReadRequest):
             self.rounds_begun[step.node, step.event.id] = self._term_of_round(step)
             self.unanswered |= {(step.node, step.event.id)}
+        elif isinstance(step.event, ClientRequest):
+            if (number := step.event.command[1:20]).isdecimal():
+                self.last_command = max(self.last_command, int(number))
         elif isinstance(step.event, ChangeRequest | TransferRequest) and step.after != step.before:
             self.accepted |= {type(step.event)}
         if not self.unanswered:

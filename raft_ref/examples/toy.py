@@ -128,6 +128,8 @@ class ToyRaft:
 
 # --- the adapter -----------------------------------------------------------------------------
 
+REPORTS = ["applied", "redirect", "answers"]
+
 servers: dict[int, ToyRaft] = {}
 disks: dict[int, Json] = {}
 ids: list[int] = []
@@ -186,8 +188,8 @@ def do(request: Json) -> Json:
             start(each)
         views = [{"node": each, **view(each)} for each in ids]
         states = [{key: one[key] for key in ("node", "state", "fingerprint")} for one in views]
-        return {"name": "toy", "unobservable": [], "unsupported": [], "states": states,
-                "reports": ["applied", "redirect", "answers"]}  # fmt: skip
+        return {"name": "toy", "unobservable": [], "unsupported": [], "reports": REPORTS,
+                "states": states}  # fmt: skip
     if kind == "crash":
         return {}
     if kind == "reset":

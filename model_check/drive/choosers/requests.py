@@ -7,6 +7,7 @@ from dataclasses import replace
 from random import Random
 
 from model_check.drive.configurations import change_towards, last_members, random_members
+from model_check.drive.run import NEW_COMMAND
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -27,7 +28,10 @@ from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.reads.evidence import ALL_ROUNDS
 
 VALUES = 3
-"""The number of different commands."""
+"""The number of commands in the bounds of a run. The run itself has any number."""
+REPEATED = 0.1
+"""The share of the commands that equal the last one in the log, which a server may take for a
+retry. All others are new."""
 
 KINDS: Mapping[str, tuple[type, ...]] = {
     "request": (ClientRequest,),
@@ -48,7 +52,9 @@ def random_event(
 ) -> EnvironmentEvent:
     """An event of this class for a server in ``state``. The server may have to refuse it."""
     if kind is ClientRequest:
-        return ClientRequest(f"v{chance.randint(1, VALUES)}")
+        last_command = state.log.entries[-1].payload if state.log.entries else None
+        is_repeated = chance.random() < REPEATED and _is_of_client(last_command)
+        return ClientRequest(last_command) if is_repeated and last_command else NEW_COMMAND
     if kind is Compact:
         first, last = state.log.snapshot_index + 1, state.log.last_index
         is_any = chance.random() < 0.35 or state.commit_index < first
@@ -61,6 +67,11 @@ def random_event(
         return LeaseExpired(chance.choice((1, 2, 3, 4, ALL_ROUNDS, ALL_ROUNDS)))
     event: EnvironmentEvent = ReadRequest(0) if kind is ReadRequest else kind()
     return event
+
+
+def _is_of_client(command: str | None) -> bool:
+    """Some libraries write commands of their own."""
+    return command is not None and command.startswith("v") and command[1:].isdecimal()
 
 
 def _change(

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from model_check.drive.choosers.requests import VALUES
 from model_check.drive.consequences.hazards import durable
 from model_check.drive.consequences.tactics import Tactics
 from model_check.drive.goals import OF_ELECTIONS, content
+from model_check.drive.run import NEW_COMMAND
 from model_check.drive.servers import M
 from raft_ref import (
     AppendEntriesReply,
@@ -173,8 +173,8 @@ class Attacks(Tactics[M]):
     def _commit_everywhere(self) -> None:
         """Let each leader commit a command of its own, and tell some followers."""
         driver, leaders = self._driver, self._outlook.leaders()
-        for number, leader in enumerate(leaders if self._happens(0.7) else ()):
-            driver.occur(leader, ClientRequest(f"v{number % VALUES + 1}"))
+        for leader in leaders if self._happens(0.7) else ():
+            driver.occur(leader, NEW_COMMAND)
         for leader in leaders:
             driver.commit(leader, self.order(leader), self._state(leader).log.last_index)
         for leader in leaders:

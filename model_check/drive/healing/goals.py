@@ -11,7 +11,7 @@ from itertools import chain
 from typing import Generic, NamedTuple
 
 from model_check.drive.configurations import change_towards
-from model_check.drive.run import Run, Sending
+from model_check.drive.run import NEW_COMMAND, Run, Sending
 from model_check.drive.servers import M
 from raft_ref import (
     AppendEntriesReply,
@@ -157,7 +157,7 @@ class Goals(Generic[M]):
             self.asked = self.asked._replace(term=self._term(leader), last_index=None, reads=())
         if (target := self.asked.target) is not None:  # the last goal
             return None if leader == target else _no_transfer(leader, target)
-        command = Lack(f"the leader S{leader} accepts no command", leader, ClientRequest("v1"))
+        command = Lack(f"the leader S{leader} accepts no command", leader, NEW_COMMAND)
         lacks = chain(
             self._when_idle(leader, command),
             self._with_clients(leader, command),

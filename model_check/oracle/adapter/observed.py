@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from typing import Literal, TypeAlias
+from typing import Literal, TypeAlias, cast
 
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
@@ -401,10 +401,10 @@ def leaving(outputs: Iterable[ForeignOutput]) -> tuple[ForeignMessage, ...]:
     return tuple(each.message for each in sends if each.stage != "waiting")
 
 
-def as_core_output(output: ForeignOutput) -> Output | ClientAnswer | None:
+def as_core_output(output: ForeignOutput) -> Output | None:
     """``output`` as an output of the core; None for a message of an unknown kind, and for one that
     was made in an earlier step."""
     if not isinstance(output, ForeignSend):
-        return output
+        return cast("Output", output)  # the rules pass over a `ClientAnswer`
     message = understood(output.message)
     return None if message is None or output.stage == "released" else Send(message)

@@ -166,7 +166,7 @@ def monitored_step(
     outputs: tuple[ForeignOutput, ...],
 ) -> MonitoredStep:
     """`in_core_terms` of the step with these parts."""
-    seen: list[Output | Released | ClientAnswer] = [*filter(None, map(as_core_output, outputs))]
+    seen: list[Output | Released] = [*filter(None, map(as_core_output, outputs))]
     if disk_of(after) is not None:
         left = frozenset(filter(None, map(understood, leaving(outputs)))) if outputs else None
         seen.append(Released(left) if left else _NONE_RELEASED)
