@@ -218,6 +218,8 @@ class Run(Generic[M]):
     def moves_for(self, node: NodeId, event: EnvironmentEvent) -> Iterator[RunMove[M]]:
         """The moves that come closest to ``event``: none if it cannot occur, and first the expiries
         of leases if bounded clock drift demands them. Take each before asking for the next."""
+        if event is NEW_COMMAND:
+            event = ClientRequest(f"v{self.last_command + 1}")
         possible = self._nearest(node, event) if type(event) in self.servers.events else None
         if possible is None:
             return
@@ -242,8 +244,6 @@ class Run(Generic[M]):
         """See `model_check.oracle.foreign.step.can_occur`."""
         state = self.states[node - 1]
         match event:
-            case ClientRequest(NEW_COMMAND.command):
-                return ClientRequest(f"v{self.last_command + 1}")
             case Compact(index):
                 index = min(index, state.log.last_index)
                 return Compact(index) if index > state.log.snapshot_index else None
