@@ -159,6 +159,12 @@ class AdapterServer(ABC):
         """Begin with only these voters. Called on each new instance, unless all servers vote."""
         raise Unsupported("only some servers are voters, but the adapter has no method bootstrap")
 
+    def initial_snapshot(self, index: int, term: int) -> None:
+        """Begin in ``term``, with a durable snapshot that ends at ``index`` in that term. Called on
+        a new instance, after `bootstrap`. Without the feature ``snapshots``, ``index`` is 0, and
+        only the term changes. Raise `Unsupported` near the limit of the server's integers."""
+        raise Unsupported("the adapter has no method initial_snapshot")
+
     def applied(self) -> list[Json]:
         """The entries applied since the last call, each as in ``log``, and with its ``index``."""
         raise Unsupported("the adapter has no method applied")
@@ -250,7 +256,7 @@ class _AdapterHost:
         server, state = self._servers[nodes[0]], states[0]["state"]
         of_features = _marked_events(type(server))
         self._events = frozenset({*_BASIC_EVENTS, "persist", *of_features})
-        optional = ("applied", "redirect", *of_features)
+        optional = ("applied", "redirect", "initial_snapshot", *of_features)
         return {
             "name": self._name,
             "unobservable": [field for field in _STATE_FIELDS if field not in state],
@@ -282,6 +288,8 @@ class _AdapterHost:
             case "reset":
                 server.close()
                 self._servers[node] = self._new(node)
+                if snapshot := request.get("snapshot"):
+                    self._servers[node].initial_snapshot(snapshot["index"], snapshot["term"])
                 return {"messages": []}
             case "deliver":
                 messages = server.deliver(request["from"], request["payload"])

@@ -176,6 +176,7 @@ def scheduled_setup(schedule: Schedule | TextSchedule, named: ForeignSetup) -> F
         space=replace(
             named.space,
             bounds=Bounds(servers=schedule.servers, voters=schedule.voters),
+            age=schedule.age,
             network=network.name,
             max_in_flight=network.max_in_flight,
             loss=network.loss,

@@ -12,6 +12,7 @@ from model_check.drive.stall import Stall
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import HealPart, NetworkPart, Schedule
+from model_check.raft.age import ClusterAge, age_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS, settings_for
@@ -44,8 +45,8 @@ class ForeignSetup:
     adapter: Adapter
     space: Setup
     """``max_entries`` of its bounds has no effect: the implementation decides how many entries a
-    message has. Their features are those of the adapter; see `declaring`. Their voters replace
-    those of the adapter."""
+    message has. Their features are those of the adapter; see `declaring`. Their voters and its age
+    replace those of the adapter."""
     profile: Profile = PAPER
     escalates: bool = True
     """Whether to look for a run in which a broken rule also violates a property."""
@@ -64,7 +65,12 @@ class ForeignSetup:
         if self.space.rules:
             names += tuple(sorted(self.profile.needed_properties.difference(names)))
         object.__setattr__(self, "space", replace(self.space, properties=names))
-        object.__setattr__(self, "adapter", replace(self.adapter, voters=self.space.bounds.voters))
+        adapter = replace(self.adapter, voters=self.space.bounds.voters, age=self.space.age)
+        object.__setattr__(self, "adapter", adapter)
+
+    def aged(self, age: ClusterAge | None) -> ForeignSetup:
+        """The setup for runs that begin at this age."""
+        return replace(self, space=replace(self.space, age=age))
 
     def declaring(self, features: Collection[str]) -> ForeignSetup:
         """The setup once the adapter has started, and has declared these features."""
@@ -110,6 +116,7 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
     return Schedule(
         servers=len(run.initial),
         voters=voters_at_start(run.initial),
+        age=space.age or age_of(run.initial),
         options=dict(setup.adapter.options),
         network=NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss),
         finding="" if violation is None else f"{violation.property}: {violation.explanation}",

@@ -24,6 +24,8 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
     kinds = {type(action).__name__ for action in actions} or {"Occur"}
     names = ", ".join(sorted(_core_names(actions)))
     imports = [f"from raft_ref import {names}"] if names else []
+    if setup.age is not None:
+        imports.insert(0, "from model_check.raft.age import ClusterAge")
     function, call = "kernel.counterexample import replay", "replay(setup.system(), actions)"
     if stall is not None:
         function = "drive.healing.replay import replay_healed"

@@ -7,6 +7,7 @@ from typing import Literal, TypeAlias, cast, get_args
 
 from model_check.kernel.network import Fifo, Once, Replayable
 from model_check.kernel.option import check_least, option, options_of
+from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import Bounds
 from model_check.raft.disk import disk_system
 from model_check.raft.identity import code_identity
@@ -70,6 +71,8 @@ class Setup:
     has_fallbacks: bool = False
     """Whether the caller adds a default departure to ``profile`` once a run needs it, so as to name
     it in a note. Otherwise these are in force from the start."""
+    age: ClusterAge | None = None
+    """That of the cluster at the start; by default, it is new. ``bounds`` still count from 0."""
 
     def __post_init__(self) -> None:
         check_least(self)
@@ -134,7 +137,7 @@ class Setup:
         node = RaftNode(self.bounds, None if self.core is None else core_named(self.core))
         if self.mutant is not None:
             node = MutantNode(self.bounds, mutant_named(self.mutant))
-        node.any_events = self.any_events
+        node.any_events, node.age = self.any_events, self.age
         return node
 
     def identity(self) -> dict[str, object]:
@@ -143,6 +146,8 @@ class Setup:
         named["ignored"] = sorted(self.ignored)
         named["profile"] = self.tolerated.name
         del named["any_events"], named["has_fallbacks"]
+        if self.age is None:
+            del named["age"]
         bounds = named.pop("bounds")
         return {**bounds, **named, **code_identity(self.core or self.mutant)}
 

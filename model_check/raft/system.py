@@ -11,6 +11,7 @@ from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Network, Q
 from model_check.kernel.node import Node, Outcome, T
 from model_check.kernel.system import System
+from model_check.raft.age import ClusterAge, aged
 from model_check.raft.bounds import Bounds
 from raft_ref import (
     AppendEntries,
@@ -167,6 +168,8 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
 
     any_events = False
     """Whether a run that is replayed may have events beyond the bounds."""
+    age: ClusterAge | None = None
+    """That of the cluster at the start."""
 
     def __init__(self, bounds: Bounds, own_core: StepFunction | None = None) -> None:
         self.bounds = bounds
@@ -178,7 +181,7 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         return self.bounds.servers
 
     def initial(self, node: NodeId) -> NodeState:
-        return NodeState().with_log(self.bounds.initial_log)
+        return aged(NodeState().with_log(self.bounds.initial_log), self.age)
 
     def events(self, node: NodeId, state: NodeState) -> Iterator[Event]:
         yield from environment_events(self.bounds, node, state)

@@ -9,8 +9,9 @@ from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
 
-from msgspec import UNSET
+from msgspec import UNSET, structs
 
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
@@ -18,12 +19,14 @@ from model_check.oracle.adapter.observed import (
     observed_state,
     reported_outputs,
 )
+from model_check.oracle.adapter.old_start import AgeRefused, wrong_start
 from model_check.oracle.adapter.process import NO_ANSWER, AdapterFailed, AdapterProcess, Unanswered
 from model_check.oracle.adapter.replies import (
     AnyReply,
     ErrorReply,
     EventReply,
     ImpossibleReply,
+    InitialState,
     InitOk,
 )
 from model_check.oracle.adapter.requests import (
@@ -36,6 +39,8 @@ from model_check.oracle.adapter.requests import (
     ResetRequest,
 )
 from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.values import age_part
+from model_check.raft.age import ClusterAge
 from raft_ref import (
     NodeId,
     Restart,
@@ -54,6 +59,8 @@ class Adapter:
     """Seconds within which each request must be answered."""
     voters: int | None = None
     """How many of the servers are members at the start; by default, all."""
+    age: ClusterAge | None = None
+    """That of the cluster at the start; by default, it is new."""
 
     @property
     def initial_voters(self) -> frozenset[NodeId]:
@@ -83,6 +90,7 @@ class Adapter:
             "servers": str(self.servers),
             "voters": str(len(self.initial_voters)),
             "options": " ".join(f"{name}={value}" for name, value in sorted(self.options)),
+            **({"age": str(self.age)} if self.age else {}),
         }
 
 
@@ -147,6 +155,8 @@ class Cluster(AdapterProcess):
     def __init__(self, adapter: Adapter) -> None:
         super().__init__(adapter.command, adapter.step_timeout)
         self._msg_ids = count(1)
+        self.age: ClusterAge | None = None
+        """The age to which a reset returns a server."""
         nodes, voters = list(range(1, adapter.servers + 1)), sorted(adapter.initial_voters)
         init = InitRequest(
             msg_id=next(self._msg_ids),
@@ -157,6 +167,8 @@ class Cluster(AdapterProcess):
         )
         try:
             self.init = self._start_servers(init)
+            if adapter.age is not None and wrong_start(self.init.states[0].state, adapter.age):
+                self.init = self.begin_at(adapter.age)
         except BaseException:
             self.close()
             raise
@@ -177,6 +189,29 @@ class Cluster(AdapterProcess):
             needed = " or ".join(sorted(MEMBERSHIP))
             raise self.failed(f"only some servers are voters, so init_ok must list {needed}", reply)
         return reply
+
+    def begin_at(self, age: ClusterAge | None) -> InitOk:
+        """Set `age`, and reset all servers. Returns ``init_ok`` as if they had started so.
+
+        Raises:
+            AgeRefused: if the adapter does not support this age.
+            AdapterFailed: if a server fails, or has another state afterwards.
+        """
+        if age is not None and INITIAL_SNAPSHOT not in self.init.provided:
+            raise AgeRefused(f"the run begins in {age}, so init_ok must list {INITIAL_SNAPSHOT}")
+        self.age = age
+        try:
+            replies = self.repeat(len(self.init.states), [])
+        except StepFailed as failed:
+            raise failed.as_adapters_fault() from None
+        for node, reply in replies.items():
+            if age is not None and (wrong := wrong_start(reply.state, age)):
+                raise self.failed(f"after a reset of server {node} to {age}, {wrong}", reply)
+        states = [
+            InitialState(node=node, state=reply.state, fingerprint=reply.fingerprint)
+            for node, reply in replies.items()
+        ]
+        return structs.replace(self.init, states=states, in_reply_to=replies[1].in_reply_to)
 
     def perform(
         self, node: NodeId, events: Sequence[ForeignEvent], *, from_start: bool
@@ -230,6 +265,10 @@ class Cluster(AdapterProcess):
                 wanted.append(reply)
             elif isinstance(reply, ErrorReply):
                 position, node = positions[number], requests[number].node
+                if self.age and position == RESET:
+                    fault = self.failed(f"at a reset to {self.age}: {reply.text}", reply)
+                    is_refusal = reply.code == ErrorReply.NOT_SUPPORTED
+                    raise AgeRefused(*fault.args) if is_refusal else fault
                 if reply.code != ErrorReply.CRASH or position == RESET:
                     raise self.failed(f"error {reply.code}: {reply.text}", reply)
                 if isinstance(reply, ImpossibleReply):
@@ -254,7 +293,9 @@ class Cluster(AdapterProcess):
     ) -> tuple[list[NodeRequest], list[int]]:
         """The requests, and for each the position of its event."""
         ids = self._msg_ids
-        requests: list[NodeRequest] = [ResetRequest(msg_id=next(ids), node=each) for each in reset]
+        requests: list[NodeRequest] = [
+            ResetRequest(msg_id=next(ids), node=each, snapshot=age_part(self.age)) for each in reset
+        ]
         positions = [RESET] * len(reset)
         for position, (node, event) in enumerate(events):
             positions.append(position)

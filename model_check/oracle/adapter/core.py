@@ -16,7 +16,9 @@ from typing import Any, NamedTuple, cast, get_type_hints
 import msgspec
 
 from model_check.kernel.network import Replayable
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.wire.cache import BoundedCache
+from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.disk import with_disks
 from model_check.raft.mutants.mutant import Mutant
@@ -105,18 +107,16 @@ class _Servers:
         core = self._core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
         self._node = with_disks(core, Replayable[Message]())
         self._configs = {node: bounds.config(node) for node in range(1, count + 1)}
-        reports = {"applied", "redirect", "answers", "in_contact", "transferee"}
+        reports = {"applied", "redirect", "answers", "in_contact", "transferee", INITIAL_SNAPSHOT}
         reports |= {*all_events_of(bounds.features)}
         reports |= {"disk"} if bounds.disk == "async" else set()
         reports |= {"members"} if bounds.membership != "none" else set()
         declared = {*mutant.declares} if mutant else set()
         reports |= declared - {UNIQUE_IDS}
         self._has_backlog = "apply_turn" in declared
-        pending = frozenset[int]() if "read" in reports else None
-        self._initial = {
-            node: self._place(node, self._node.initial(node), pending) for node in self._configs
-        }
-        self._places = {**self._initial}
+        self._no_reads = frozenset[int]() if "read" in reports else None
+        self._initial = lru_cache(maxsize=1 << 10)(self._start)
+        self._places = {node: self._initial(node, None) for node in self._configs}
         self._steps = BoundedCache[Hashable, tuple[_Place, _Part]](most=1 << 14)
         self.init = {
             "name": mutant.id if mutant else "raft-ref's reference core",
@@ -125,7 +125,7 @@ class _Servers:
             "reports": sorted(reports),
             "features": sorted(bounds.needed_features),
             "requires": sorted(declared & {UNIQUE_IDS}),
-            "states": [{"node": node, **each.shown} for node, each in self._initial.items()],
+            "states": [{"node": node, **each.shown} for node, each in self._places.items()],
         }
 
     def answer(self, request: _Part) -> _Part:
@@ -134,8 +134,9 @@ class _Servers:
         if request["type"] == "crash":
             return {}
         if request["type"] == "reset":
-            self._places[node] = self._initial[node]
-            return {"messages": [], **self._initial[node].shown}
+            age = ClusterAge(**request["snapshot"]) if "snapshot" in request else None
+            self._places[node] = self._initial(node, age)
+            return {"messages": [], **self._places[node].shown}
         place, event = self._places[node], _event(request)
         # The core is a function, and a checker repeats histories to return to a state.
         key = node, place.shown["fingerprint"], request.get("payload", event)
@@ -144,6 +145,10 @@ class _Servers:
             self._steps.add(key, known, size=1)
         self._places[node], reply = known
         return reply
+
+    def _start(self, node: int, age: ClusterAge | None) -> _Place:
+        self._core.age = age
+        return self._place(node, self._node.initial(node), self._no_reads)
 
     def _step(self, node: int, place: _Place, event: ServerEvent) -> tuple[_Place, _Part]:
         (outcome,) = self._node.outcomes(node, place.state, event)

@@ -34,6 +34,8 @@ FEATURE_REPORTS = (
 """
 SOLE_VOTER_WAITS = "sole_voter_waits"
 """In `InitOk.reports`, with ``disk``: a sole voter counts only what its disk has stored."""
+INITIAL_SNAPSHOT = "initial_snapshot"
+"""In `InitOk.reports`: ``reset`` may have a ``snapshot``, from which an old cluster begins."""
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}
 """By field of a state: the name that declares it, if that is another one."""
 
@@ -70,6 +72,8 @@ def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
             raise ValueError(f"init_ok lists {name!r}: add {' or '.join(needed)} to features")
     if "apply_turn" in provided and "applied" not in provided:
         raise ValueError("init_ok lists 'apply_turn': add applied to reports")
+    if INITIAL_SNAPSHOT in provided and not provided >= {"current_term", "log"}:
+        raise ValueError(f"init_ok lists {INITIAL_SNAPSHOT!r}: report current_term and log")
     for name, feature in FEATURES.items():
         if name in features and (missing := ", ".join(sorted({*feature.observes} - provided))):
             raise ValueError(

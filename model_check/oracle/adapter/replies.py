@@ -15,6 +15,7 @@ from model_check.oracle.adapter.declarations import (
     BASIC_EVENTS,
     BASIC_NAMES,
     FEATURE_REPORTS,
+    INITIAL_SNAPSHOT,
     SOLE_VOTER_WAITS,
     OptionalName,
     StateField,
@@ -46,7 +47,7 @@ from spec.observation.answers import WriteOutcome
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
     "unsupported": BASIC_EVENTS,
-    "reports": (*get_args(OptionalName), *FEATURE_REPORTS, SOLE_VOTER_WAITS),
+    "reports": (*get_args(OptionalName), *FEATURE_REPORTS, SOLE_VOTER_WAITS, INITIAL_SNAPSHOT),
     "features": WITH_RULES,
     "requires": (UNIQUE_IDS,),
 }
@@ -199,6 +200,7 @@ class CrashOk(AdapterReply, frozen=True, kw_only=True, tag="crash_ok"):
 class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
     """The request failed."""
 
+    NOT_SUPPORTED: ClassVar[int] = 10
     CRASH: ClassVar[int] = 13
     """The code for a failure of the implementation, not of the adapter."""
 

@@ -24,7 +24,7 @@ from model_check.oracle.wire.events import (
     union_of,
 )
 from model_check.oracle.wire.messages import message_in
-from model_check.oracle.wire.values import Natural, NodeNumber
+from model_check.oracle.wire.values import AgePart, Natural, NodeNumber
 
 PROTOCOL_VERSION: Literal[1] = 1
 
@@ -55,6 +55,9 @@ class NodeRequest(AdapterRequest, frozen=True, kw_only=True):
 
 class ResetRequest(NodeRequest, frozen=True, kw_only=True, tag="reset"):
     """Put the server back into its state after `InitRequest`."""
+
+    snapshot: AgePart | UnsetType = UNSET
+    """It begins from this instead. Only for an adapter that lists ``initial_snapshot``."""
 
 
 class DeliverRequest(

@@ -27,6 +27,7 @@ from model_check.oracle.schedules.steps import (
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, MESSAGE_FIELDS
 from model_check.oracle.wire.parts import MOST
 from model_check.oracle.wire.spelling import word_among
+from model_check.raft.age import ClusterAge
 from raft_ref import ChangeRequest, Members
 from raft_ref.event_kinds import (
     EventKind,
@@ -45,6 +46,7 @@ _CHANGE = re.compile(r"(towards )?voters ([\d ]+)(?:outgoing ([\d ]+))?(?:learne
 _SETTINGS = {
     "servers": "3",
     "voters": "3",
+    "age": "term TERM [index INDEX]",
     "network": "replayable|once|fifo [CAPACITY] [lossless]",
     "option": "NAME=VALUE",
     "core": "NAME=VALUE",
@@ -141,6 +143,8 @@ def _set(schedule: TextSchedule, words: list[str]) -> None:
             schedule.servers = _number(count, "servers", MAX_RUN_SERVERS)
         case ["voters", count]:
             schedule.voters = _number(count, "voters", MAX_RUN_SERVERS)
+        case ["age", *_]:
+            schedule.age = _age(words)
         case ["network", "replayable" | "once" as name]:
             schedule.network = NetworkPart(name=name)
         case ["network", "fifo", *rest] if rest[1:] in ([], ["lossless"]):
@@ -157,6 +161,18 @@ def _set(schedule: TextSchedule, words: list[str]) -> None:
             schedule.manual.update(map(_text, names))
             if not schedule.manual.isdisjoint(FIGURE_2_KINDS):
                 raise ValueError("messages of Figure 2 are always manual: leave them out")
+        case _:
+            raise _wrong_form(words)
+
+
+def _age(words: list[str]) -> ClusterAge:
+    match words:
+        case [_, "term", term] | [_, "term", term, "index", "0"]:
+            return ClusterAge(term=_number(term, "a term", MOST))
+        case [_, "term", term, "index", index] | [_, "index", index, "term", term]:
+            return ClusterAge(
+                term=_number(term, "a term", MOST), index=_number(index, "an index", MOST)
+            )
         case _:
             raise _wrong_form(words)
 

@@ -13,6 +13,7 @@ from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.oracle.wire.spelling import kind_spelt
+from model_check.raft.age import ClusterAge
 from raft_ref import (
     ChangeRequest,
     Compact,
@@ -189,3 +190,4 @@ class TextSchedule:
     finding: str = field(default="", compare=False)
     """The comment in the first line, which names the finding of a saved run."""
     lines: list[ScheduleLine] = field(default_factory=list)
+    age: ClusterAge | None = None

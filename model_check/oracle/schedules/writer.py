@@ -31,6 +31,7 @@ from model_check.oracle.schedules.steps import (
 )
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
+from model_check.raft.age import age_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
 from raft_ref import (
@@ -63,11 +64,13 @@ def core_schedule_text(setup: Setup, run: RaftReplay) -> str:
 
 
 def cluster_settings(space: Setup) -> tuple[str, ...]:
-    """The lines for the servers, the voters and the network."""
+    """The lines for the servers, the voters, the age and the network."""
     of_fifo = f"fifo {space.max_in_flight}{'' if space.loss else ' lossless'}"
     network = of_fifo if space.network == "fifo" else space.network
     voters = [f"voters {space.bounds.voters}"] if space.bounds.voters else []
-    return f"servers {space.bounds.servers}", *voters, f"network {network}"
+    age = space.age
+    old = [f"age term {age.term}" + (f" index {age.index}" if age.index else "")] if age else []
+    return f"servers {space.bounds.servers}", *voters, *old, f"network {network}"
 
 
 def members_words(members: Members) -> str:
@@ -93,7 +96,9 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         steps[stall.begins :] = [" ".join(["heal", *down])]
     # The rungs of a ladder differ in their servers.
     space = replace(
-        space, bounds=Bounds(servers=len(run.initial), voters=voters_at_start(run.initial))
+        space,
+        bounds=Bounds(servers=len(run.initial), voters=voters_at_start(run.initial)),
+        age=space.age or age_of(run.initial),
     )
     lines = [*cluster_settings(space), *settings]
     if run.violation is not None:  # escaped: it may be anything that a failing server printed
