@@ -426,6 +426,11 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.guided.precursors": "model_check.drive.guided.precursors",
     "model_check.oracle.stall": "model_check.drive.stall",
     "model_check.oracle.cost": "model_check.drive.cost",
+    "model_check.raft.strategies.machines": "model_check.oracle.stateful.rules",
+    "model_check.raft.strategies.cluster": (
+        "model_check.oracle.stateful.cluster",
+        "model_check.oracle.stateful.rules: Implementation",
+    ),
     "model_check.oracle.consequences.driver": "model_check.drive.goals",
     "model_check.oracle.consequences": "model_check.drive.consequences",
     "model_check.oracle.adapter.configurations": (

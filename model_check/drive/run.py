@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import count, filterfalse, takewhile
 from typing import Any, Generic, NamedTuple, TypeVar, cast
@@ -143,20 +144,28 @@ class Run(Generic[M]):
         cls,
         servers: Servers[M],
         actions: Iterable[Action[EnvironmentEvent, M]],
-        only: str = PROGRESS,
+        only: str | None = PROGRESS,
     ) -> Run[M]:
         """The run of ``actions``, up to the first that is impossible or violates ``only``."""
         run = cls(servers, only).resume()
+        sent = defaultdict[M, deque[Sending[M]]](deque)
         for action in takewhile(lambda _: run.violated is None, actions):
             if isinstance(action, Occur):
                 run.take(RunMove(action.node, action.event))
-                continue
-            known = (*run.pending, *run.delivered)
-            sending = next((each for each in known if each.message == action.message), None)
-            if sending is None:
+            elif sending := run._first_possible(sent[action.message]):
+                run.take(RunMove(sending.link[1], None, sending, isinstance(action, Lose)))
+            else:
                 break
-            run.take(RunMove(sending.link[1], None, sending, isinstance(action, Lose)))
+            for each in run.sent:
+                sent[each.message].append(each)
         return run
+
+    def _first_possible(self, alike: deque[Sending[M]]) -> Sending[M] | None:
+        """The first of these that is pending, or else one that can arrive again. Those before it
+        are removed."""
+        while len(alike) > (self.network == "replayable") and not self.links.is_pending(alike[0]):
+            alike.popleft()
+        return alike[0] if alike else None
 
     @property
     def nodes(self) -> range:

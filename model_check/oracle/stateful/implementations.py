@@ -1,4 +1,4 @@
-"""A step function or an adapter as a `model_check.raft.strategies.cluster.Implementation`."""
+"""A step function or an adapter as a `model_check.oracle.stateful.rules.Implementation`."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import AnyReplay
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
 from model_check.oracle.setup import ForeignSetup, unjudged
-from model_check.oracle.stateful.cluster import RunCluster, Source
+from model_check.oracle.stateful.cluster import CheckedCluster, Source
 from model_check.oracle.stateful.failure import add_evidence
+from model_check.oracle.stateful.rules import RaftMachine
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
-from model_check.raft.strategies.machines import RaftMachine
 from model_check.raft.system import RaftNode, StepFunction
 from raft_ref import Config, Event, Message, NodeState, Transition
 from raft_ref.features import EXCLUSIVE, MEMBERSHIP
@@ -60,7 +60,9 @@ class _Implementation(ABC):
         """The state machine that tests it."""
         return type(RaftMachine.__name__, (RaftMachine,), {"implementation": self})
 
-    def start(self, servers: int, spare: int, batch: int, features: Collection[str]) -> RunCluster:
+    def start(
+        self, servers: int, spare: int, batch: int, features: Collection[str]
+    ) -> CheckedCluster:
         """A new cluster. Before the first one, a test that could find nothing is refused."""
         voters = max(servers - spare, min(servers, 2))  # one voter alone may commit in memory
         shape = Bounds(servers=servers, voters=voters, max_entries=batch)
@@ -73,13 +75,13 @@ class _Implementation(ABC):
             add_evidence(failed)
             raise
 
-    def _cluster(self, shape: Bounds, features: Collection[str]) -> RunCluster:
+    def _cluster(self, shape: Bounds, features: Collection[str]) -> CheckedCluster:
         def servers(profile: str) -> Servers[Any]:
             setup = replace(self.setup, bounds=shape, profile=profile)
             return self._servers(setup, frozenset(features))
 
         fallbacks = fallbacks_for(None if self.is_tolerant else profile_named(self.setup.profile))
-        return RunCluster(Source(servers, self._repeated, self.setup.profile, fallbacks))
+        return CheckedCluster(Source(servers, self._repeated, self.setup.profile, fallbacks))
 
     def _try_out(self) -> None:
         """Servers that do nothing violate nothing. So see that they commit without faults."""
@@ -102,7 +104,7 @@ class _Implementation(ABC):
             )
 
     @abstractmethod
-    def _check_observed(self, cluster: RunCluster) -> None:
+    def _check_observed(self, cluster: CheckedCluster) -> None:
         """Tell the user about properties and rules that cannot be checked."""
 
 
@@ -182,7 +184,7 @@ class OfStep(_Implementation):
             )
         return repeated
 
-    def _check_observed(self, cluster: RunCluster) -> None:
+    def _check_observed(self, cluster: CheckedCluster) -> None:
         """Everything of a step function is observed."""
 
 
@@ -214,7 +216,7 @@ class OfAdapter(_Implementation):
     def _repeated(self, run: Run[Any]) -> AnyReplay:
         return confirmed(self._foreign(run.servers.setup), run).run
 
-    def _check_observed(self, cluster: RunCluster) -> None:
+    def _check_observed(self, cluster: CheckedCluster) -> None:
         hidden = cluster.unobserved
         if "disk" not in hidden and self.sizes[0] == 1:
             raise ValueError("servers: with an asynchronous disk, give at least 2")

@@ -10,19 +10,20 @@ or an adapter. The properties are asserted by the `CheckedCluster`, after each a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import cache
 from itertools import combinations
-from typing import ClassVar, TypeAlias
+from typing import ClassVar, Protocol, TypeAlias
 
 from hypothesis import Phase, currently_in_test_context, event, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from model_check.raft.strategies.cluster import CheckedCluster, Implementation
+from model_check.oracle.stateful.cluster import CheckedCluster
 from raft_ref import (
     ApplyTurn,
     ChangeRequest,
+    ClientRequest,
     Compact,
     ContactLost,
     ElectionTimeout,
@@ -90,6 +91,22 @@ def _keeps_order(machine: RaftMachine) -> bool:
     return machine.cluster.keeps_order
 
 
+class Implementation(Protocol):
+    """A Raft of which clusters can be started."""
+
+    sizes: tuple[int, ...]
+    """The numbers of servers to try."""
+    optional: tuple[str, ...]
+    """The features that a cluster may have or not."""
+
+    def start(
+        self, servers: int, spare: int, batch: int, features: Collection[str]
+    ) -> CheckedCluster:
+        """A new cluster with these of the optional features. If the members can change, up to
+        ``spare`` servers are none at first. A message has at most ``batch`` entries, if that can be
+        chosen."""
+
+
 class RaftMachine(RuleBasedStateMachine):
     """A cluster of `implementation`. In all rules, ``absent`` servers get and send no message."""
 
@@ -133,8 +150,8 @@ class RaftMachine(RuleBasedStateMachine):
 
     @rule(server=servers)
     def request(self, server: NodeId) -> None:
-        """A client sends a command to a server."""
-        self.cluster.request(server)
+        """A client sends a command to a server. Unlike those of other rules, it may be old."""
+        self.cluster.occur(server, ClientRequest(f"v{server}"))
 
     @rule(server=servers)
     def restart(self, server: NodeId) -> None:
@@ -146,15 +163,15 @@ class RaftMachine(RuleBasedStateMachine):
     @rule(age=ages)
     def deliver(self, age: int) -> None:
         """One of the messages under way arrives."""
-        if under_way := self.cluster.under_way():
+        if under_way := self.cluster.run.deliverable():
             self.cluster.deliver(under_way[-1 - age % len(under_way)])
 
     @rule(server=servers, age=ages, count=st.sampled_from([1, 4, 12]))
     def repeat(self, server: NodeId, age: int, count: int) -> None:
         """Some messages arrive at a server again, the newer ones first."""
-        old = [each for each in reversed(self.cluster.repeatable()) if each.destination == server]
-        for envelope in old[age % max(len(old), 1) :][:count]:
-            self.cluster.deliver(envelope)
+        old = [each for each in reversed(self.cluster.run.delivered) if each.link[1] == server]
+        for sending in old[age % max(len(old), 1) :][:count]:
+            self.cluster.deliver(sending)
 
     @rule(absent=groups, hops=hops)
     def exchange(self, absent: Group, hops: int | None) -> None:
@@ -165,10 +182,8 @@ class RaftMachine(RuleBasedStateMachine):
     @rule(server=servers)
     def disconnect(self, server: NodeId) -> None:
         """The links of a server lose their messages. On other networks, they just never arrive."""
-        while own := [
-            it for it in self.cluster.under_way() if server in (it.source, it.destination)
-        ]:
-            self.cluster.lose(own[0])
+        for sending in [each for each in self.cluster.run.pending if server in each.link]:
+            self.cluster.lose(sending)
 
     # --- elections and replication -------------------------------------------------------------
 
@@ -180,7 +195,7 @@ class RaftMachine(RuleBasedStateMachine):
     @rule(server=servers, rival=servers, hops=hops)
     def compete(self, server: NodeId, rival: NodeId, hops: int | None) -> None:
         """Two servers stand for election at once."""
-        since = self.cluster.sent
+        since = self.cluster.now
         self.timeout(server)
         self.timeout(rival)
         self.cluster.exchange((), since=since, hops=hops)
@@ -307,7 +322,7 @@ class RaftMachine(RuleBasedStateMachine):
         absent: Group,
         hops: int | None,
     ) -> None:
-        since = self.cluster.sent
+        since = self.cluster.now
         self.cluster.occur(leader, request)
         self.cluster.exchange({*absent} - {leader}, since=since, hops=hops)
 
