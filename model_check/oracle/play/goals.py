@@ -9,13 +9,11 @@ exchange messages until theirs is as far.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import replace
 
+from model_check.drive.run import RunMove
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.adapter.schedule import ForeignAction
-from model_check.oracle.play.catch_up import deliveries
-from model_check.oracle.play.live_run import LiveRun
+from model_check.oracle.play.recording import RecordingDriver
 from model_check.oracle.play.similarity import shifted
 from model_check.oracle.play.translation import Translation
 from model_check.raft.bounds import Bounds
@@ -44,38 +42,38 @@ MOST_TURNS = 8
 class Steering:
     """As `Translation`, for servers with the features of ``bounds``."""
 
-    def __init__(self, run: LiveRun, translation: Translation, bounds: Bounds) -> None:
-        self._run, self._translation = run, translation
+    def __init__(self, driver: RecordingDriver, translation: Translation, bounds: Bounds) -> None:
+        self._driver, self._translation = driver, translation
         # Known runs neither wait for pre-votes nor end a contact before an election.
         plain = replace(
             bounds, noop=False, pre_vote=False, sticky=False, reads="none", follower_reads=False
         )
         self._core = RaftNode(plain)
         self._states = {node: self._core.initial(node) for node in range(1, bounds.servers + 1)}
-        self._first_index = run.servers.initial(1).log.last_index
+        self._first_index = driver.state(1).log.last_index
         self._indexes: dict[tuple[Index, Term], Index] = {}
         """For the entries of the core: the index of the same entry in the implementation."""
 
-    def actions_for(self, action: RaftAction) -> Iterator[ForeignAction]:
-        """The actions that achieve what ``action`` does. Take each before asking for the next."""
+    def take(self, action: RaftAction) -> None:
+        """Achieve what ``action`` does."""
         if isinstance(action, Occur):
             node, event = action.node, action.event
             before, after = self._step(node, action)
             if isinstance(event, Compact):
                 action = Occur(node, Compact(self._index(before, event.index) - self._first_index))
-            yield from self._translation.actions_for(action)
+            self._translation.take(action)
             if isinstance(after.role, Leader) and after.log.last_index > before.log.last_index:
-                last = self._run.nodes[node - 1].log.last_index
+                last = self._driver.state(node).log.last_index
                 self._indexes[after.log.last_index, after.log.last_term] = last
         elif isinstance(action, Deliver):
             message = action.message
             before, after = self._step(message.destination, action)
-            start = len(self._run.moments)
-            yield from self._translation.actions_for(Deliver(self._renumbered(message)))
+            start = self._driver.now
+            self._translation.take(Deliver(self._renumbered(message)))
             if (before.log, before.commit_index) != (after.log, after.commit_index):
-                yield from self._until_as_far(message, after, start)
+                self._until_as_far(message, after, start)
         else:
-            yield from self._translation.actions_for(action)
+            self._translation.take(action)
 
     def _step(self, node: NodeId, action: RaftAction) -> tuple[NodeState, NodeState]:
         """The state of the core's server before and after ``action``."""
@@ -107,19 +105,17 @@ class Steering:
         own = self._index(self._states[leader], index)
         return shifted(message, own - index - self._first_index)
 
-    def _until_as_far(
-        self, message: Message, goal: NodeState, start: int
-    ) -> Iterator[ForeignAction]:
+    def _until_as_far(self, message: Message, goal: NodeState, start: int) -> None:
         """Messages between the two ends of ``message``, until its receiver holds and has committed
         what it does in ``goal``. ``start`` actions came before its delivery."""
-        run, node = self._run, message.destination
+        driver, node = self._driver, message.destination
         ends = node, message.source
         leader, follower = ends if isinstance(goal.role, Leader) else ends[::-1]
         held = self._index(goal, min(goal.log.last_index, _named_index(message)))
         committed = self._index(goal, goal.commit_index) if goal.commit_index else 0
 
         def is_over() -> bool:
-            own, leading = run.nodes[node - 1], run.nodes[leader - 1]
+            own, leading = driver.state(node), driver.state(leader)
             if not isinstance(leading.role, Leader) or own.current_term > leading.current_term:
                 return True
             return last_common_index(own.log, leading.log) >= held and own.commit_index >= committed
@@ -128,16 +124,21 @@ class Steering:
             source, to = (leader, follower) if turn % 2 else (follower, leader)
             if is_over():
                 return
-            yield from run.writes(source)
-            sent = [each for each in run.sent_since(start) if each.source == source]
+            driver.complete_writes(source)
+            sent = [each for each in driver.sent_since(start) if each.source == source]
             if source == leader and not any(each.destination == to for each in sent):
-                yield Occur(leader, HeartbeatTimeout())
-                yield from run.writes(leader)
-                sent = [each for each in run.sent_since(start) if each.source == source]
-            start = len(run.moments)
-            for action in deliveries(run, sent, source, to):
-                if not is_over():
-                    yield action
+                for move in driver.run.moves_for(leader, HeartbeatTimeout()):
+                    driver.take_alone(move)
+                driver.complete_writes(leader)
+                sent = [each for each in driver.sent_since(start) if each.source == source]
+            start = driver.now
+            for sending in map(driver.sending_of, sent):
+                while sending and sending.link[1] == to and not is_over():
+                    head = driver.run.links.ahead_of(sending)
+                    is_loss = head is not None and driver.servers.setup.loss
+                    driver.take_alone(RunMove(to, None, head or sending, is_loss))
+                    if head is None:
+                        break
 
 
 def _named_index(message: Message) -> Index:

@@ -105,7 +105,7 @@ class _PlayedSurvey:
         with closing(player):
             try:
                 for run in runs:
-                    if self._waste + player.waste >= MOST_WASTE:
+                    if self._waste + player.servers.waste >= MOST_WASTE:
                         break
                     if (finding := self._play(player, run)) is None:
                         continue
@@ -120,7 +120,7 @@ class _PlayedSurvey:
                     stopped += [] if finding.is_failure else [run]
             except KeyboardInterrupt as interrupt:
                 deadline.interrupted(interrupt)
-            self._waste += player.waste
+            self._waste += player.servers.waste
             for self._unconfirmed, run in witnesses.values():
                 found = confirmed_finding(
                     player, run.actions, deadline, is_known=run.kind == "mutants"
