@@ -1,7 +1,7 @@
 """Shortening a guided run: the order in which moves are left out.
 
 The result is *1-minimal*: without any one move, the violation is gone, whether the later moves stay
-as they are or are adapted (`retaking`).
+as they are or are adapted (`retaking`). A burst counts as one move, and its laps are bisected.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from itertools import takewhile
 from math import inf
 from typing import Generic
 
+from model_check.drive.bursts import Burst, units
 from model_check.drive.failures import HANG
 from model_check.drive.retaking import Retaking, moves_before_healing
 from model_check.drive.run import Run
@@ -27,6 +28,8 @@ FOR_ELECTIONS = 3_000
 attempts is quadratic in that of the elections."""
 MOST_HANGS = 30
 """Shortening is given up once failures have taken as long as this many step timeouts."""
+LARGE, FOR_LARGE = 150, 20_000
+"""It is also given up after so many steps, while bursts have more than `LARGE` moves."""
 
 
 def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
@@ -70,7 +73,7 @@ def _shortened_from_memory(run: Run[M], deadline: Deadline) -> tuple[Run[M], boo
     return None if repeated is None else (repeated, is_minimal)
 
 
-class _TooManyHangs(Exception):
+class _TooCostly(Exception):
     pass
 
 
@@ -100,24 +103,29 @@ class _Shortener(Generic[M]):
         without, deadline = self._retaking.without, self._deadline
         try:
             shortest = shorten(self._first, without, begin, length=_length, deadline=deadline)
-        except _TooManyHangs:
+        except _TooCostly:
             return self._run, False
         return shortest, deadline.ended is None
 
     def coarse_to_fine(self) -> None:
         """Whole elections, ever smaller pieces, and then all kinds of removals until none works."""
         shortening, retaking = self._shortening, self._retaking
+        self._laps()
         self._irrelevant_moves()
+        if self._is_large:  # the moves after a burst are the cheap ones
+            self._pieces(1)
+            self._laps()
         self._elections()
-        size = shortening.length // 4
+        size = len(self._units) // 4
         while size > 1:
             self._pieces(size)
             self._irrelevant_moves()
-            size = min(size, shortening.length) // 2
+            size = min(size, len(self._units)) // 2
         while (
             self._servers() | self._elections() | self._pieces(1)
             or shortening.accept(retaking.with_a_feature_less(self._run))
             or shortening.accept(retaking.with_a_server_more(self._run))
+            or self._laps()
             or self._pieces(2)
             or self._pieces(1, is_literal=True)
         ):
@@ -133,13 +141,27 @@ class _Shortener(Generic[M]):
         return self._shortening.shortest
 
     @property
+    def _bursts(self) -> list[Burst]:
+        return self._retaking.bursts(self._run)
+
+    @property
+    def _units(self) -> list[Burst]:
+        return units(self._shortening.length, self._bursts)
+
+    @property
+    def _is_large(self) -> bool:
+        return sum(len(each.places) for each in self._bursts) > LARGE
+
+    @property
     def _is_costly(self) -> bool:
-        return self._shortening.length > LONG and not self._run.servers.is_transparent
+        is_slow = bool(self._bursts) or not self._run.servers.is_transparent
+        return is_slow and self._shortening.length > LONG
 
     def _before_move(self) -> None:
         self._deadline.check()
-        if self._first.servers.waste >= self._most_waste:
-            raise _TooManyHangs
+        is_spent = self._retaking.steps > FOR_LARGE and self._is_large
+        if is_spent or self._first.servers.waste >= self._most_waste:
+            raise _TooCostly
 
     def _leave_out(self, places: Collection[int], *, is_literal: bool = False) -> bool:
         return bool(places) and self._shortening.accept(
@@ -158,18 +180,37 @@ class _Shortener(Generic[M]):
         before, retaking = self._shortening.length, self._retaking
         while True:
             until = retaking.steps + FOR_ELECTIONS if self._is_costly else inf
-            pieces = _between_timeouts(self._run)
+            pieces = _between_timeouts(self._run, self._units)
             if not any(self._leave_out(each) for each in pieces if retaking.steps < until):
                 return self._shortening.length < before
 
     def _pieces(self, size: int, *, is_literal: bool = False) -> bool:
         """Each piece of this size, the last one first."""
-        before = self._shortening.length
-        start = before - 1 - size
+        before, parts = self._shortening.length, self._units
+        start = len(parts) - 1 - size
         while start > -size:
-            self._leave_out(range(max(start, 0), start + size), is_literal=is_literal)
-            start = min(start, self._shortening.length - 1) - (size if size > 2 else 1)
+            piece = parts[max(start, 0) : start + size]
+            if self._leave_out(range(piece[0].start, piece[-1].places.stop), is_literal=is_literal):
+                parts = self._units
+            start = min(start, len(parts) - 1) - (size if size > 2 else 1)
         return self._shortening.length < before
+
+    def _laps(self) -> bool:
+        """The last laps of each burst, the last burst first; then the same move of every lap."""
+        before = end = self._shortening.length
+        while earlier := [each for each in self._bursts if each.start < end]:
+            burst, too_few, laps = earlier[-1], -1, 0
+            while too_few < laps < burst.laps:
+                if self._leave_out(burst.after(laps)):
+                    burst = burst._replace(laps=laps)
+                else:
+                    too_few = laps
+                laps = (too_few + burst.laps) // 2
+            end = burst.start
+        if self._shortening.length < before:
+            return True
+        columns = (it.places[at :: it.period] for it in self._bursts for at in range(it.period))
+        return not self._is_large and any(map(self._leave_out, columns))
 
     def _servers(self) -> bool:
         """All moves of each server."""
@@ -185,10 +226,11 @@ def _length(run: Run[M]) -> int:
     return len(run.moves) if run.stall is None else run.stall.begins + 1
 
 
-def _between_timeouts(run: Run[M]) -> Iterator[range]:
+def _between_timeouts(run: Run[M], parts: list[Burst]) -> Iterator[range]:
     """The places from one election timeout to a later one, the longest piece first."""
     moves = moves_before_healing(run)
-    cuts = [0, *(at for at, it in enumerate(moves) if at and it.event == ElectionTimeout())]
+    starts = (each.start for each in parts if 0 < each.start < len(moves))
+    cuts = [0, *(at for at in starts if moves[at].event == ElectionTimeout())]
     for distance in range(len(cuts) - 1, 0, -1):
         for start, end in zip(cuts, cuts[distance:], strict=False):
             # The timers that prepare the later election stay, if they are needed.

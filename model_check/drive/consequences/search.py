@@ -28,7 +28,9 @@ from raft_ref.event_kinds import EnvironmentEvent
 GUIDED = 0.3
 """The share of the attempts that follow a guide from the start."""
 LONGEST = 50
-"""The most moves of a run for each server."""
+"""The most moves of a run for each server, beyond the bursts of the findings."""
+LONG_GUIDE = 60
+"""A longer guide has a burst. It is followed less often, in favour of the runs that were kept."""
 KEPT = 4
 """The number of runs that are kept for the same hazards."""
 GREED = 1.5
@@ -71,6 +73,7 @@ class ConsequenceSearch(Generic[M]):
         self._own, self._forbidden, self._before_each = own, forbidden, before_each
         self._stressed, self._serves_liveness = stressed_by(own, self._guides), serve_liveness(own)
         self._chance = Random(seed)  # noqa: S311 - no secret
+        self._burst = max([0, *(len(each.cues) - LONG_GUIDE for each in found)])
         self._triggers: dict[Hashable, EnvironmentEvent | None] = {}
         self._niches: dict[tuple[int, Hazards], _Niche[M]] = {}
         self._found: list[Run[M]] = []
@@ -94,12 +97,13 @@ class ConsequenceSearch(Generic[M]):
     def violating_runs(self, steps: int) -> Iterator[Run[M]]:
         """Runs that end with a violation, until so many steps are taken or `lost`."""
         self._until, plain = steps, [*reversed(self._guides)]
+        guided = GUIDED * LONG_GUIDE / (LONG_GUIDE + self._burst)
         while self.steps + self.lost < self._until:
             before = self.steps
             with suppress(RunEnded):
                 if plain:
                     self._follow(plain.pop(), is_varied=False)
-                elif not self._niches or self._chance.random() < GUIDED:
+                elif not self._niches or self._chance.random() < guided:
                     self._follow(self._drawn_guide(), is_varied=True)
                 else:
                     self._extend()
@@ -187,7 +191,7 @@ class ConsequenceSearch(Generic[M]):
 
     def _take(self, driver: GoalDriver[M], move: RunMove[M]) -> None:
         run, judge = driver.run, cast(HarmJudge, driver.run.judge)
-        is_long = len(run.moves) >= LONGEST * max(3, len(run.nodes))
+        is_long = len(run.moves) - 2 * self._burst >= LONGEST * max(3, len(run.nodes))
         if is_long or self.steps + self.lost >= self._until:
             raise RunEnded
         self._before_each()
@@ -221,4 +225,6 @@ class ConsequenceSearch(Generic[M]):
             del runs[place]
         runs.append((run.copy(), frozenset(driver.slow)))
         shortest = min(len(each.moves) for each, _ in runs)  # a long run is costly to return to
+        if self._burst:  # the short runs are those that have missed it
+            shortest = abs(shortest - self._burst - LONG_GUIDE) // 10
         niche.weight = GREED**hazards.nearness / (10 + shortest) ** 2

@@ -10,6 +10,7 @@ from model_check.drive.configurations import is_requestable
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
     APPLIES,
+    BURST_END,
     EVENT_WORDS,
     GROUPS,
     OBSERVATIONS,
@@ -132,9 +133,28 @@ def _add(schedule: TextSchedule, number: int, text: str, words: list[str]) -> No
         raise ValueError(f"{words[0]} needs the line 'manual {setting}' before the first step")
     if words[0] == "lose" and not schedule.network.loss:
         raise ValueError("a lossless network loses nothing")
+    if words[0] in ("request", "read") and words[3:4] == ["to"]:
+        room = MAX_TIMES - len(schedule.lines)
+        steps = (_step([*words[:2], each], schedule.servers) for each in _burst(words, room))
+        schedule.lines += (ScheduleLine(number, text, each, 1) for each in steps)
+        return
     is_repeated = re.fullmatch(r"x\d+", words[-1]) and words[-2] != "="
     times = _number(words.pop()[1:], "a repetition", MAX_TIMES) if is_repeated else 1
     schedule.lines.append(ScheduleLine(number, text, _step(words, schedule.servers), times))
+
+
+def _burst(words: list[str], room: int) -> list[str]:
+    """The commands or the reads of a line such as ``request 1 v3 to v67``."""
+    ends = [re.fullmatch(BURST_END, each) for each in words[2::2]]
+    first, last = ends[0], ends[-1]
+    if len(words) != 5 or not first or not last or first[1] != last[1]:
+        raise ValueError("write a burst as: request 1 v3 to v67, or read 1 1 to 64")
+    numbers = range(int(first[2]), int(last[2]) + 1)
+    if not numbers:
+        raise ValueError(f"a burst counts up: write {last[0]} to {first[0]}")
+    if len(numbers) > room:
+        raise ValueError(f"with this burst it has over {MAX_TIMES:,} steps; make it smaller")
+    return [f"{first[1]}{each}" for each in numbers]
 
 
 def _set(schedule: TextSchedule, words: list[str]) -> None:

@@ -40,6 +40,8 @@ WRITES = "writes"
 """In the setting ``manual``: writes are completed only where the schedule says so."""
 APPLIES = "applies"
 """In the setting ``manual``: a thread that applies takes a turn only where the schedule says so."""
+BURST_END = r"([A-Za-z_]{0,20})([1-9][0-9]{0,17})"
+"""The first or the last command of a burst, or read: a prefix and a number."""
 GROUPS = ("voters", "outgoing", "learners")
 """The fields of `Members`, as the words of ``change`` and ``expect``."""
 

@@ -13,6 +13,7 @@ from dataclasses import replace
 from itertools import groupby
 from typing import cast
 
+from model_check.drive.bursts import bursts_in, counted_texts
 from model_check.drive.configurations import voters_at_start
 from model_check.drive.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
@@ -21,6 +22,7 @@ from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
     APPLIES,
+    BURST_END,
     CRASH,
     GROUPS,
     LEASES,
@@ -87,8 +89,9 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
     if any(isinstance(each, ObservedState) and each.backlog for each in states):
         manual.add(APPLIES)
     manual |= {LEASES} if space.bounds.clocks == "arbitrary" else set()
-    for action, sent in _actions(run):
-        steps.append(_line(action, mailbox))
+    in_bursts = {at for each in bursts_in(it.action for it in run.moments) for at in each.places}
+    for place, (action, sent) in enumerate(_actions(run)):
+        steps.append(_line(action, mailbox, is_in_burst=place in in_bursts))
         mailbox.record(action, sent)
         manual |= {each.kind for each in sent if each.kind not in FIGURE_2_KINDS}
     if isinstance(stall := run.violation, Stall):
@@ -106,9 +109,24 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         lines.insert(0, f"# {finding[1:-1]}")
     if manual:
         lines.append(f"manual {' '.join(map(_word, sorted(manual)))}")
-    counted = ((line, len([*equal])) for line, equal in groupby(steps))
+    counted = ((line, len([*equal])) for line, equal in groupby(_with_bursts(steps)))
     lines += ["", *(line if times == 1 else f"{line} x{times}" for line, times in counted)]
     return "\n".join(lines) + "\n"
+
+
+def _with_bursts(steps: list[str]) -> Iterator[str]:
+    """``steps`` with one line for many requests or reads that count up."""
+
+    def asked(line: str) -> str | None:
+        found = re.fullmatch(rf"((?:request|read) \d+) {BURST_END}", line)
+        return found[1] if found else None
+
+    for start, lines in groupby(steps, asked):
+        if start is None:
+            yield from lines
+            continue
+        for first, last, times in counted_texts([*lines]):
+            yield from [first] * times if first == last else [f"{first} to {last.split()[-1]}"]
 
 
 def _actions(
@@ -148,17 +166,17 @@ def event_words(node: NodeId, event: EnvironmentEvent) -> str:
             return f"{start} {_word(str(argument))}"
 
 
-def _line(action: ForeignAction, mailbox: Mailbox) -> str:
+def _line(action: ForeignAction, mailbox: Mailbox, *, is_in_burst: bool) -> str:
     if isinstance(action, Occur):
         assert not isinstance(action.event, Arrival)
         return event_words(action.node, action.event)
-    step = _describing(action, mailbox)
+    step = _describing(action, mailbox, is_in_burst=is_in_burst)
     words = [step.verb, _position(step.position or 0), _word(action.message.kind)]
     return " ".join([*words, f"{step.source} -> {step.destination}", *map(str, step.tests)])
 
 
 def _describing(
-    action: Deliver[ForeignMessage] | Lose[ForeignMessage], mailbox: Mailbox
+    action: Deliver[ForeignMessage] | Lose[ForeignMessage], mailbox: Mailbox, *, is_in_burst: bool
 ) -> MessageStep:
     """A step that selects the message of ``action``."""
     message, fields = action.message, fields_of(action.message)
@@ -173,6 +191,8 @@ def _describing(
         *link_of(message),
         (*tests, *([has_entries] if has_entries.accepts(fields.get("entries")) else [])),
     )
+    if is_in_burst and mailbox.selected(oldest := replace(step, position=0)) == [message]:
+        return oldest  # the same line then serves for all messages that arrive in order
     while (found := mailbox.selected(step)) != [message]:
         other = fields_of(found[0])
         name = next((each for each in fields if fields[each] != other.get(each)), None)
