@@ -55,7 +55,7 @@ class GuidedRung(Generic[F, M]):
     def _first(self) -> RungResult[F]:
         search = GuidedSearch(self._servers, self._seed, self._before_each, heals=True)
         try:
-            run = search.violating_run(self._rung.steps)
+            run = search.violating_run(self._rung.steps, self._rung.strata)
         except KeyboardInterrupt as interrupt:
             return self._result(search.reach, f"stopped by {self._deadline.interrupted(interrupt)}")
         if run is not None and is_known(run.label, self._servers.setup.ignored):
@@ -79,7 +79,7 @@ class GuidedRung(Generic[F, M]):
     def _finds_a_departure(self, survey: Survey[M], *, goes_on: bool) -> bool:
         """Take the runs, unless one needs a fallback: that changes the rules for all of them."""
         subject, deadline = self._subject, self._deadline
-        for labels in survey.discoveries(self._rung.steps):
+        for labels in survey.discoveries(self._rung.steps, self._rung.strata):
             for run in (survey.witnesses[each] for each in labels if subject.may_clear(each)):
                 # A departure may be for fewer features than a run of a core has drawn.
                 fault = self._fault(run, shortens=subject.kind == "core")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
+from model_check.drive.guided.large import Stratum
 from model_check.ladder.features import features_in
 from model_check.oracle.play.plan import Plan
 from model_check.raft.bounds import Bounds
@@ -35,6 +36,8 @@ class Rung:
     """The least depth that has it."""
     max_states: int | None = None
     """An exploration is done after so many states, even if there are more."""
+    strata: tuple[Stratum, ...] = ()
+    """With these, its guided runs are large ones."""
 
     @property
     def is_exploration(self) -> bool:

@@ -9,6 +9,7 @@ from functools import cached_property
 from typing import Generic, Literal
 
 from model_check.drive.cost import Cost
+from model_check.drive.guided.extent import RunExtent, greatest
 from model_check.drive.healing.healed import Healed
 from model_check.drive.situations import Situation
 from model_check.ladder.detection import Detection, detection
@@ -105,6 +106,11 @@ class Climb(Generic[F]):
     def steps(self) -> int:
         """The steps of the guided runs."""
         return sum(each.reach.steps for each in self.results if each.reach)
+
+    @property
+    def extent(self) -> RunExtent:
+        """How large the guided runs have become."""
+        return greatest(each.reach.extent for each in self.results if each.reach)
 
     @property
     def healed(self) -> Healed:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from itertools import accumulate, permutations
 from operator import itemgetter
 from random import Random
-from typing import Generic
+from typing import Generic, Self
 
 from model_check.drive.choosers.rates import AimedMoment, Happening, Rates, Reaction
 from model_check.drive.choosers.requests import KINDS, random_event
@@ -93,7 +93,7 @@ class Environment(Generic[M]):
         self._happenings = [name for name in rates.weights if self._kinds.get(name, True)]
         self._weights = [*accumulate(rates.weights[name] for name in self._happenings)]
 
-    def with_run(self, run: Run[M]) -> Environment[M]:
+    def with_run(self, run: Run[M]) -> Self:
         """The same partitions and rates, for a copy of the run."""
         other = shallow_copy(self)
         other.run, other._stances = run, run.observer(SituationObserver).stances

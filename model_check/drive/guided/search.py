@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from random import Random
 from typing import Generic, cast
@@ -11,6 +11,9 @@ from typing import Generic, cast
 from model_check.drive.choosers.backlogs import environment_for
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.rates import draw_rates
+from model_check.drive.choosers.scripted import ScriptedEnvironment
+from model_check.drive.guided.extent import RunExtent, extent_of, greatest
+from model_check.drive.guided.large import LargeRuns, Stratum
 from model_check.drive.guided.precursors import Precursors
 from model_check.drive.guided.variants import VariantRuns
 from model_check.drive.healing.healed import Healed, RunHealer
@@ -69,6 +72,7 @@ class Reach:
     """The classes of the events that have changed a state, or caused more than a refusal."""
     undecided: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The rules that could not be checked on some step, each with what was not observed."""
+    extent: RunExtent = field(default_factory=RunExtent)
     healed: Healed = field(default_factory=Healed)
     precursors: Precursors = field(default_factory=Precursors)
     """Only a `model_check.drive.guided.survey.Survey` has these, and the following."""
@@ -113,27 +117,52 @@ class GuidedSearch(Generic[M]):
         return self._servers.setup.ignored
 
     @without_garbage_collection()
-    def violating_run(self, steps: int) -> Run[M] | None:
+    def violating_run(self, steps: int, strata: Sequence[Stratum] = ()) -> Run[M] | None:
         """The first run with a violation, until `reach` counts so many steps. The finding of a
-        healing phase counts only if there is no other, which may be its cause."""
-        violating = (run for run in self._runs(steps) if run.violated is not None)
+        healing phase counts only if there is no other, which may be its cause. With ``strata``, the
+        runs are large ones."""
+        violating = (run for run in self._runs(steps, strata) if run.violated is not None)
         return next(violating, None) or (self._healer.finding if self._healer else None)
 
-    def _runs(self, steps: int) -> Iterator[Run[M]]:
+    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[M]]:
         """Each run as it ends; one without a violation may have been healed."""
+        reach = self.reach
+        for environment, until, at_most in (
+            self._large_runs(steps, strata) if strata else self._ordinary_runs(steps)
+        ):
+            run, since = environment.run, len(environment.run.moves)
+            reach.runs += 1
+            self._go_on(environment, until, at_most)
+            reach.undecided |= run.judge.rules.undecided
+            reach.extent = greatest([reach.extent, extent_of(run, since)])
+            if self._healer is not None and run.violated is None:
+                self._healer.offer(run, reach.steps)
+            yield run
+
+    def _ordinary_runs(self, steps: int) -> Iterator[tuple[Environment[M], int, int]]:
+        """Each with the steps of the search at which it ends, and at which an episode does."""
         while (left := steps - self.reach.steps - self.reach.skipped) > 0:
             environment, length = self._next_run()
-            self.reach.runs += 1
-            self._go_on(
+            yield (
                 environment,
                 self.reach.steps + min(left, length),
                 self.reach.steps + min(left, length + self._length),
             )
-            run = environment.run
-            self.reach.undecided |= run.judge.rules.undecided
-            if self._healer is not None and run.violated is None:
-                self._healer.offer(run, self.reach.steps)
-            yield run
+
+    def _large_runs(
+        self, steps: int, strata: Sequence[Stratum]
+    ) -> Iterator[tuple[Environment[M], int, int]]:
+        """Each is one episode."""
+        chance, reach = self._chance, self.reach
+
+        def begin(servers: Servers[M]) -> ScriptedEnvironment[M]:
+            run = self._begin(servers).resume()
+            return ScriptedEnvironment(run, draw_rates(chance), chance, self._frequency)
+
+        for environment in LargeRuns(self._servers, chance, begin, lambda: reach.steps).of(strata):
+            yield environment, 0, steps
+            if reach.steps >= steps:
+                return
 
     def _begin(self, servers: Servers[M]) -> Run[M]:
         return Run(servers)
@@ -186,7 +215,7 @@ class GuidedSearch(Generic[M]):
             if idle == MOST_IDLE:
                 reach.skipped += max(0, until - reach.steps)
                 return
-            if discovery is not None and len(run.moves) < LONGEST * self._length:
+            if discovery is not None and until and len(run.moves) < LONGEST * self._length:
                 self._keep(discovery, environment.with_run(run.copy()))
 
     def _is_discovery(

@@ -16,6 +16,7 @@ from model_check.drive.baseline.signature import Signature
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.cost import HARM
 from model_check.drive.failures import MOST_WASTE, is_known
+from model_check.drive.guided.large import Stratum
 from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.judge import Judge
 from model_check.drive.run import Run
@@ -78,10 +79,10 @@ class Survey(GuidedSearch[M]):
         self.is_given_up = False
         """Whether failures have wasted too much time."""
 
-    def discoveries(self, steps: int) -> Iterator[list[str]]:
+    def discoveries(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[list[str]]:
         """Take so many steps. After each run, gives the labels that it has added."""
         count = 0
-        for run in self._runs(steps):
+        for run in self._runs(steps, strata):
             self._note_end(run)
             if self._healer is not None and self._healer.finding is not None:
                 self._note_end(self._healer.finding)
