@@ -14,7 +14,8 @@ import pytest
 from model_check.cli.main import run as command
 from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.healing import goals
-from model_check.drive.healing.phase import PERIODS, TURNS_FAIL, heal, lacking, stalled
+from model_check.drive.healing.patience import PERIODS
+from model_check.drive.healing.phase import TURNS_FAIL, heal, lacking, stalled
 from model_check.drive.run import Run, RunMove
 from model_check.drive.shorten import shortened
 from model_check.kernel.deadline import Deadline

@@ -31,6 +31,8 @@ from raft_ref import (
 SHARE = 0.5
 """The steps of healing phases for each step of the search. They are not checked against the rules,
 and so cost a third as much."""
+LONGEST_PHASE = 3_000
+"""The steps for which servers may catch up. Longer phases would leave none for other runs."""
 WITH_SERVERS_DOWN = 0.5
 """The share of the phases in which servers stay down, as long as the others are a quorum."""
 AGAIN = 0.5
@@ -81,7 +83,9 @@ class RunHealer(Generic[M]):
         if self.finding is not None or healed.steps >= SHARE * steps:
             return
         while run.violated is None:
-            healing = heal(run, self._down(run), before_each=self._before_each)
+            healing = heal(
+                run, self._down(run), before_each=self._before_each, most_steps=LONGEST_PHASE
+            )
             healed.steps += healing.steps
             run = healing.run
             if healing.undecided is not None:

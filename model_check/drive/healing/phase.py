@@ -10,18 +10,20 @@ which stands for an election timeout:
 
 This is a lucky order of timeouts, and an operator stops servers that were removed. So plain Raft is
 not accused of the livelocks that `model_check.liveness` finds. The phase ends once the `goals` are
-reached, or after a number of periods. It has no random choices, so a replay repeats it.
+reached, or with its `patience`. It has no random choices, so a replay repeats it.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
-from typing import Generic, NamedTuple
+from typing import Generic
 
+from model_check.drive.healing.finding import PeriodEnd, with_stall
 from model_check.drive.healing.goals import NO_QUORUM, Goals
+from model_check.drive.healing.patience import Patience
 from model_check.drive.run import Run, RunMove, Sending
 from model_check.drive.servers import M, Servers
 from model_check.drive.stabilize import Stabilized, stabilize
@@ -33,27 +35,28 @@ from raft_ref import (
     Leader,
     LeaseExpired,
     NodeId,
+    NodeState,
     QuorumCheck,
     TransferTimeout,
 )
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.features import events_of
-from spec.describe import servers_text
 from spec.extensions.reads.evidence import ALL_ROUNDS
 
-PERIODS = 20
-"""The least number of periods before a finding. Long logs and distant terms add to it."""
+MOST_STEPS = 100_000
+"""A phase that still makes headway after so many steps is undecided."""
+LONGEST_CIRCLE = 32
+"""The state in which a message arrives is compared with those of so many earlier arrivals."""
 LAST_HEARTBEATS = 3
 """A leader whose removal is committed sends so many more, before it is stopped."""
 IN_A_ROW = 4
-SHOWN_PERIODS = 3
-"""The periods that a finding without a cycle shows."""
 
 _NEEDED = (
     *("current_term", "role", "log", "commit_index"),
     *("election_timeout", "heartbeat_timeout", "propose"),
 )
 TURNS_FAIL = "a leader is elected only if one server times out several times in a row"
+STILL_CATCHING_UP = "servers were still catching up when the steps for healing ran out"
 _FULL_LINK = "a link was full, and lost a message"
 _ENDLESS = "servers answer each other without end, on links that lose nothing"
 
@@ -89,6 +92,7 @@ def heal(
     *,
     trusts_fingerprints: bool = False,
     before_each: Callable[[], None] = lambda: None,
+    most_steps: int = MOST_STEPS,
 ) -> Healing[M]:
     """Heal a copy of ``run``, which must be able to take steps, and afterwards needs `Run.resume`.
 
@@ -98,7 +102,8 @@ def heal(
     """
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")
-    return _Healer(run, down, before_each).result(trusts_fingerprints or run.servers.is_transparent)
+    healer = _Healer(run, down, before_each, most_steps)
+    return healer.result(trusts_fingerprints or run.servers.is_transparent)
 
 
 def stalled(run: Run[M]) -> Run[M] | None:
@@ -113,22 +118,13 @@ class _End(Exception):
         self.undecided = undecided
 
 
-class _Mark(NamedTuple, Generic[M]):
-    """The end of a period."""
-
-    run: Run[M]
-    lack: str
-    key: Hashable
-    """All that determines the next period."""
-
-
 class _Healer(Generic[M]):
     """Takes the moves of one healing phase, and raises `_End` unless progress stops."""
 
     def __init__(
-        self, run: Run[M], down: frozenset[NodeId], before_each: Callable[[], None]
+        self, run: Run[M], down: frozenset[NodeId], before_each: Callable[[], None], most_steps: int
     ) -> None:
-        self._before_each = before_each
+        self._before_each, self._most_steps = before_each, most_steps
         self._run: Run[M] = run.unchecked()
         self._begins, self._down, self._overflows = len(run.moves), down, len(run.links.overflows)
         self._linked = frozenset(run.nodes) - down
@@ -142,21 +138,20 @@ class _Healer(Generic[M]):
         """Those whose contact may have begun since it last ended."""
         self._last_heartbeats = Counter[tuple[NodeId, int]]()
         self._lack, self._is_endless = "", False
-        count, terms = len(run.states), [each.current_term for each in run.states]
-        longest = max(len(each.log.entries) for each in run.states)
-        # A leader may go back and then forward by one entry for each heartbeat, and a candidate
-        # may have to reach the term of a silent voter by itself.
-        self._left = PERIODS + longest + count * (2 + max(terms) - min(terms))
-        self._most_steps = count * (60 + 10 * longest)
-        """An exchange of messages is cut off after so many steps."""
+        if run.network != "fifo":
+            self._run.links.discard([*run.pending, *run.delayed])
+        self._patience = Patience(self._run)
+        self._left, self._periods = self._patience.periods, 0
+        self._headway = 0
+        """The number of moves at the last headway."""
+        self._marks: list[PeriodEnd[M]] = []
+        """The periods since then."""
 
     def result(self, ends_at_cycle: bool) -> Healing[M]:
-        run, marks = self._run, list[_Mark[M]]()
+        run, marks = self._run, self._marks
         try:
             if self._down and not self._goals.has_quorums():
                 raise _End(NO_QUORUM)
-            if run.network != "fifo":
-                run.links.discard([*run.pending, *run.delayed])
             self._stabilize()
             self._pursue()
             marks.append(self._mark())
@@ -169,10 +164,21 @@ class _Healer(Generic[M]):
                 if is_cycle and ends_at_cycle:
                     break
             if not run.servers.is_transparent and self._goals.leader() is None:
+                marks = [*marks]  # headway would clear them
                 self._insist()
         except _End as end:
             return Healing(run, len(run.moves) - self._begins, end.undecided)
-        return Healing(self._stalled(marks), len(run.moves) - self._begins)
+        stall = Stall(
+            PROGRESS,
+            "",
+            begins=self._begins,
+            down=self._down,
+            timeouts=self._periods,
+            goal=self._lack,
+        )
+        return Healing(
+            with_stall(marks, stall, is_endless=self._is_endless), len(run.moves) - self._begins
+        )
 
     def _insist(self) -> None:
         """Let each server time out several times in a row. In some libraries, candidates that take
@@ -189,14 +195,16 @@ class _Healer(Generic[M]):
             return _FULL_LINK
         return self._goals.excuse()
 
-    def _mark(self) -> _Mark[M]:
+    def _mark(self) -> PeriodEnd[M]:
         own = (*self._turns,), frozenset(self._in_contact), self._last_heartbeats.total()
-        return _Mark(self._run.copy(), self._lack, ((*self._run.states,), self._goals.asked, own))
+        return PeriodEnd(
+            self._run.copy(), self._lack, ((*self._run.states,), self._goals.asked, own)
+        )
 
     # --- time ------------------------------------------------------------------------------------
 
     def _period(self) -> None:
-        self._left -= 1
+        self._left, self._periods = self._left - 1, self._periods + 1
         self._heard.clear()
         goals, leaders = self._goals, self._goals.leaders()
         # One timer may serve for transfers and for the quorum, so a heartbeat comes between them.
@@ -256,24 +264,29 @@ class _Healer(Generic[M]):
 
     def _stabilize(self) -> None:
         """Let disks and threads finish, and deliver all messages."""
-        run = self._run
-        take = partial(self._take_unless_circular, len(run.moves), Counter())
-        if stabilize(run, self._turns, limit=self._most_steps, take=take) is Stabilized.LIMIT:
+        run, start, end = self._run, -1, Stabilized.LIMIT
+        while end is Stabilized.LIMIT and self._headway > start:
+            start = len(run.moves)
+            met = defaultdict[M, deque[NodeState]](lambda: deque(maxlen=LONGEST_CIRCLE))
+            take = partial(self._take_unless_circular, start, met)
+            end = stabilize(run, self._turns, limit=self._patience.moves, take=take)
+        if end is Stabilized.LIMIT:
             self._left -= 1
             self._lose([each for each in run.pending if self._linked.issuperset(each.link)])
         elif run.network != "fifo":
             run.links.discard(run.pending)
 
     def _take_unless_circular(
-        self, start: int, repeated: Counter[Hashable], move: RunMove[M]
+        self, start: int, met: dict[M, deque[NodeState]], move: RunMove[M]
     ) -> None:
         """Some servers poll each other. So an exchange that goes round in a circle loses its
         message, and timers get their turn."""
         run, sending = self._run, move.sending
         # Few exchanges are as long, and hashes take time.
         if sending is not None and len(run.moves) - start > 8 * len(run.states):
-            repeated[key := (run.states[move.node - 1], sending.message)] += 1
-            if repeated[key] > 2:
+            states = met[sending.message]
+            states.append(run.states[move.node - 1])
+            if states.count(states[-1]) > 2:
                 self._lose([sending])
                 return
         self._take(move)
@@ -295,66 +308,16 @@ class _Healer(Generic[M]):
         if step is None:
             raise _End
         self._goals.notice(step)
+        if self._patience.is_headway(step, move.sending):
+            self._wait_anew()
         if move.sending is not None:
             sender = run.states[move.sending.link[0] - 1]
             self._in_contact.add(move.node)
             if isinstance(sender.role, Leader) and sender.current_term == step.after.current_term:
                 self._heard.add(move.node)
 
-    # --- the finding -----------------------------------------------------------------------------
-
-    def _stalled(self, marks: Sequence[_Mark[M]]) -> Run[M]:
-        """The run up to the end of the first lap of a cycle, with its `Stall`."""
-        exact = next(_returns([each.key for each in marks]), None)
-        lap = exact or _recurring([*map(_kinds_between, marks, marks[1:])])
-        run, lack, _ = marks[min(SHOWN_PERIODS, len(marks) - 1) if lap is None else lap[1]]
-        cycle = None if lap is None else len(marks[lap[0]].run.moves)
-        links = f"all links work but those of {servers_text(self._down)}" if self._down else ""
-        words = [
-            f"{lack if lap else self._lack}, although from action {self._begins + 1} on, "
-            f"{links or 'all links work'}, and timers fire fairly"
-        ]
-        if self._is_endless:
-            words.append("servers answer each other without end, which was cut short")
-        if cycle is not None and cycle < len(run.moves):
-            how = "for ever, in the same states" if exact else "with other numbers"
-            words.append(f"actions {cycle + 1} to {len(run.moves)} repeat {how}")
-        if not (exact and run.servers.is_transparent):
-            words.append(f"this is a bounded finding, after {len(marks) - 1} election timeouts")
-        run.violated, run.stall = (
-            PROGRESS,
-            Stall(
-                PROGRESS,
-                "; ".join(words),
-                begins=self._begins,
-                down=self._down,
-                timeouts=len(marks) - 1,
-                cycle=cycle,
-                is_exact=exact is not None,
-                goal=lack if lap else self._lack,
-            ),
-        )
-        return run
-
-
-def _returns(keys: Sequence[Hashable]) -> Iterator[tuple[int, int]]:
-    """The places of two equal keys, the earliest second one first."""
-    return ((keys.index(key), place) for place, key in enumerate(keys) if key in keys[:place])
-
-
-def _kinds_between(first: _Mark[M], second: _Mark[M]) -> object:
-    moves = second.run.moves[len(first.run.moves) :]
-    return tuple(
-        (each.node, type(each.event), each.sending.link if each.sending else None) for each in moves
-    )
-
-
-def _recurring(periods: Sequence[object]) -> tuple[int, int] | None:
-    """The first lap of what repeats to the end, three times or more: its beginning and end."""
-    for end in range(1, len(periods)):
-        for start in range(end):
-            if start + 3 * (end - start) <= len(periods) and all(
-                one == other for one, other in zip(periods[start:], periods[end:], strict=False)
-            ):
-                return start, end
-    return None
+    def _wait_anew(self) -> None:
+        self._left, self._headway = self._patience.periods, len(self._run.moves)
+        self._marks.clear()
+        if self._headway - self._begins > self._most_steps:
+            raise _End(STILL_CATCHING_UP)
