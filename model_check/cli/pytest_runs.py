@@ -33,9 +33,9 @@ from model_check.oracle.baseline_file import read_baseline
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.foreign.fallbacks import accusation_in
 from model_check.oracle.libraries.catalogue import arguments_of, libraries
-from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.plan import DEFAULT_KINDS, named_runs
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import foreign_milestones, judged_vacuously, with_features
 from model_check.oracle.vectors.reading import NoSuite, read_traces
@@ -250,7 +250,7 @@ class _PlayedRuns:
             self.close()
             self._setup, self._player = replace(setup, profile=self._choice.profile), None
             return self._played(run, is_known=is_known)
-        finding = confirmed_finding(player, run, is_known=is_known)
+        finding = confirmed_finding(player, played.finding)
         return RunResult(
             verdict="failed-step" if finding.is_failure else "violates",
             text=f"{describe_finding(finding)}\n\n{as_mermaid(finding.run)}",

@@ -382,6 +382,7 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.learn.difference": "model_check.oracle.foreign.difference",
     "model_check.oracle.play.live_run": "model_check.oracle.play.recording",
     "model_check.oracle.play.catch_up": "model_check.oracle.play.translation",
+    "model_check.oracle.play.goals": "model_check.drive.consequences.guides",
     "model_check.oracle.play.live_servers": "model_check.oracle.foreign.live_servers",
     "model_check.oracle.play.walks": (
         "model_check.oracle.play.generators.walks",

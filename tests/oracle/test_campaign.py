@@ -14,13 +14,16 @@ from model_check.cli.main import run
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.monitor import Violation
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.play.campaign import Campaign, confirmed_finding, run_campaign
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.generators.batches import BATCH, random_runs
 from model_check.oracle.play.generators.walks import LENGTH
 from model_check.oracle.play.plan import Plan, ScheduleKind, named_runs
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.play.similarity import most_similar
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.vectors.bugs import BUGS
@@ -314,8 +317,11 @@ def test_a_fault_between_two_runs_is_the_adapters(
 
 def test_a_violation_that_does_not_occur_again_is_the_adapters_fault() -> None:
     player = Player(setup(TOY).adapter, setup(TOY).space, PAPER)
+    timeout = player.play([Occur(1, ElectionTimeout())]).run
     with pytest.raises(AdapterFailed, match="but not when it was played again"):
-        confirmed_finding(player, [Occur(1, ElectionTimeout())])
+        confirmed_finding(
+            player, Finding(replace(timeout, violation=Violation("MonotonicTerm", "")), None)
+        )
     player.close()
 
 
@@ -323,7 +329,7 @@ def test_a_violation_of_one_process_alone_is_the_adapters_fault(tmp_path: Path) 
     command = (*MISBEHAVING, "falls-in-the-first-process", str(tmp_path / "was"))
     player = Player(setup(command).adapter, setup(command).space, PAPER)
     with pytest.raises(AdapterFailed, match="the servers are not deterministic") as failed:
-        confirmed_finding(player, [Occur(1, ElectionTimeout()), Occur(1, ElectionTimeout())])
+        confirmed_finding(player, player.play([Occur(1, ElectionTimeout())] * 2).finding)
     player.close()
     assert failed.value.reason.endswith(
         "a new process does not repeat a run that violated MonotonicTerm; "

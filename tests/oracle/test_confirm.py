@@ -12,8 +12,8 @@ from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignSend
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.schedules.episodes import play_random_schedules
 from model_check.oracle.schedules.interpreter import play_schedule
 from model_check.oracle.schedules.parser import parse_text_schedule
@@ -38,7 +38,7 @@ def player_of(setup):
 
 def by_a_run_of_the_core(setup):
     with player_of(setup) as player:
-        return confirmed_finding(player, [TIMEOUT] * 2)
+        return confirmed_finding(player, player.play([TIMEOUT] * 2).finding)
 
 
 def by_a_schedule(setup):

@@ -21,6 +21,8 @@ from model_check.kernel.counterexample import Replay
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import MUTANTS, known_bugs
 from model_check.raft.runs.replays import run_of_mutant
+from model_check.raft.runs.stored import recorded_runs
+from model_check.raft.system import RaftAction
 from raft_ref import (
     AppendEntries,
     ChangeRequest,
@@ -149,6 +151,16 @@ def known_guides(
         rules = {*rules, "MEMBERS-OWN-TERM"}
     bugs = (MUTANTS[name] for name in known_bugs(features) if name not in withheld)
     return [_known_guide(each.id) for each in bugs if each.breaks in rules]
+
+
+def guide_for(actions: Sequence[RaftAction]) -> Guide:
+    """The guide for one of the `recorded_runs`."""
+    return _known_guide(_bugs_by_run()[tuple(actions)])
+
+
+@cache
+def _bugs_by_run() -> dict[tuple[RaftAction, ...], str]:
+    return {run: bug for bug, run in recorded_runs().items()}
 
 
 @cache

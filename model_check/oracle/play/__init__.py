@@ -2,7 +2,7 @@
 
 In reading order: `plan` says which runs of the core to play (`generators` has the random ones),
 `translation` turns each of their actions into actions of the implementation (`similarity` selects
-the message to deliver, `goals` steers a known run), `recording`
+the message to deliver), `recording`
 takes these and checks every step, `player` plays one run after the other, and `campaign` plays a
 whole plan, in parallel, and shortens and confirms what it finds.
 A `survey` goes on after a finding.

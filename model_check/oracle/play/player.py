@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
+from functools import partial
 from itertools import filterfalse
-from typing import NamedTuple
+from typing import TypeAlias
 
 from model_check.drive.baseline.signature import Baseline
+from model_check.drive.consequences.guides import Following, Guide, guide_for
 from model_check.drive.goals import RunEnded
 from model_check.drive.judge import PropertyJudge
 from model_check.drive.run import Run
@@ -23,7 +25,6 @@ from model_check.oracle.foreign.finding import Finding, finding_in
 from model_check.oracle.foreign.recheck import Rechecked, recheck
 from model_check.oracle.foreign.step import can_occur
 from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.play.goals import Steering
 from model_check.oracle.play.recording import RecordingDriver
 from model_check.oracle.play.translation import Translation
 from model_check.oracle.setup import ForeignSetup
@@ -44,13 +45,8 @@ from spec.monitor.profiles import Profile
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
-
-class PlayStyle(NamedTuple):
-    """One of the ways in which a run is played; see `Player.play`."""
-
-    slow_disks: bool = False
-    is_literal: bool = False
-    is_steered: bool = False
+Script: TypeAlias = Callable[[RecordingDriver], None]
+"""Takes the moves of one run."""
 
 
 @dataclass(frozen=True)
@@ -63,7 +59,6 @@ class Played:
     """The first rule that was broken."""
     coverage: Coverage
     """How much of the run could be played, and what it reached."""
-    style: PlayStyle = field(default_factory=PlayStyle)
 
     @property
     def finding(self) -> Finding | None:
@@ -125,7 +120,7 @@ class Player:
 
     def drive(
         self,
-        script: Callable[[RecordingDriver], None],
+        script: Script,
         before_each: Callable[[], None] = lambda: None,
         *,
         passes_rules: bool = False,
@@ -167,51 +162,49 @@ class Player:
         *,
         is_known: bool = False,
     ) -> Played:
-        """Play a run of the core as closely as the implementation allows, up to a violation.
+        """Take the `scripts` of a run, up to a violation.
+
+        ``before_each`` is called before each action, and may raise an exception.
+        """
+        coverage = Coverage()
+        for script in self.scripts(actions, is_known=is_known):
+            played = self.drive(script, before_each)
+            coverage.add(played.coverage)
+            if played.finding is not None:
+                break
+        return replace(played, coverage=coverage)
+
+    def scripts(self, actions: Sequence[RaftAction], *, is_known: bool) -> Iterator[Script]:
+        """The ways to play a run of the core; first, as closely as the implementation allows.
 
         Servers with asynchronous disks, or a thread that applies, play it twice: with fast ones,
         then with slow ones. Sticky servers also play a run of Figure 2 literally, in which they
-        must ignore some candidates.
-        A run that ``is_known`` to expose a bug is also steered to its goals (`goals`).
-        ``before_each`` is called before each action, and may raise an exception.
+        must ignore some candidates. A run that ``is_known`` to expose a bug is also followed by its
+        goals: after one no-op more, the same messages achieve something else.
         """
         is_literal = any(map(_is_of_election_feature, actions))
-        may_lag = not self.reader.init.provided.isdisjoint({"disk", "apply_turn"})
-        styles = [PlayStyle(slow_disks=True, is_literal=is_literal)] if may_lag else []
+        closely = partial(_translate, actions, is_literal=is_literal)
+        yield partial(self._completed, closely)
+        if not self.reader.init.provided.isdisjoint({"disk", "apply_turn"}):
+            yield partial(self._varied, partial(closely, slow_disks=True))
         if "contact_lost" in events_of(self.setup.features) and not is_literal:
-            styles.append(PlayStyle(is_literal=True))
+            yield partial(self._varied, partial(closely, is_literal=True))
         if is_known:
-            styles.append(PlayStyle(is_literal=is_literal, is_steered=True))
-        style = PlayStyle(is_literal=is_literal)
-        played = self.play_in(style, actions, before_each)
-        coverage = played.coverage
-        while styles and played.finding is None:
-            played = self.play_in(style := styles.pop(0), actions, before_each)
-            # This style takes the servers away from the run, so skipped deliveries are no fault.
-            more = played.coverage
-            coverage.add(Coverage(steps=more.steps, reached=more.reached, undecided=more.undecided))
-            coverage.known |= more.known
-        return replace(played, coverage=coverage, style=style)
+            yield partial(self._varied, partial(_follow, guide_for(actions)))
 
-    def play_in(
-        self, style: PlayStyle, actions: Iterable[RaftAction], before_each: Callable[[], None]
-    ) -> Played:
-        """As `play`, but in one style alone."""
+    def _varied(self, script: Script, driver: RecordingDriver) -> None:
+        """A variation takes the servers away from the run, so skipped deliveries are no fault."""
+        try:
+            self._completed(script, driver)
+        finally:
+            own = driver.coverage
+            driver.coverage = Coverage(
+                steps=own.steps, reached=own.reached, undecided=own.undecided
+            )
 
-        def script(driver: RecordingDriver) -> None:
-            slow_disks, is_literal, is_steered = style
-            translation = Translation(driver, slow_disks=slow_disks, is_literal=is_literal)
-            bounds = self.setup.space.bounds
-            steering = Steering(driver, translation, bounds) if is_steered else translation
-            for action in actions:
-                driver.coverage.actions += 1
-                steering.take(action)
-            self._finish(driver)
-
-        return self.drive(script, before_each)
-
-    def _finish(self, driver: RecordingDriver) -> None:
-        """All work that is left; then a command for each non-leader, if redirections show."""
+    def _completed(self, script: Script, driver: RecordingDriver) -> None:
+        """``script``, the work that is left, and a command for each non-leader."""
+        script(driver)
         for node in driver.run.nodes:
             driver.complete_writes(node)
         for node in driver.run.nodes:
@@ -243,6 +236,25 @@ class Player:
                             driver.take_alone(each)
 
         return self.drive(script, before_each)
+
+
+def _translate(
+    actions: Iterable[RaftAction],
+    driver: RecordingDriver,
+    *,
+    is_literal: bool,
+    slow_disks: bool = False,
+) -> None:
+    translation = Translation(driver, slow_disks=slow_disks, is_literal=is_literal)
+    for action in actions:
+        driver.coverage.actions += 1
+        translation.take(action)
+
+
+def _follow(guide: Guide, driver: RecordingDriver) -> None:
+    following = Following(driver, driver.others, is_literal=guide.is_literal)
+    for cue in guide.cues:
+        following.take(cue)
 
 
 def _is_of_election_feature(action: RaftAction) -> bool:

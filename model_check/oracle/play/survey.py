@@ -21,10 +21,10 @@ from model_check.oracle.play.campaign import (
     Campaign,
     CampaignProgress,
     campaign_of,
-    confirmed_finding,
 )
 from model_check.oracle.play.plan import Plan, ScheduleKind, jobs, runs_of
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.system import RaftAction
 
@@ -121,10 +121,9 @@ class _PlayedSurvey:
             except KeyboardInterrupt as interrupt:
                 deadline.interrupted(interrupt)
             self._waste += player.servers.waste
-            for self._unconfirmed, run in witnesses.values():
-                found = confirmed_finding(
-                    player, run.actions, deadline, is_known=run.kind == "mutants"
-                )
+            for witness, _ in witnesses.values():
+                self._unconfirmed = witness
+                found = confirmed_finding(player, witness, deadline)
                 self._findings.append(found)
                 self._known = self._known.union(found.labels)
         self._known = self._known.union(witnesses)
