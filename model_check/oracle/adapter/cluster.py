@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import hashlib
 import shutil
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from itertools import count
 from pathlib import Path
 
 from msgspec import UNSET, structs
 
-from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
@@ -28,14 +29,18 @@ from model_check.oracle.adapter.replies import (
     ImpossibleReply,
     InitialState,
     InitOk,
+    WideInitOk,
 )
 from model_check.oracle.adapter.requests import (
     EVENT_REQUESTS,
     PROTOCOL_VERSION,
+    REPEATED_EVENTS,
     CrashRequest,
+    DeliverAgain,
     DeliverRequest,
     InitRequest,
     NodeRequest,
+    RepeatRequest,
     ResetRequest,
 )
 from model_check.oracle.wire.decoding import AdapterProtocolError
@@ -96,6 +101,11 @@ class Adapter:
 
 RESET = -1
 """The position of a reset, which precedes the events of a history."""
+_REPEATED = -2
+"""The position of any event in a ``repeat``."""
+_MOST_REPEATED = 256
+"""Events in one ``repeat``, to which one step timeout applies."""
+_repeated = lru_cache(maxsize=1 << 13)(REPEATED_EVENTS.part)
 
 
 @dataclass(eq=False)
@@ -138,9 +148,10 @@ class StepFailed(Exception):
         if self.position == RESET:
             reason = f"{self.how}, at a reset of server {self.node}"
         else:
+            event = "an event" if self.position == _REPEATED else f"event {self.position + 1}"
             reason = (
-                f"server {self.node} failed on event {self.position + 1} of its history, on which "
-                f"it had not failed before: {self.how}"
+                f"server {self.node} failed on {event} of its history, on which it had not failed "
+                f"before: {self.how}"
             )
         return AdapterFailed(reason, self.request, stderr=self.stderr)
 
@@ -188,6 +199,8 @@ class Cluster(AdapterProcess):
         if init.voters is not UNSET and MEMBERSHIP.isdisjoint(reply.features):
             needed = " or ".join(sorted(MEMBERSHIP))
             raise self.failed(f"only some servers are voters, so init_ok must list {needed}", reply)
+        if WIDE_LIMITS in reply.reports and init.options.get(WIDE_LIMITS) == "true":
+            return WideInitOk(**structs.asdict(reply))
         return reply
 
     def begin_at(self, age: ClusterAge | None) -> InitOk:
@@ -222,7 +235,8 @@ class Cluster(AdapterProcess):
             AdapterFailed: if the adapter violates the protocol.
             StepFailed: if the server fails on one of the events, or on the reset.
         """
-        return self._perform((node,) if from_start else (), [(node, each) for each in events])
+        reset = (node,) if from_start else ()
+        return self._perform(*self._requests_for(reset, [(node, each) for each in events]))
 
     def repeat(
         self, servers: int, events: Sequence[tuple[NodeId, ForeignEvent]]
@@ -233,13 +247,41 @@ class Cluster(AdapterProcess):
             AdapterFailed, StepFailed: as `perform` does.
         """
         nodes = range(1, servers + 1)
-        answering = (*nodes, *(node for node, _ in events))
-        return dict(zip(answering, self._perform(nodes, events), strict=True))
+        if REPEAT not in self.init.reports:
+            return self._last_replies(*self._requests_for(nodes, events))
+        return self.catch_up(nodes, {it: [each for at, each in events if at == it] for it in nodes})
 
-    def _perform(
-        self, reset: Sequence[NodeId], events: Sequence[tuple[NodeId, ForeignEvent]]
-    ) -> list[EventReply]:
-        requests, positions = self._requests_for(reset, events)
+    def catch_up(
+        self, reset: Sequence[NodeId], histories: Mapping[NodeId, Sequence[ForeignEvent]]
+    ) -> dict[NodeId, EventReply]:
+        """Reset some servers, then repeat steps that were taken before: the last reply of each.
+
+        Raises:
+            AdapterFailed, StepFailed: as `perform` does.
+        """
+        if REPEAT not in self.init.reports:
+            events = [(node, each) for node, history in histories.items() for each in history]
+            return self._last_replies(*self._requests_for(reset, events))
+        requests, positions = self._requests_for(reset, ())
+        for node, history in histories.items():
+            for start in range(0, len(history), _MOST_REPEATED):
+                parts = [
+                    DeliverAgain(source=each.message.source, payload=each.message.payload)
+                    if isinstance(each, Arrival)
+                    else _repeated(each)
+                    for each in history[start : start + _MOST_REPEATED]
+                ]
+                requests.append(RepeatRequest(msg_id=next(self._msg_ids), node=node, events=parts))
+                positions.append(_REPEATED)
+        return self._last_replies(requests, positions)
+
+    def _last_replies(
+        self, requests: list[NodeRequest], positions: list[int]
+    ) -> dict[NodeId, EventReply]:
+        answering = [each.node for each in requests if not isinstance(each, CrashRequest)]
+        return dict(zip(answering, self._perform(requests, positions), strict=True))
+
+    def _perform(self, requests: list[NodeRequest], positions: list[int]) -> list[EventReply]:
         try:
             replies = self.exchange(requests)
         except Unanswered as unanswered:

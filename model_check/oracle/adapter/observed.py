@@ -12,21 +12,33 @@ from functools import lru_cache
 from typing import Literal, TypeAlias, cast
 
 import msgspec
-from msgspec import UNSET, Struct, UnsetType
+from msgspec import UNSET, UnsetType
 
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
-from model_check.oracle.adapter.declarations import BASIC_NAMES, DECLARED_AS, SOLE_VOTER_WAITS
+from model_check.oracle.adapter.declarations import (
+    HAS_WIDE_LIMITS,
+    SOLE_VOTER_WAITS,
+    require_as_declared,
+)
 from model_check.oracle.adapter.replies import (
     AnswerPart,
     AppliedPart,
     EventReply,
     ProposeOk,
+    RepeatOk,
     ResetOk,
 )
-from model_check.oracle.adapter.states import DiskPart, ReadProgress, StatePart, StoredPart
+from model_check.oracle.adapter.states import (
+    DiskPart,
+    ReadProgress,
+    ReadsPart,
+    StatePart,
+    StoredPart,
+)
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.entries import EntryRun, entries_in, entry_in
 from model_check.oracle.wire.messages import (
     ForeignMessage,
     MessagePart,
@@ -34,10 +46,10 @@ from model_check.oracle.wire.messages import (
     relayed_read,
     understood,
 )
-from model_check.oracle.wire.values import ConfigurationPart, EntryPart, optional_members
+from model_check.oracle.wire.number_sets import numbers_in
+from model_check.oracle.wire.values import ConfigurationPart, optional_members
 from raft_ref import (
     Apply,
-    Entry,
     Follower,
     Leader,
     Log,
@@ -86,6 +98,8 @@ class ObservedState(ReportedState):
     """Whether the adapter declares `SOLE_VOTER_WAITS`."""
     harmless_kinds: frozenset[str] = frozenset()
     """As the adapter declares them in `InitOk`."""
+    has_wide_limits: bool = False
+    """Whether the adapter was started with the option `WIDE_LIMITS`."""
 
     @property
     def outstanding_writes(self) -> int:
@@ -157,7 +171,7 @@ def observed_state(
     ):
         return known[2]
     state = _translated(part, fingerprint, provided, harmless_kinds)
-    size = 500 + len(fingerprint) + len(msgspec.json.encode(part))
+    size = 500 + len(fingerprint) + len(msgspec.json.encode(part)) + 8 * len(state.log.entries)
     _STATES.add(fingerprint, (part, provided, state), size)
     return state
 
@@ -172,12 +186,13 @@ def _translated(
         role=ShutDown() if part.shut_down else _role(part.role, part.in_contact, part.transferee),
         commit_index=_value_or(part.commit_index, 0),
         fingerprint=fingerprint,
-        reads=_value_or(part.reads, NO_READS),
+        reads=_reads(part.reads),
         members=optional_members(part.members),
         backlog=_value_or(part.backlog, 0),
         skips_pre_vote=part.skips_pre_vote,
         sole_voter_waits=SOLE_VOTER_WAITS in provided,
         harmless_kinds=harmless_kinds,
+        has_wide_limits=HAS_WIDE_LIMITS in provided,
         disk=disk,
         waiting=waiting,
     )
@@ -207,8 +222,15 @@ def _role(
     return role
 
 
+@lru_cache(maxsize=1 << 10)
+def _reads(part: ReadsPart | UnsetType) -> ReadProgress:
+    if part is UNSET:
+        return NO_READS
+    return ReadProgress(pending=numbers_in(part.pending), round=part.round, expired=part.expired)
+
+
 def _persistent(name: str, part: StoredPart, provided: frozenset[str]) -> PersistentState:
-    _require_as_declared(name, part, provided)
+    require_as_declared(name, part, provided)
     base = part.snapshot_index, part.snapshot_term, part.snapshot_members
     return _stored(part.current_term, part.voted_for, tuple(part.log or ()), base)
 
@@ -216,18 +238,18 @@ def _persistent(name: str, part: StoredPart, provided: frozenset[str]) -> Persis
 _Base: TypeAlias = tuple[int, int, ConfigurationPart | UnsetType]
 
 
-@lru_cache(maxsize=1 << 11)
+@lru_cache(maxsize=1 << 10)
 def _stored(
-    term: int | UnsetType, vote: NodeId | UnsetType | None, log: tuple[EntryPart, ...], base: _Base
+    term: int | UnsetType, vote: NodeId | UnsetType | None, log: tuple[EntryRun, ...], base: _Base
 ) -> PersistentState:
     """Few steps change this part of a state, and identical objects are quick to compare."""
     return PersistentState(_value_or(term, 0), _value_or(vote, None), _log(log, base))
 
 
-@lru_cache(maxsize=1 << 11)
-def _log(entries: tuple[EntryPart, ...], base: _Base) -> Log:
+@lru_cache(maxsize=1 << 10)
+def _log(runs: tuple[EntryRun, ...], base: _Base) -> Log:
     index, term, members = base
-    return Log(tuple(map(_entry, entries)), index, term, optional_members(members))
+    return Log(entries_in(runs), index, term, optional_members(members))
 
 
 def reported_outputs(
@@ -246,9 +268,9 @@ def reported_outputs(
         AdapterProtocolError: if ``reply`` lacks a field that the adapter provides, or has one that
             it does not.
     """
-    if isinstance(reply, ResetOk):  # a reset is not an event: nothing is reported of it
+    if isinstance(reply, (ResetOk, RepeatOk)):  # they have only a state
         return (), None, None, (), ()
-    _require_as_declared("the reply", reply, provided)
+    require_as_declared("the reply", reply, provided)
     applied = tuple(map(_applied, reply.applied)) if reply.applied else ()
     redirect = _value_or(reply.redirect, None) if isinstance(reply, ProposeOk) else None
     restored = Restore(reply.restored.index, reply.restored.term) if reply.restored else None
@@ -274,12 +296,15 @@ def lost_reads(
         AdapterProtocolError: if it answers or keeps a read that was not pending. Nothing could
             check the answer to such a read.
     """
-    if not (before.reads.pending or after.reads.pending or answers):
-        return (ReadLost(event.id),) if isinstance(event, ReadRequest) else ()
-    left = set() if isinstance(event, Restart) else {*before.reads.pending}
-    if isinstance(event, ReadRequest):
-        left.add(event.id)
-    for read in (*(each.id for each in answers), *after.reads.pending):
+    had, has = (
+        (NO_READS if isinstance(event, Restart) else before.reads).pending,
+        after.reads.pending,
+    )
+    is_new = isinstance(event, ReadRequest) and event.id not in had
+    if not (answers or is_new) and had == has:
+        return ()
+    left = {*(had - has), *([cast(ReadRequest, event).id] if is_new else ())}
+    for read in (*(each.id for each in answers), *(has - had)):
         if read not in left:
             raise AdapterProtocolError(
                 f"read {read} is in read_ready or in state.reads.pending, but it has not begun, or "
@@ -309,47 +334,9 @@ def require_begun_rounds(state: ObservedState, sent: Iterable[ForeignMessage]) -
             )
 
 
-def _require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> None:
-    """Check that ``part`` has exactly those of its declarable fields that the adapter provides.
-
-    Raises:
-        AdapterProtocolError: if it does not.
-    """
-    for field, declared, is_provided in _declarable_fields(type(part), provided):
-        if (is_given := getattr(part, field) is not UNSET) is not is_provided:
-            if field == "snapshot_members":
-                raise AdapterProtocolError(
-                    f"{name} must have the field {field!r} if, and only if, init_ok lists "
-                    "single_server_changes or joint_consensus"
-                )
-            is_basic = field in BASIC_NAMES
-            raise AdapterProtocolError(
-                f"{name} {'has' if is_given else 'lacks'} the field {field!r}, which init_ok "
-                f"{'lists' if is_given == is_basic else 'does not list'} in "
-                f"{'unobservable' if is_basic else 'reports'}"
-                + ("" if declared == field else f" as {declared!r}")
-            )
-
-
-@lru_cache(maxsize=1 << 10)
-def _declarable_fields(
-    part_type: type[Struct], provided: frozenset[str]
-) -> tuple[tuple[str, str, bool], ...]:
-    """The fields whose presence depends on what the adapter declared at ``init``: each with the
-    name that declares it, and whether that is ``provided``."""
-    names = sorted(each.name for each in msgspec.structs.fields(part_type) if each.default is UNSET)
-    declaring = {name: DECLARED_AS.get(name, name) for name in names}
-    return tuple((name, declared, declared in provided) for name, declared in declaring.items())
-
-
-@lru_cache(maxsize=1 << 12)
-def _entry(part: EntryPart) -> Entry:
-    return Entry(part.term, part.command, optional_members(part.members))
-
-
 @lru_cache(maxsize=1 << 12)
 def _applied(part: AppliedPart) -> Apply:
-    return Apply(part.index, _entry(part))
+    return Apply(part.index, entry_in(part))
 
 
 def _value_or(value: T | UnsetType, default: T) -> T:

@@ -110,7 +110,7 @@ class AdapterProcess:
         self._requests: Sequence[AnyRequest] = ()
         self._exchanged: list[tuple[bytes, bytes]] = []
         """The requests of the last exchange and their replies, as they were written."""
-        self._unwritten = b""
+        self._unwritten = bytearray()
         self._unread = bytearray()
         self._stderr_tail: deque[bytes] = deque([b""], maxlen=STDERR_LINES)
         self._pipes = select.poll()
@@ -164,13 +164,14 @@ class AdapterProcess:
 
     def _write(self, text: bytes) -> None:
         """Write as much as the pipe accepts now; the rest follows while waiting for replies."""
-        was_waiting, self._unwritten = bool(self._unwritten), self._unwritten + text
+        was_waiting = bool(self._unwritten)
+        self._unwritten += text
         try:
-            self._unwritten = self._unwritten[os.write(self._stdin, self._unwritten) :]
+            del self._unwritten[: os.write(self._stdin, self._unwritten)]
         except BlockingIOError:
             pass
         except OSError:  # it has closed its standard input, but may still answer
-            self._unwritten = b""
+            self._unwritten.clear()
         if self._unwritten and not was_waiting:
             self._pipes.register(self._stdin, select.POLLOUT)
         elif was_waiting and not self._unwritten:

@@ -14,9 +14,9 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from model_check.oracle.adapter.declarations import (
     BASIC_EVENTS,
     BASIC_NAMES,
+    CAPABILITIES,
     FEATURE_REPORTS,
-    INITIAL_SNAPSHOT,
-    SOLE_VOTER_WAITS,
+    HAS_WIDE_LIMITS,
     OptionalName,
     StateField,
     check_features,
@@ -47,7 +47,7 @@ from spec.observation.answers import WriteOutcome
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
     "unsupported": BASIC_EVENTS,
-    "reports": (*get_args(OptionalName), *FEATURE_REPORTS, SOLE_VOTER_WAITS, INITIAL_SNAPSHOT),
+    "reports": (*get_args(OptionalName), *FEATURE_REPORTS, *CAPABILITIES),
     "features": WITH_RULES,
     "requires": (UNIQUE_IDS,),
 }
@@ -158,6 +158,15 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
         return (BASIC_NAMES - {*self.unobservable, *self.unsupported}) | {*self.reports, *implied}
 
 
+class WideInitOk(InitOk, frozen=True, kw_only=True, tag="init_ok"):
+    """Stands for the reply of an adapter that was asked for wide limits."""
+
+    @property
+    def provided(self) -> frozenset[str]:
+        """Also `HAS_WIDE_LIMITS`."""
+        return super().provided | {HAS_WIDE_LIMITS}
+
+
 class EventReply(AdapterReply, frozen=True, kw_only=True):
     """The reply to an event: what the server did, and its state afterwards."""
 
@@ -180,6 +189,10 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
 
 class ResetOk(EventReply, frozen=True, kw_only=True, tag="reset_ok"):
     """The server is in its state after `InitRequest`."""
+
+
+class RepeatOk(EventReply, frozen=True, kw_only=True, tag="repeat_ok"):
+    """The state after the repeated events, without their outputs."""
 
 
 class ProposeOk(EventReply, frozen=True, kw_only=True, tag="propose_ok"):
@@ -228,7 +241,7 @@ EVENT_REPLIES = {name: _reply_to(kind) for name, kind in EVENT_KINDS.items()}
 if TYPE_CHECKING:
     AnyEventReply: TypeAlias = EventReply
 else:
-    AnyEventReply = union_of(ResetOk, DeliverOk, *EVENT_REPLIES.values())
+    AnyEventReply = union_of(ResetOk, RepeatOk, DeliverOk, *EVENT_REPLIES.values())
 AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | ErrorReply
 
 

@@ -75,11 +75,46 @@ class CrashRequest(NodeRequest, frozen=True, kw_only=True, tag="crash"):
 
 EVENT_REQUESTS = EventTypes(NodeRequest, "Request")
 
+
+class RepeatedEvent(
+    Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag_field="type"
+):
+    """An event in `RepeatRequest`."""
+
+
+class DeliverAgain(
+    RepeatedEvent, frozen=True, kw_only=True, tag="deliver", rename={"source": "from"}
+):
+    """Pass a message to the server."""
+
+    source: NodeNumber
+    payload: str
+
+
+REPEATED_EVENTS = EventTypes(RepeatedEvent, "Again")
+
+if TYPE_CHECKING:
+    _AnyRepeated: TypeAlias = RepeatedEvent
+else:
+    _AnyRepeated = union_of(DeliverAgain, *REPEATED_EVENTS.types.values())
+
+
+class RepeatRequest(NodeRequest, frozen=True, kw_only=True, tag="repeat"):
+    """Take steps that the server has taken before. Here, a restart includes its crash."""
+
+    events: list[_AnyRepeated]
+
+
 if TYPE_CHECKING:
     AnyRequest: TypeAlias = InitRequest | NodeRequest
 else:
     AnyRequest = union_of(
-        InitRequest, ResetRequest, DeliverRequest, CrashRequest, *EVENT_REQUESTS.types.values()
+        InitRequest,
+        ResetRequest,
+        RepeatRequest,
+        DeliverRequest,
+        CrashRequest,
+        *EVENT_REQUESTS.types.values(),
     )
 
 _ENCODER = msgspec.json.Encoder()

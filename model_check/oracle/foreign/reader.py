@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import get_args
 
-import msgspec
-
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.configurations import require_initial_voters
 from model_check.oracle.adapter.declarations import OptionalName, StateField
@@ -54,7 +52,6 @@ class StepReader:
         self._states: dict[tuple[NodeId, str], ObservedState] = {
             (node, state.fingerprint): state for node, state in enumerate(self.initial, start=1)
         }
-        self._messages: dict[ForeignMessage, ForeignMessage] = {}
 
     @staticmethod
     def of(adapter: Adapter, cluster: Cluster) -> StepReader:
@@ -93,9 +90,12 @@ class StepReader:
                     f"{_describe(known)}, and {_describe(state)}"
                 )
             state = known
-        messages = (foreign_message(part, node) for part in reply.messages)
-        interned = tuple(self._messages.setdefault(each, each) for each in messages)
-        return ForeignStep(state, interned, *reported_outputs(reply, self._provided))
+        messages = self._interned([foreign_message(part, node) for part in reply.messages])
+        return ForeignStep(state, messages, *reported_outputs(reply, self._provided))
+
+    def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
+        """None are kept here, since a long run has many large messages."""
+        return tuple(messages)
 
     def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> ForeignStep:
         """As `read`; ``reply`` is the last one of ``cluster``.
@@ -111,7 +111,7 @@ class StepReader:
 
 def _describe(state: ObservedState) -> str:
     role = role_name(state.role)
-    reads = "" if state.reads == NO_READS else f", reads {msgspec.to_builtins(state.reads)}"
+    reads = "" if state.reads == NO_READS else f", reads {state.reads.as_data()}"
     members = "" if state.members is None else f", {members_text(state.members)}"
     return (
         f"{role} of term {state.current_term}, voted for {state.voted_for}, "

@@ -125,10 +125,8 @@ def outcome_of(
     carried = tuple(each for each in learnt.messages if each.destination <= servers)
     redirects = () if learnt.redirect is None else (NotLeader(learnt.redirect),)
     waited = () if isinstance(event, Restart) else before.waiting
-    sent = [ForeignSend(each, "released" if each in waited else "sent") for each in learnt.messages]
-    sent += [ForeignSend(each, "waiting") for each in learnt.state.waiting if each not in waited]
     outputs: tuple[ForeignOutput, ...] = (
-        *sent,
+        *_sends(learnt, waited),
         *_to_state_machine(learnt),
         *redirects,
         *learnt.answers,
@@ -136,6 +134,18 @@ def outcome_of(
         *learnt.write_answers,
     )
     return Outcome(learnt.state, outputs, carried)
+
+
+def _sends(learnt: ForeignStep, waited: tuple[ForeignMessage, ...]) -> list[ForeignSend]:
+    """The messages that leave, and those that begin to wait."""
+    waiting = learnt.state.waiting
+    if waiting[: len(waited)] == waited:
+        waiting = waiting[len(waited) :]
+    if not (waiting or learnt.messages):
+        return []
+    old = {*waited}
+    sent = [ForeignSend(each, "released" if each in old else "sent") for each in learnt.messages]
+    return sent + [ForeignSend(each, "waiting") for each in waiting if each not in old]
 
 
 def _to_state_machine(learnt: ForeignStep) -> tuple[Apply | Restore, ...]:

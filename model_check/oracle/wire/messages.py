@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from functools import lru_cache
 
 import msgspec
 from msgspec import Struct
 
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import decode_strictly
+from model_check.oracle.wire.entries import entry_in
 from model_check.oracle.wire.parts import Format, value_of
 from model_check.oracle.wire.values import (
     ConfigurationPart,
@@ -65,8 +65,15 @@ MESSAGE_FIELDS: Mapping[str, type[Struct]] = {
 implementation sends hints."""
 
 
+class _WithMeaning:
+    """Room for the result of `understood`, which is no field, and lives as long as its message."""
+
+    __slots__ = ("meaning",)
+    meaning: Message | None
+
+
 @dataclass(frozen=True, slots=True, eq=False)
-class ForeignMessage:
+class ForeignMessage(_WithMeaning):
     """A message between foreign servers."""
 
     source: NodeId
@@ -127,15 +134,19 @@ def message_in(part: MessagePart) -> ForeignMessage:
     return message
 
 
-@lru_cache(maxsize=1 << 16)
 def understood(message: ForeignMessage) -> Message | None:
     """``message`` as a message of the core; None if its kind is unknown.
 
     Raises:
         AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.
     """
-    fields = message.fields.encode()
-    return decoded_message(message.source, message.destination, message.kind, fields)
+    try:
+        return message.meaning
+    except AttributeError:
+        fields = message.fields.encode()
+    meaning = decoded_message(message.source, message.destination, message.kind, fields)
+    object.__setattr__(message, "meaning", meaning)
+    return meaning
 
 
 def relayed_read(message: ForeignMessage) -> ReadIndex | None:
@@ -156,7 +167,10 @@ def decoded_message(source: NodeId, destination: NodeId, kind: str, text: bytes)
     if message_type is None:
         return None
     fields = decode_strictly(text, _FIELD_DECODERS[kind])
-    found: Message = value_of(message_type, fields, source=source, destination=destination)
+    known: dict[str, object] = {"source": source, "destination": destination}
+    if entries := getattr(fields, "entries", None):
+        known["entries"] = tuple(map(entry_in, entries))
+    found: Message = value_of(message_type, fields, **known)
     return found
 
 
