@@ -179,7 +179,7 @@ def _encode(value: object) -> JSON:
         return [_encode(item) for item in sorted(value)]
     if isinstance(value, IndexMap):
         return {str(server): index for server, index in value.pairs}
-    value_type = type(value)
+    value_type = Log if isinstance(value, Log) else type(value)  # also one with an index
     if value_type not in _FIELDS:
         raise TypeError(f"{value_type.__name__} is not a public value of the core: {value!r}")
     tag: dict[str, JSON] = {"type": value_type.__name__} if value_type in _TAGGED.values() else {}

@@ -109,6 +109,11 @@ class Log:
     snapshot_members: Members | None = field(default=None, metadata=EXTENSION)
     """The members as of the base, so at first the initial ones; None if all servers vote."""
 
+    def __hash__(self) -> int:
+        """Of a tuple that may be long, only the length and the end are hashed."""
+        last = self.last_index
+        return hash((last, self.snapshot_index, self.snapshot_term, self.between(last - 8, last)))
+
     def __lt__(self, other: Log) -> bool:
         """An arbitrary order, so that reports are deterministic."""
         return (self.entries, self.base) < (other.entries, other.base)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Container
 from itertools import chain
+from operator import attrgetter
 from typing import TypeAlias
 
 from raft_ref.events import (
@@ -33,6 +34,9 @@ from spec.extensions.reads import milestones as reads
 from spec.extensions.replication import milestones as replication
 from spec.extensions.snapshots import milestones as snapshots
 from spec.observation.observed_step import becomes_leader
+from spec.observation.sequences import (
+    common_length,
+)
 from spec.observation.shared_log import differences
 from spec.properties import RaftStep
 from spec.property_forms import Milestone
@@ -91,10 +95,14 @@ def _append(step: RaftStep) -> bool:
 
 
 def _replication(step: RaftStep) -> bool:
-    held = step.before.log.entries
-    return isinstance(step.after.role, Follower) and any(
-        entry not in held for entry in step.after.log.entries
-    )
+    before, after = step.before.log, step.after.log
+    if not isinstance(step.after.role, Follower) or before is after:
+        return False
+    held, entries = before.entries, after.entries
+    kept = held[max(after.snapshot_index - before.snapshot_index, 0) :]
+    content = attrgetter("term", "payload", "members")
+    new = entries[common_length(kept, entries) :]
+    return any(content(entry) not in map(content, held) for entry in new)
 
 
 def _rejection(step: RaftStep) -> bool:

@@ -70,7 +70,7 @@ class Judge:
             if (fact := history.fact(step)) is not None:
                 known = self._memories[history]
                 memory = self._memories[history] = history.remember(known, fact)
-                if memory != known and history.violation(memory):
+                if memory is not known and history.violation(memory):
                     return history.name
         for item in of_steps:
             if item.violation(step):

@@ -58,6 +58,8 @@ from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.events import ExtensionEvent
 from raft_ref.extensions import follower_reads, leases
 from raft_ref.types import Forwarding, ReadId, Reads
+from spec.observation.long_log import LONG, indexed
+from spec.observation.sequences import id_of
 from spec.properties import PROPERTIES
 from spec.property_forms import Property, Renaming
 from spec.renaming import rename
@@ -135,7 +137,7 @@ def pending_reads(state: NodeState) -> frozenset[ReadId]:
     """The reads that a server of the core may still answer."""
     own = state.role.reads.waiting if isinstance(state.role, Leader) else ()
     forwarded = state.forwarding.waiting if state.forwarding else ()
-    return frozenset([*(each.id for each in own), *(each.id for each in forwarded)])
+    return frozenset(map(id_of, own + forwarded))
 
 
 def _reads_of_non_leader(bounds: Bounds, node: NodeId, state: NodeState) -> Iterator[ReadRequest]:
@@ -201,10 +203,12 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         # Looked up anew each time, since a mutant may replace it.
         step = self._own_core or core.step
         transition = step(self._configs[node], state, event)
-        messages = tuple(
-            output.message for output in transition.outputs if isinstance(output, Send)
-        )
-        return Outcome(transition.state, transition.outputs, messages)
+        state, outputs = transition.state, transition.outputs
+        log = state.persistent.log
+        if len(log.entries) > LONG and (long := indexed(log)) is not log:
+            state = state.with_log(long)
+        messages = [output.message for output in outputs if isinstance(output, Send)]
+        return Outcome(state, outputs, tuple(messages))
 
     def after_write(
         self, node: NodeId, state: NodeState, durable: PersistentState

@@ -135,7 +135,7 @@ class Evidence:
     informed_terms: frozenset[Term] | None = None
     """The terms that it has entered on a rejection, or has left with a known leader, from its
     durable term on. Only departures read it; None unless one does."""
-    begun_reads: tuple[BegunRead, ...] | None = None
+    begun_reads: tuple[BegunRead, ...] | None = field(default=None, hash=False)
     """The pending reads that began while it led. Likewise."""
 
     def only(self, names: frozenset[str]) -> Evidence:

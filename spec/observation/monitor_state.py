@@ -37,6 +37,7 @@ from raft_ref.types import (
     Term,
 )
 from spec.extensions.disk.evidence import after_crash, holds_base, last_common_index
+from spec.extensions.disk.writes import stages
 from spec.extensions.elections import evidence as elections
 from spec.extensions.reads.begun import begun_after
 from spec.extensions.reads.evidence import ReadStep
@@ -102,6 +103,11 @@ class MonitorState:
     def durable(self) -> PersistentState:
         """The state that a crash would keep."""
         return self.state.persistent if self.disk is None else self.disk.durable
+
+    @property
+    def stages(self) -> tuple[PersistentState, ...]:
+        """The durable state, and those of the outstanding writes."""
+        return (self.state.persistent,) if self.disk is None else stages(self.disk)
 
     @property
     def last_written(self) -> Index:
@@ -249,7 +255,7 @@ def _with_reads(evidence: Evidence, step: ReadStep) -> Evidence:
     if lease is not evidence.lease or reads is not before:
         evidence = changed(evidence, lease=lease, reads=reads)
     if begun is not None and before and reads and (begun or reads.pending):
-        evidence = changed(evidence, begun_reads=tuple(begun_after(begun, step, before, reads)))
+        evidence = changed(evidence, begun_reads=begun_after(begun, step, before, reads))
     return evidence
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import TypeVar, cast
 
 from raft_ref.disk import AsyncDisk
@@ -39,10 +40,15 @@ from raft_ref.types import (
     role_name,
 )
 from spec.extensions.disk.evidence import Released, holds_base
+from spec.extensions.disk.writes import is_waiting, new_stages, no_longer_waiting
 from spec.extensions.reads.evidence import PendingRead
 from spec.observation.events import ObservedEvent
 from spec.observation.monitor_state import MonitorState, updated_evidence
-from spec.observation.shared_log import differences
+from spec.observation.sequences import (
+    id_of,
+    places_of,
+)
+from spec.observation.shared_log import differences, unshared_entries
 
 M = TypeVar("M", bound=Message)
 
@@ -64,7 +70,7 @@ class ShutDown(Follower):
     """The role of a server that has shut down. No rule that serves liveness binds it."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class ObservedStep:
     """A step of a server: the state before, the event, the state after, and the outputs."""
 
@@ -92,40 +98,40 @@ class ObservedStep:
     def leaving(self, kind: type[M]) -> Iterator[tuple[M, PersistentState]]:
         """The messages of this kind that leave a server with an asynchronous disk in this step,
         each with the persistent state in which it was made."""
-        released = self.released
+        return (each for each in self.maybe_leaving(kind) if self.has_left(each[0]))
+
+    def maybe_leaving(self, kind: type[M]) -> list[tuple[M, PersistentState]]:
+        """Those of `leaving`, and perhaps others. This is much cheaper than `has_left`."""
+        return [(each, state) for each, state in self._maybe_leaving if isinstance(each, kind)]
+
+    def has_left(self, message: Message) -> bool:
+        """Whether a message of `maybe_leaving` is one of `leaving`."""
+        return bool(self.released) or not (self.after.disk and is_waiting(message, self.after.disk))
+
+    @cached_property
+    def _maybe_leaving(self) -> list[tuple[Message, PersistentState]]:
+        released, state = self.released, self.after.state.persistent
         if self.after.disk is None or (released and not released.messages):
-            return
-        before = None if self.is_restart else self.before.disk
-        earlier = () if before is None else before.writes
-        made = [(message, write.persistent) for write in earlier for message in write.messages]
-        made += [
-            (output.message, self.after.state.persistent)
-            for output in self.outputs
-            if isinstance(output, Send)
-        ]
-        writes = self.after.disk.writes
-        for message, persistent in made:
-            if isinstance(message, kind) and (
-                message in released.messages
-                if released
-                else all(message not in write.messages for write in writes)
-            ):
-                yield message, persistent
+            return []
+        earlier = () if self.is_restart or self.before.disk is None else self.before.disk.writes
+        made = [(each.message, state) for each in self.outputs if isinstance(each, Send)]
+        if not released:
+            return no_longer_waiting(earlier, made, self.after.disk.writes)
+        waited = [(message, write.persistent) for write in earlier for message in write.messages]
+        return [each for each in waited + made if each[0] in released.messages]
 
     @property
     def stored(self) -> Iterator[tuple[PersistentState, PersistentState]]:
         """The states that an asynchronous disk is newly asked to store in this step, or stores
         without having been asked: each after the state that it replaces on the disk."""
-        if self.after.disk is None:
-            return
-        known = [self.before.durable]
-        if self.before.disk is not None:
-            known += [write.persistent for write in self.before.disk.writes]
-        earlier = self.before.durable
-        for state in (self.after.durable, *(each.persistent for each in self.after.disk.writes)):
-            if state not in known:
-                yield earlier, state
-            earlier = state
+        return (each for each in self.maybe_stored if each[1] not in self.before.stages)
+
+    @property
+    def maybe_stored(self) -> list[tuple[PersistentState, PersistentState]]:
+        """Those of `stored`, and perhaps some that the disk had before. This is much cheaper."""
+        if self.after.disk is None or self.after.disk is self.before.disk:
+            return []
+        return new_stages(self.before.stages, self.after.stages)
 
     @property
     def applied(self) -> Iterator[Apply]:
@@ -143,7 +149,7 @@ class ObservedStep:
         """The highest index that the server may have known to be committed before the step."""
         return max(self.before.state.commit_index, self.applied_before)
 
-    @property
+    @cached_property
     def answered_reads(self) -> list[tuple[ReadReady, PendingRead]]:
         """The answers to reads that were seen to begin, each with what has happened since."""
         answers = [each for each in self.outputs if isinstance(each, ReadReady)]
@@ -152,7 +158,8 @@ class ObservedStep:
         # On apply, the entries applied in this step decide whose answers count.
         applied = tuple(self.applied)
         reads = updated_evidence(self.before, self.event, self.after.state, applied).reads
-        pending = {each.id: each for each in reads.pending} if reads else {}
+        begun = reads.pending if reads else ()
+        pending = {begun[it].id: begun[it] for it in places_of(begun, {*map(id_of, answers)})}
         return [(each, pending[each.id]) for each in answers if each.id in pending]
 
     @property
@@ -373,8 +380,8 @@ def additions(before: Log, after: Log) -> Iterator[Index]:
 
 def first_conflict(log: Log, request: AppendEntries) -> Index | None:
     """The first index at which the log has an entry of another term than the request (§5.3)."""
-    for index, entry in enumerate(request.entries, start=request.prev_log_index + 1):
+    for index, entry in unshared_entries(log, request):
         held = log.entry_at(index)
-        if held is not None and held.term != entry.term:
-            return index
+        if held is None or held.term != entry.term:
+            return None if held is None else index
     return None

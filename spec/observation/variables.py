@@ -26,7 +26,7 @@ from raft_ref.types import (
     NodeId,
 )
 from spec.extensions.elections import evidence as elections
-from spec.observation.shared_log import differences
+from spec.observation.shared_log import differences, unshared_entries
 
 V = TypeVar("V")
 M = TypeVar("M", bound=Message)
@@ -193,7 +193,5 @@ def log_contains(log: Log, request: AppendEntries) -> bool:
     A log has what its snapshot covers: that is committed, so the leader has the same (§7).
     """
     first = request.prev_log_index
-    return (first < log.snapshot_index or log.term_at(first) == request.prev_log_term) and all(
-        index <= log.snapshot_index or log.entry_at(index) == entry
-        for index, entry in enumerate(request.entries, start=first + 1)
-    )
+    matches = first < log.snapshot_index or log.term_at(first) == request.prev_log_term
+    return matches and not any(unshared_entries(log, request))

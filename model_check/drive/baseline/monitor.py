@@ -10,6 +10,7 @@ from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
 from spec.rule_forms import Mismatch, Rule
 
+MOST_UNCOUNTED = 1024
 _ONLY_FOR = {"read": "LinearizableReads", "client": "ClientRedirection"}
 """The groups of rules on which a single property depends."""
 
@@ -26,6 +27,8 @@ class BaselineMonitor:
     def __init__(self, baseline: Baseline, servers: int) -> None:
         self.baseline, self._servers = baseline, servers
         self._steps: list[MonitoredStep] = []
+        """Those that the conditions do not include yet."""
+        self._last: MonitoredStep | None = None
         self._conditions = RunConditions()
         self._breaches: dict[Signature, Rule] = {}
         """Replaced, never changed: copies share it."""
@@ -43,6 +46,12 @@ class BaselineMonitor:
     def add(self, step: MonitoredStep) -> None:
         """Note the next step, also if its server has failed."""
         self._steps.append(step)
+        self._last = step
+        # Each step holds a log and the waiting reads, so thousands of steps would fill the memory.
+        if len(self._steps) > MOST_UNCOUNTED or (
+            len(self._steps) > 64 and len(step.after.persistent.log.entries) > 256
+        ):
+            self._count()
         self._earlier = self._breaches
 
     def of_breach(self, rule: Rule, mismatch: Mismatch) -> Signature:
@@ -77,11 +86,14 @@ class BaselineMonitor:
         return bool(self.baseline) and self.accepts(self.of_breach(rule, mismatch))
 
     def _of_last_step(self, name: str, detail: str) -> Signature:
-        step = of_step(self._steps[-1], self._servers) if self._steps else frozenset()
+        step = of_step(self._last, self._servers) if self._last else frozenset()
         return Signature(name, detail, self._needs(name), step)
 
+    def _count(self) -> None:
+        if self._steps:
+            self._conditions, self._steps = self._conditions.after(self._steps), []
+
     def _needs(self, name: str) -> frozenset[str]:
-        if new := self._steps[self._conditions.steps :]:
-            self._conditions = self._conditions.after(new)
+        self._count()
         others = {each.violates for each in self._earlier} - {name}
         return self._conditions.met.union(AFTER + each for each in others)
