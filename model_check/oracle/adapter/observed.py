@@ -75,6 +75,7 @@ from spec.describe import servers_text
 from spec.extensions.disk.evidence import ReportedState, disk_of
 from spec.observation.answers import ClientAnswer
 from spec.observation.events import HarmlessMessage, ObservedEvent, UnknownMessage
+from spec.observation.long_log import indexed
 from spec.observation.observed_step import BARE_ROLES, ShutDown
 
 NO_READS = ReadProgress(pending=frozenset(), round=0)
@@ -249,7 +250,7 @@ def _stored(
 @lru_cache(maxsize=1 << 10)
 def _log(runs: tuple[EntryRun, ...], base: _Base) -> Log:
     index, term, members = base
-    return Log(entries_in(runs), index, term, optional_members(members))
+    return indexed(Log(entries_in(runs), index, term, optional_members(members)))
 
 
 def reported_outputs(
