@@ -28,7 +28,7 @@ _STANDARD: Sequence[_Batch] = (
     (Bounds(servers=7), [_plain(loads.QUORUMS, 2, 400), _full(loads.QUORUMS, 2, 900)]),
     (Bounds(servers=8), [_full(loads.QUORUMS, 2, 900)]),
     (Bounds(servers=9), [_full(loads.QUORUMS, 2, 1_100), _other(loads.QUORUMS, 2, 700)]),
-    (Bounds(servers=5), [_drawn(loads.ENTRIES, 70, 1_500)]),
+    (Bounds(servers=5), [_full(loads.ENTRIES, 70, 1_500, is_unlimited=False)]),
     (Bounds(servers=4, voters=3), [_other(loads.ENTRIES, 270, 2_500)]),
     (
         _THREE,

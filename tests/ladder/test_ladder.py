@@ -393,11 +393,11 @@ def test_explorations_cover_each_feature_and_at_the_greatest_depth_each_pair() -
 
 
 @pytest.mark.parametrize("kind", RUNGS)
-def test_each_depth_begins_with_the_one_before_and_has_one_to_seven_servers(kind) -> None:
+def test_each_depth_begins_with_the_one_before_and_has_one_to_nine_servers(kind) -> None:
     quick, standard, deep = (ladder(kind, each, ALL_FEATURES) for each in DEPTHS)
     assert (standard[: len(quick)], deep[: len(standard)]) == (quick, standard)
     assert len({each.name for each in deep}) == len(deep)
-    assert {each.bounds.servers for each in standard if each.steps} == {*range(1, 8)}
+    assert {each.bounds.servers for each in standard if each.steps} == {*range(1, 10)}
     assert "compiled" not in {each.stage for each in quick}
 
 

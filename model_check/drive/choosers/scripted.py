@@ -34,7 +34,7 @@ from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.reads.evidence import ALL_ROUNDS
 from spec.monitor.run import MonitoredStep
 
-Moves: TypeAlias = Iterator[RunMove[M]]
+ScriptMoves: TypeAlias = Iterator[RunMove[M]]
 
 PATIENCE = 16
 """The moves for each server after which the next act comes, even if the cluster is still busy."""
@@ -68,12 +68,12 @@ class ScriptedEnvironment(Environment[M]):
     """The number of requests in a ``burst``."""
     patience = 0
     """The moves that an act may take beyond `PATIENCE`."""
-    _script: Moves[M] | None = None
+    _script: ScriptMoves[M] | None = None
     _random_moves = 0
     _slow: NodeId = 0
     """The server whose disk and apply thread pause."""
 
-    def follow(self, script: Moves[M], random_moves: int) -> None:
+    def follow(self, script: ScriptMoves[M], random_moves: int) -> None:
         """Take the moves of ``script``, and then choose so many times at random."""
         self._script, self._random_moves = script, random_moves
 
@@ -82,7 +82,7 @@ class ScriptedEnvironment(Environment[M]):
         """Until the last random move."""
         return self._script is not None or self._random_moves > 0
 
-    def moves(self) -> Moves[M]:
+    def moves(self) -> ScriptMoves[M]:
         """The next move of the script, while it has one."""
         if self._script is None:
             self._random_moves -= 1
@@ -99,7 +99,7 @@ class ScriptedEnvironment(Environment[M]):
         if self._script is None:
             super().notice(step, count)
 
-    def acts(self, script: str) -> Moves[M]:
+    def acts(self, script: str) -> ScriptMoves[M]:
         """The moves of acts such as ``"request, elect helper"``.
 
         An act is a verb and a part, by default the latest leader. After each, the servers exchange
@@ -149,7 +149,7 @@ class ScriptedEnvironment(Environment[M]):
 
     # --- clients and operators -----------------------------------------------------------------
 
-    def _burst(self, node: NodeId) -> Moves[M]:
+    def _burst(self, node: NodeId) -> ScriptMoves[M]:
         """Requests whose messages are held back."""
         cut = self._cut
         self._split([node])
@@ -158,7 +158,7 @@ class ScriptedEnvironment(Environment[M]):
             yield from self._exchange()
         self._cut = cut
 
-    def _compact(self, node: NodeId, *, is_whole: bool) -> Moves[M]:
+    def _compact(self, node: NodeId, *, is_whole: bool) -> ScriptMoves[M]:
         """All committed entries, or so few that most remain."""
         state, chance = self.run.states[node - 1], self._chance
         base, index = state.log.snapshot_index, state.commit_index
@@ -166,15 +166,16 @@ class ScriptedEnvironment(Environment[M]):
             index = base + draw_size(chance, 1 + (index - base) // 32)
         return self.run.moves_for(node, Compact(index))
 
-    def _change(self, node: NodeId) -> Moves[M]:
-        """The last laggard joins as a learner, is promoted, or is demoted."""
+    def _change(self, node: NodeId) -> ScriptMoves[M]:
+        """The last laggard becomes a learner; if it is one, a voter, or else it is removed."""
         log, one = self.run.states[node - 1].log, frozenset(self.parts.laggards[-1:])
         old = last_members(log)
-        voters = old.voters | one if one <= old.learners else old.voters - one
+        is_promoted = one <= old.learners.intersection(self._reached_by(node))
+        voters = old.voters | one if is_promoted else old.voters - one
         goal = replace(old, voters=voters, outgoing=frozenset(), learners=old.learners ^ one)
         return self.run.moves_for(node, change_towards(goal, log, self._features))
 
-    def _elect_by(self, node: NodeId) -> Moves[M]:
+    def _elect_by(self, node: NodeId) -> ScriptMoves[M]:
         """A second timeout helps a server that was a term behind."""
         run = self.run
         for _ in range(2):
@@ -189,7 +190,7 @@ class ScriptedEnvironment(Environment[M]):
 
     # --- the network ---------------------------------------------------------------------------
 
-    def _on_the_network(self, verb: str, node: NodeId) -> Moves[M]:
+    def _on_the_network(self, verb: str, node: NodeId) -> ScriptMoves[M]:
         run, (first, helpers, _) = self.run, self.parts
         match verb:
             case "oldest" | "newest" | "flood":
@@ -203,7 +204,7 @@ class ScriptedEnvironment(Environment[M]):
                 sides = {"quorum": [first, *helpers], "minority": [first, *helpers[:-1]]}
                 self._split({**sides, "isolate": [node], "connect": []}[verb])
 
-    def _replicate(self, leader: NodeId, *, is_acknowledged: bool) -> Moves[M]:
+    def _replicate(self, leader: NodeId, *, is_acknowledged: bool) -> ScriptMoves[M]:
         """Heartbeats, until the servers in reach have the leader's log and commit index; or until
         the helper has its log, and has not said so."""
         states = self.run.states
@@ -223,7 +224,7 @@ class ScriptedEnvironment(Environment[M]):
             if is_level():
                 return
 
-    def _deliver_held(self, sender: NodeId, which: str) -> Moves[M]:
+    def _deliver_held(self, sender: NodeId, which: str) -> ScriptMoves[M]:
         """On each link that works, some of the messages that were held back, in their order."""
         some = {"oldest": slice(2), "newest": slice(-1, None), "flood": slice(None)}[which]
         for node in self._reached_by(sender):
@@ -231,7 +232,7 @@ class ScriptedEnvironment(Environment[M]):
                 yield _delivery(sending)
                 yield from islice(iter(partial(self._work, [node], WriteCompleted), None), 2)
 
-    def _exchange(self, until: Callable[[], bool] | None = None) -> Moves[M]:
+    def _exchange(self, until: Callable[[], bool] | None = None) -> ScriptMoves[M]:
         """Writes come first, and entries are applied last: there may be thousands."""
         nodes = self.run.nodes
         for _ in range(PATIENCE * len(nodes) + self.patience):

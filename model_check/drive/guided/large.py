@@ -13,7 +13,7 @@ from typing import Generic, NamedTuple
 
 from model_check.drive.choosers.loads import START, RunLoad
 from model_check.drive.choosers.rates import draw_rates
-from model_check.drive.choosers.scripted import Moves, ScriptedEnvironment, ServerParts
+from model_check.drive.choosers.scripted import ScriptMoves, ScriptedEnvironment, ServerParts
 from model_check.drive.choosers.sizes import draw_size, round_sizes
 from model_check.drive.configurations import voters_at_start
 from model_check.drive.servers import M, Scale, Servers
@@ -93,7 +93,7 @@ class LargeRuns(Generic[M]):
             order.sort(key=lambda node: node != 1)
         return ServerParts(order[0], order[1 : voters // 2 + 1], order[voters // 2 + 1 :])
 
-    def _laps(self, environment: ScriptedEnvironment[M], stratum: Stratum) -> Moves[M]:
+    def _laps(self, environment: ScriptedEnvironment[M], stratum: Stratum) -> ScriptMoves[M]:
         most = min(stratum.size, environment.run.servers.largest_burst)
         kept = {*round_sizes(most), *(draw_size(self._chance, most) for _ in range(DRAWN_SIZES))}
         yield from environment.acts(f"{START}, {stratum.load.before}")
