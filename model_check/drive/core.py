@@ -8,11 +8,13 @@ from dataclasses import dataclass, replace
 from random import Random
 from typing import Any, NamedTuple, cast
 
+from model_check.drive.ages import OLD_SHARE, draw_age, without_snapshot
 from model_check.drive.choosers.requests import VALUES
 from model_check.drive.servers import Checks, Scale, Servers, Stepped
 from model_check.kernel.actions import Action
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.network import Fifo
+from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import Setup
 from model_check.raft.disk import with_disks
@@ -104,6 +106,8 @@ class CoreServers(Servers[Message]):
             redirects=True,
             max_writes=sys.maxsize,
         )
+        if setup.age is not None and not bounds.snapshots:
+            setup = replace(setup, age=without_snapshot(setup.age))
         self.setup = replace(setup, bounds=bounds, rules=True, any_events=True, has_fallbacks=True)
         on, self._count = bounds.features, bounds.servers
         checker = replace(
@@ -120,7 +124,7 @@ class CoreServers(Servers[Message]):
         self.events = events_with(on.union([ASYNC_DISK] if bounds.disk == "async" else []))
 
     def drawn(self, chance: Random) -> CoreServers:
-        """The core with features and sizes for one run."""
+        """The core with features, sizes and an age for one run."""
         shape = replace(
             self._shape.bounds,
             max_entries=chance.choice((1, 1, 2, 3, 64)),
@@ -133,7 +137,12 @@ class CoreServers(Servers[Message]):
         if shape.voters and MEMBERSHIP.isdisjoint(features):  # spare servers are there to join
             variants = sorted(self._swarm.features & MEMBERSHIP)
             features = features.union(chance.sample(variants, min(1, len(variants))))
-        return CoreServers(replace(self._shape, bounds=shape), self._swarm, features)
+        age = draw_age(chance) if chance.random() < OLD_SHARE else None
+        return CoreServers(replace(self._shape, bounds=shape, age=age), self._swarm, features)
+
+    def aged(self, age: ClusterAge | None) -> CoreServers:
+        """Without snapshots, only the term is old: such a core may count on a log from index 1."""
+        return CoreServers(replace(self._shape, age=age), self._swarm, self._features)
 
     def scaled(self, scale: Scale) -> CoreServers:
         """Within the features of its swarm. A command has about four characters."""

@@ -171,8 +171,10 @@ def _similar(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[RunMove[
     if (wanted := move.sending) is None:
         assert move.event is not None
         return run.moves_for(move.node, move.event)
-    kind = _kind(wanted)
-    return _closest(run, move, sent, lambda it: run.network == "fifo" or _kind(it) == kind)
+    kind = kind_of_message(wanted)
+    return _closest(
+        run, move, sent, lambda it: run.network == "fifo" or kind_of_message(it) == kind
+    )
 
 
 def _same(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[RunMove[M]]:
@@ -208,6 +210,7 @@ def _closest(
         yield RunMove(move.node, None, max(possible, key=merit), move.is_loss)
 
 
-def _kind(sending: Sending[M]) -> object:
+def kind_of_message(sending: Sending[M]) -> object:
+    """Its class; for an unknown kind, its arrival."""
     arrival = sending.arrival
     return type(arrival.message) if isinstance(arrival, Receive) else arrival

@@ -10,6 +10,7 @@ from typing import Generic, NamedTuple, Protocol, TypeVar
 
 from model_check.drive.baseline.signature import Baseline
 from model_check.kernel.actions import Action
+from model_check.raft.age import ClusterAge
 from model_check.raft.check import Setup
 from raft_ref import NodeId, NodeState
 from raft_ref.event_kinds import EnvironmentEvent
@@ -110,16 +111,24 @@ class Servers(ABC, Generic[M]):
     """Whether its states show everything, and it leaves nothing to a caller, as with a core."""
     largest_burst = 1 << 13
     """The most requests in a row that it takes at a tolerable cost."""
-    waste = 0
-    """The time that failures have taken so far, in steps."""
+
+    @property
+    def waste(self) -> int:
+        """The time that failures have taken so far, in steps."""
+        return 0
 
     def drawn(self, chance: Random) -> Servers[M]:
-        """The servers for a new run; with other features, if these can be chosen."""
+        """The servers for a new run; with other features and age, if these can be chosen."""
         return self
 
     def scaled(self, scale: Scale) -> Servers[M]:
         """The same servers with these settings, as far as they can be chosen."""
         return self
+
+    def aged(self, age: ClusterAge | None) -> Servers[M] | None:
+        """The same servers in a cluster of this age; None if they cannot begin there. They end
+        with these. Afterwards, a run on either must be resumed."""
+        return self if age == self.setup.age else None
 
     def simpler(self) -> Sequence[Servers[M]]:
         """The same servers with one feature less, if that can be chosen."""

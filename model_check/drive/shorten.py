@@ -13,6 +13,7 @@ from typing import Generic
 
 from model_check.drive.bursts import Burst, units
 from model_check.drive.failures import HANG
+from model_check.drive.rejuvenation import Rejuvenation
 from model_check.drive.retaking import Retaking, moves_before_healing
 from model_check.drive.run import Run
 from model_check.drive.servers import M
@@ -33,7 +34,8 @@ LARGE, FOR_LARGE = 150, 20_000
 
 
 def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
-    """``run`` without moves and features, until no single one can be left out.
+    """``run`` without moves and features, until no single one can be left out, and in as young a
+    cluster as possible.
 
     At the deadline, or on an interrupt, it is returned as it is then. If its progress stops, moves
     before its healing phase are left out, and the rest is healed anew.
@@ -43,6 +45,18 @@ def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
 
 def shortened_within(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool]:
     """`shortened`, and whether it was completed."""
+    younger = Rejuvenation[M](deadline.check)
+    try:
+        run, is_minimal = _with_fewest_moves(younger.as_new(run) or run, deadline)
+        while not deadline.ended and (other := younger.youngest(run)):
+            run, is_minimal = _with_fewest_moves(other, deadline) if is_minimal else (other, False)
+    except KeyboardInterrupt as interrupt:
+        deadline.interrupted(interrupt)
+        return run, False
+    return run, is_minimal
+
+
+def _with_fewest_moves(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool]:
     if (recalled := _shortened_from_memory(run, deadline)) is None:
         return _Shortener(run, deadline).result(_Shortener.coarse_to_fine)
     shortest, is_minimal = recalled

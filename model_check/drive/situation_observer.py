@@ -6,6 +6,7 @@ from collections.abc import Hashable
 from typing import Any
 
 from model_check.drive import details
+from model_check.drive.ages import crossings
 from model_check.drive.rarity import numbered
 from model_check.drive.run import Run, RunMove, RunObserver
 from model_check.drive.situations import Detailed, Stance, situation_of, stance_of
@@ -68,6 +69,8 @@ class SituationObserver(RunObserver):
         state, evidence = run.states[node - 1], run.judge.rules.evidence(node)
         if node not in self._details:
             own = [*details.of_server(node, state, evidence, self._led_with.get(node))]
+            if (age := run.servers.setup.age) is not None:
+                own += crossings(age, state)
             if not run.servers.is_transparent:
                 own += details.of_backlogs(state, run.servers.backlog(state))
             self._details[node] = details.members_in(state.log), numbered(own)

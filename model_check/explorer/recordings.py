@@ -170,6 +170,7 @@ def setup_for(
     adapter = Adapter(command=command, servers=servers, options=options, step_timeout=STEP_TIMEOUT)
     space = Setup(
         bounds=replace(UNBOUNDED, servers=servers, voters=schedule.voters, learners=True),
+        age=schedule.age,
         network=network.name,
         max_in_flight=network.max_in_flight,
         loss=network.loss,

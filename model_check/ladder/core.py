@@ -204,14 +204,16 @@ class CoreSubject(Subject[CheckResult]):
         return ObservedRun(run, [*core_steps(run.moments)], replace(checker, profile=self.profile))
 
     def servers_like(self, finding: CheckResult, shape: ClusterShape) -> CoreServers:
-        """With the features of the finding, and its sizes of messages and windows."""
+        """With the features and the age of the finding, and its sizes of messages and windows."""
         own, features = finding.setup.bounds, features_in(finding.setup.bounds)
         sizes = Bounds(max_entries=own.max_entries, window=own.window, max_size=own.max_size)
         bounds = bounds_with(sizes, features)
         has_spares = shape.voters < shape.servers and not features.isdisjoint(MEMBERSHIP)
         bounds = replace(bounds, servers=shape.servers, voters=shape.voters if has_spares else None)
         swarm = Swarm(features=features, required=features)
-        return CoreServers(self._setup_for(bounds, frozenset()), swarm)
+        return CoreServers(
+            replace(self._setup_for(bounds, frozenset()), age=finding.setup.age), swarm
+        )
 
     def confirmed(self, run: Run[Message]) -> RungFault[CheckResult]:
         """By the kernel."""

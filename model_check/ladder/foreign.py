@@ -42,6 +42,7 @@ from model_check.oracle.self_test.recording import RecordedStep
 from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, unjudged, with_features
 from model_check.oracle.wire.messages import ForeignMessage
+from model_check.raft.age import age_of
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from raft_ref import ClientRequest, ContactLost, Leader
 from raft_ref.features import MEMBERSHIP
@@ -175,7 +176,7 @@ class ForeignSubject(Subject[Finding]):
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
     ) -> RungFault[Finding] | None:
         """None also if a departure tolerates it."""
-        setup = self._setup_of(shape_of(variant.initial))
+        setup = self._setup_of(shape_of(variant.initial)).aged(age_of(variant.initial))
         setup = replace(setup, baseline=(*self.baseline, *known))
         try:
             with closing(AdapterServers(setup)) as servers:
@@ -190,9 +191,9 @@ class ForeignSubject(Subject[Finding]):
         return None if is_known or self.clears(fault) else fault
 
     def servers_like(self, finding: Finding, shape: ClusterShape) -> AdapterServers | None:
-        """Those of a new process."""
+        """Those of a new process, at the age of the finding."""
         try:
-            return AdapterServers(self._setup_of(shape))
+            return AdapterServers(self._setup_of(shape).aged(age_of(finding.run.initial)))
         except AdapterFailed:
             if shape.servers == len(finding.run.initial):
                 raise
@@ -250,6 +251,7 @@ class ForeignSubject(Subject[Finding]):
 
         with closing(servers):
             result = GuidedRung(self, rung, servers, fault_of, deadline).result(goes_on=goes_on)
+        result = replace(result, doubt=result.doubt or servers.process.failed_start)
         unobserved = unjudged(setup.space, self.tested.hidden)
         return replace(result, remark=remark, unjudged={**result.unjudged, **unobserved})
 

@@ -21,6 +21,7 @@ from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, RungResult, Subject
 from model_check.ladder.verdict import Climb, duration_text
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
 from model_check.oracle.setup import judged_vacuously
@@ -334,6 +335,8 @@ def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> V
 
 def _notes(result: Climb[Finding], subject: ForeignSubject) -> Iterator[str]:
     yield from (f"warning: {each}" for each in subject.tested.warnings)
+    if not result.faults and INITIAL_SNAPSHOT not in subject.init.provided:
+        yield f"note: no run had high terms or indexes: the adapter lacks {INITIAL_SNAPSHOT}"
     yield from notes_on_ladder(result)
     if subject.failure is not None:
         yield f"warning: the adapter has failed, too: {subject.failure.reason}"

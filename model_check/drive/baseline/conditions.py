@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 
 from model_check.drive.situations import Stance, situation_of
 from model_check.drive.stall import PROGRESS
+from model_check.raft.age import age_of
 from raft_ref import (
     InstallSnapshot,
     Leader,
@@ -30,6 +31,7 @@ COMPACTION, TRUNCATION, TRANSFER = "snapshot", "truncation", "transfer"
 READ, FOLLOWER_READ = "read", "follower read"
 CHANGE, JOINT, LEARNER = "membership change", "joint configuration", "learner"
 SINGLE_VOTER, LEADER_WITHOUT_VOTE = "single voter", "leader without a vote"
+OLD_CLUSTER = "old cluster"
 DUPLICATE = "duplicate "
 """The kind of the message follows."""
 AFTER = "after "
@@ -37,7 +39,7 @@ AFTER = "after "
 
 OF_RUNS = (
     *(RESTART, LOST_WRITE, COMPACTION, TRUNCATION, TRANSFER, READ, FOLLOWER_READ),
-    *(CHANGE, JOINT, LEARNER, SINGLE_VOTER, LEADER_WITHOUT_VOTE),
+    *(CHANGE, JOINT, LEARNER, SINGLE_VOTER, LEADER_WITHOUT_VOTE, OLD_CLUSTER),
 )
 OF_STEPS = "role", "event", "term", "entry", "voters"
 
@@ -75,13 +77,19 @@ def unusual(conditions: Iterable[str]) -> frozenset[str]:
 def without_background(conditions: frozenset[str]) -> frozenset[str]:
     """The `unusual` conditions and those on reads and voters, without the way to them: a run may
     get there by a snapshot, a transfer or a restart, or by none."""
-    return unusual(conditions) | conditions & {READ, FOLLOWER_READ, CHANGE, SINGLE_VOTER}
+    return unusual(conditions) | conditions & {
+        READ,
+        FOLLOWER_READ,
+        CHANGE,
+        SINGLE_VOTER,
+        OLD_CLUSTER,
+    }
 
 
 def without_variations(conditions: frozenset[str], name: str) -> frozenset[str]:
     """The kinds of requests and faults, without the form that these took in a run that violates
     ``name``. Shortening leaves moves out, but never varies them."""
-    kept = {RESTART, COMPACTION, TRUNCATION, TRANSFER, READ, FOLLOWER_READ, CHANGE}
+    kept = {RESTART, COMPACTION, TRUNCATION, TRANSFER, READ, FOLLOWER_READ, CHANGE, OLD_CLUSTER}
     kept.update(each for each in conditions if each.startswith(DUPLICATE))
     if name in COUNTING:
         kept |= {JOINT, LEARNER}
@@ -92,7 +100,8 @@ def essential(conditions: frozenset[str]) -> frozenset[str]:
     """The conditions that tell causes apart. A shortened run often has the others by chance: it
     may demote a server where a removal would do."""
     duplicates = (each for each in conditions if each.startswith(DUPLICATE))
-    return unusual(conditions) or conditions & {RESTART, COMPACTION, TRANSFER, CHANGE, *duplicates}
+    telling = {RESTART, COMPACTION, TRANSFER, CHANGE, *duplicates}
+    return unusual(conditions) or conditions & {OLD_CLUSTER} or conditions & telling
 
 
 @dataclass(frozen=True)
@@ -108,6 +117,8 @@ class RunConditions:
         """The conditions after these further steps."""
         count, met, undelivered = self.steps, {*self.met}, Counter(self.undelivered)
         for step in steps:
+            if not count and age_of([step.before]):
+                met.add(OLD_CLUSTER)
             count += 1
             met.update(_of_event(step), _of_log(step))
             if isinstance(step.event, Receive):

@@ -12,6 +12,7 @@ from model_check.drive.baseline.conditions import (
     CHANGE,
     OF_ELECTIONS,
     OF_STEPS,
+    OLD_CLUSTER,
     SINGLE_VOTER,
     essential,
     unusual,
@@ -99,7 +100,7 @@ class Signature:
 
     def _common_step(self, similar: Collection[Signature]) -> frozenset[tuple[str, str]]:
         most = {"role": MOST_VALUES, "event": MOST_VALUES}
-        if len({each.needs for each in similar}) >= ENOUGH:
+        if len({each.needs - {OLD_CLUSTER} for each in similar}) >= ENOUGH:
             most = dict.fromkeys(OF_STEPS, 1) | most
         elif unusual(self.needs) or (self.violates == TOTALITY and essential(self.needs)):
             most = {}  # the entry is narrow already, and few steps are known

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Generic, cast
 
+from model_check.drive.ages import earlier
 from model_check.drive.baseline.signature import Baseline
 from model_check.drive.consequences.attacks import Attacks
 from model_check.drive.consequences.causes import serve_liveness
@@ -130,6 +131,9 @@ class ConsequenceSearch(Generic[M]):
             shape = ClusterShape(count, count - shape.servers + shape.voters)
         if (servers := self._servers_of(shape)) is None:
             return
+        if is_varied and (age := servers.setup.age) and chance.random() < 0.5:
+            # The harm may need a leader or an entry from before the boundary.
+            servers = servers.aged(earlier(age, chance)) or servers
         run = Run(servers)
         checks = replace(servers.checks, baseline=self.avoided)
         run.judge = HarmJudge(checks, servers.initial, self._own, self._forbidden)

@@ -1,8 +1,8 @@
 """A guided search that goes on after a violation, and so finds all of them in one pass.
 
 A bug shows in many runs. The survey keeps the *witness* that is easiest to explain and to shorten:
-the run that has broken the fewest other rules before, and then the shortest. It also keeps
-`variants`, since another bug may break the same rule.
+the run that has broken the fewest other rules before, then one in a new cluster, and then the
+shortest. It also keeps `variants`, since another bug may break the same rule.
 """
 
 from __future__ import annotations
@@ -75,7 +75,7 @@ class Survey(GuidedSearch[M]):
         super().__init__(servers, seed, before_each, heals=True)
         self.witnesses: dict[str, Run[M]] = {}
         """By label, in the order of their discovery."""
-        self._merits: dict[str, tuple[int, int]] = {}
+        self._merits: dict[str, tuple[int, bool, int]] = {}
         self.is_given_up = False
         """Whether failures have wasted too much time."""
 
@@ -136,6 +136,7 @@ class Survey(GuidedSearch[M]):
         self.reach.precursors.add(label, earlier)
         if is_known(label, self._servers.setup.ignored.union(self.witnesses.keys() - {label})):
             return
-        merit = len(earlier), len(run.moves) if run.stall is None else run.stall.begins
+        is_old = run.servers.setup.age is not None
+        merit = len(earlier), is_old, len(run.moves) if run.stall is None else run.stall.begins
         if label not in self._merits or merit < self._merits[label]:
             self._merits[label], self.witnesses[label] = merit, run.copy()

@@ -20,7 +20,7 @@ from model_check.oracle.adapter.observed import (
     observed_state,
     reported_outputs,
 )
-from model_check.oracle.adapter.old_start import AgeRefused, wrong_start
+from model_check.oracle.adapter.old_start import AgeRefused, starts_at, wrong_start
 from model_check.oracle.adapter.process import NO_ANSWER, AdapterFailed, AdapterProcess, Unanswered
 from model_check.oracle.adapter.replies import (
     AnyReply,
@@ -178,8 +178,8 @@ class Cluster(AdapterProcess):
         )
         try:
             self.init = self._start_servers(init)
-            if adapter.age is not None and wrong_start(self.init.states[0].state, adapter.age):
-                self.init = self.begin_at(adapter.age)
+            if adapter.age is not None and not starts_at(self.init.states[0].state, adapter.age):
+                self.begin_at(adapter.age)
         except BaseException:
             self.close()
             raise
@@ -203,8 +203,8 @@ class Cluster(AdapterProcess):
             return WideInitOk(**structs.asdict(reply))
         return reply
 
-    def begin_at(self, age: ClusterAge | None) -> InitOk:
-        """Set `age`, and reset all servers. Returns ``init_ok`` as if they had started so.
+    def begin_at(self, age: ClusterAge | None) -> None:
+        """Set `age`, and reset all servers. `init` is then as if they had started so.
 
         Raises:
             AgeRefused: if the adapter does not support this age.
@@ -224,7 +224,7 @@ class Cluster(AdapterProcess):
             InitialState(node=node, state=reply.state, fingerprint=reply.fingerprint)
             for node, reply in replies.items()
         ]
-        return structs.replace(self.init, states=states, in_reply_to=replies[1].in_reply_to)
+        self.init = structs.replace(self.init, states=states, in_reply_to=replies[1].in_reply_to)
 
     def perform(
         self, node: NodeId, events: Sequence[ForeignEvent], *, from_start: bool

@@ -18,6 +18,11 @@ class AgeRefused(AdapterFailed):
     """The adapter does not support this age, as the protocol allows."""
 
 
+def starts_at(state: StatePart, age: ClusterAge) -> bool:
+    """Whether a server with this initial ``state`` has this ``age`` without being asked."""
+    return state.current_term == age.term and wrong_start(state, age) is None
+
+
 def wrong_start(state: StatePart, age: ClusterAge) -> str | None:
     """The first field in which ``state`` is not that of a server of this ``age``, in words."""
     reported = state.current_term or 0
@@ -27,6 +32,8 @@ def wrong_start(state: StatePart, age: ClusterAge) -> str | None:
         stored |= {"snapshot_index": age.index, "snapshot_term": term}
     volatile = {"commit_index": age.index} if age.index else {}
     found = [*_differences("state", state, stored | volatile)]
+    if age.index and state.log:
+        found.append("state.log has entries, but must be empty")
     if state.disk is not UNSET:
         found += _differences("state.disk.durable", state.disk.durable, stored)
     return next(iter(found), None)

@@ -68,7 +68,8 @@ class StepReader:
                 )
         except AdapterProtocolError as error:
             cluster.close()
-            raise cluster.failed(f"at init: {error}", cluster.init) from None
+            when = "at init" if cluster.age is None else f"at a reset to {cluster.age}"
+            raise cluster.failed(f"{when}: {error}", cluster.init) from None
         except BaseException:
             cluster.close()
             raise

@@ -24,6 +24,7 @@ from model_check.oracle.describe import describe_event
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep
+from model_check.oracle.self_test.old_cluster import try_old_start
 from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, step_in
 from model_check.oracle.wire.messages import understood
 from raft_ref import (
@@ -120,7 +121,7 @@ def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
         result = replace(result, shortfalls=failed or tuple(_shortfalls(result)))
         with closing(adapter.start()) as cluster:
             repeater = _Repeater(cluster, reader.initial, check_time)
-            for name in repeater.checks(StepReader.of(adapter, cluster).initial, runs):
+            for name in repeater.checks(adapter, runs):
                 result = replace(result, passed=(*result.passed, name))
             return replace(result, warnings=tuple(_endless_fingerprints(cluster, result.steps)))
     except AdapterFailed as failure:
@@ -221,9 +222,10 @@ class _Repeater:
         """The first difference of fingerprints alone, which only the last check reports."""
 
     def checks(
-        self, initial: Sequence[ObservedState], runs: Sequence[Sequence[RecordedStep]]
+        self, adapter: Adapter, runs: Sequence[Sequence[RecordedStep]]
     ) -> Iterator[AdapterCheck]:
-        """The checks as they are passed. ``initial`` are the states of the new process."""
+        """The checks as they are passed."""
+        initial = StepReader.of(adapter, self._cluster).initial
         for node, state in enumerate(initial, start=1):
             pair = self._initial[node], ForeignStep(state)
             self._compare(*pair, f"{_NOT_DETERMINISTIC}. At init", self._cluster.init)
@@ -232,6 +234,7 @@ class _Repeater:
             for node in self._initial:
                 self._cluster.perform(node, [], from_start=True)
         yield "determinism"
+        try_old_start(adapter, self._cluster, [*chain(*runs)])
         for run in runs:
             for node in self._initial:
                 self._reset(node)

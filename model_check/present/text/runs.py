@@ -21,6 +21,7 @@ from model_check.oracle.describe import (
 )
 from model_check.oracle.state_changes import changes
 from model_check.present.folding import ShownMove, describe_move, shown_moves
+from model_check.raft.age import age_of
 from raft_ref.files.text import abridged
 
 Rendering: TypeAlias = Literal["table", "mermaid", "pytest"]
@@ -45,6 +46,8 @@ def as_table(run: AnyReplay, most: int | None = None) -> Table:
     """A run with one row for each move; of more than ``most``, only for those at both ends."""
     columns = ("", "what happens", "what changes", "what the server puts out")
     table = Table(*columns, show_lines=True)
+    if age := age_of(run.initial):
+        table.add_row("", Text(f"all servers begin in {age}"))
     rows = [*rows_of(run)]
     count = len(rows)
     omitted = range(0) if most is None else range(most // 2 + 1, count - most // 2 + 1)
