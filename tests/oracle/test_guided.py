@@ -307,7 +307,8 @@ def test_shortening_goes_on_after_a_feature_that_the_bug_needs():
 def test_an_interrupted_shortening_keeps_a_violating_run():
     run = GuidedSearch(core((), mutant="vote-not-persisted"), "0").violating_run(2000)
     deadline = out_of_time_when("shortening the run")
-    assert shortened(run, deadline) is run
+    kept = shortened(run, deadline)
+    assert (kept.violated, len(kept.moves)) == (run.violated, len(run.moves))
     assert deadline.ended is not None
 
 

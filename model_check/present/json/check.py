@@ -104,7 +104,7 @@ class CheckReport(ExplorationReport, frozen=True, kw_only=True):
     """Properties and rules that were left out, since a ladder was looking for others."""
     any_events: bool = False
     """Whether the run may have events that no exploration within the bounds has."""
-    age: ClusterAge | UnsetType = UNSET
+    age: ClusterAge | None = None
     """If the run begins in an old cluster, its term and the index of its snapshot."""
     vacuous: Names
     """Properties that nothing within the bounds could have violated, each with the milestones that
@@ -150,7 +150,6 @@ def report(result: CheckResult) -> CheckReport:
         core_calls=found.core_calls,
         bounds=msgspec.convert(setup.described_bounds(), BoundsPart),
         ignored=sorted(setup.ignored),
-        age=setup.age or UNSET,
         vacuous=result.vacuous,
         violation=violation,
     )
@@ -228,7 +227,7 @@ def _setup_of(found: CheckReport) -> Setup:
             profile=found.profile,
             ignored=frozenset(found.ignored),
             any_events=found.any_events,
-            age=None if found.age is UNSET else found.age,
+            age=found.age,
             **{name: value for name, value in of_fifo.items() if value is not UNSET},
         )
     except ValueError as error:
