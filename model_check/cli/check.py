@@ -80,6 +80,7 @@ from model_check.raft.own_core import CALLED, never_called
 from raft_ref.features import NEEDS
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, Profile
+from spec.properties import RUN_PROPERTIES
 from spec.rules import RULES_BY_ID
 
 _BY_HAND = (
@@ -241,14 +242,18 @@ def check_command(options: CheckOptions, /) -> int:
     return _check_once(options, setup, budget)
 
 
+def _why_not_explored(name: str) -> str:
+    if any(each.name == name for each in RUN_PROPERTIES):
+        return f"only runs check {name}, not explorations: leave out --property and the bounds"
+    return f"{name} is about a feature that is off: add --snapshots or --reads"
+
+
 def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
     means = completed_means(options.means, options.beam, setup.bounds.servers)
     means = replace(means, checkpoints=options.checkpoints.for_engine(means.engine))
     lacking = set(setup.properties) - set(setup.applicable_properties)
     if lacking and given("properties"):
-        raise click.UsageError(
-            f"{min(lacking)} is about a feature that is off: add --snapshots or --reads"
-        )
+        raise click.UsageError(_why_not_explored(min(lacking)))
     if not setup.rules:
         refuse(given("profile"), "is about the rules: add --rules")
     elif options.profile is not None:

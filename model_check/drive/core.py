@@ -114,7 +114,7 @@ class CoreServers(Servers[Message]):
             bounds.checker, profile=profile_named(setup.profile), ignored=setup.ignored
         )
         self.checks = Checks(
-            checker=checker, properties=self.setup.chosen_properties, milestones=bounds.milestones
+            checker=checker, properties=self.setup.run_properties, milestones=bounds.milestones
         )
         # On links that keep the order, the messages of a write are sorted by a cheaper key.
         core = self.setup.node()

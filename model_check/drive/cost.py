@@ -18,6 +18,9 @@ COST_KINDS: tuple[CostKind, ...] = get_args(CostKind)
 FailOn: TypeAlias = Literal["safety", "failure", "progress", "any"]
 """The least kind of finding that makes a command fail."""
 
+ANSWERS = "ClientAnswers"
+"""The only property of safety that the rules do not imply."""
+
 _OUT_OF_ORDER = "applies entries twice, out of order or not at all"
 DAMAGE: Mapping[str, str] = {
     "LeaderCompleteness": "loses a committed entry",
@@ -26,6 +29,7 @@ DAMAGE: Mapping[str, str] = {
     "StateMachineOrder": _OUT_OF_ORDER,
     "APPLY-ORDER": _OUT_OF_ORDER,
     "SNAPSHOT-APPLIED": _OUT_OF_ORDER,
+    ANSWERS: "tells a client the wrong outcome of its write",
 }
 """The violations that clients see in their data. Nothing worse is looked for. The two rules stand
 for `StateMachineOrder` where lastApplied cannot be observed."""

@@ -153,7 +153,7 @@ def _hidden_fields(item: Property, hidden: frozenset[str]) -> frozenset[str]:
 
 def unjudged(space: Setup, hidden: frozenset[str]) -> dict[str, tuple[str, ...]]:
     """The properties and rules that cannot be checked because of ``hidden`` fields, and which."""
-    _, properties = judgeable(space.chosen_properties, hidden)
+    _, properties = judgeable(space.run_properties, hidden)
     rules = reported_rules(space.bounds.features) if space.rules else ()
     lacking = {rule.id: tuple(sorted(rule.observes & hidden)) for rule in rules}
     return properties | {rule_id: fields for rule_id, fields in lacking.items() if fields}

@@ -16,7 +16,7 @@ from model_check.raft.mutants.node import MutantNode
 from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
 from spec.monitor.profiles import PAPER, Profile, profile_named, with_defaults
-from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS, properties_of
+from spec.properties import PROPERTY_NAMES, RUN_PROPERTIES, WITHOUT_REDIRECTS, properties_of
 from spec.property_forms import Property
 
 NetworkName: TypeAlias = Literal["replayable", "once", "fifo"]
@@ -53,7 +53,8 @@ class Setup:
         WITHOUT_REDIRECTS,
         choices=PROPERTY_NAMES,
         help=f"Check only this property; may be repeated. By default, all that apply: "
-        f"{', '.join(PROPERTY_NAMES)}. The last four need --redirects, --snapshots or --reads.",
+        f"{', '.join(PROPERTY_NAMES)}. The last is only for runs; the four before it need "
+        "--redirects, --snapshots or --reads.",
     )
     rules: bool = option(False, help="Check every step against the rules of raft-ref rules, too.")
     """See `model_check.raft.monitored`."""
@@ -90,6 +91,7 @@ class Setup:
     def applicable_properties(self) -> tuple[str, ...]:
         """Those of ``properties`` that do not belong to a feature which is off."""
         names = {item.name for item in properties_of(self.bounds.features)}
+        names.update(item.name for item in RUN_PROPERTIES if self.any_events)
         return tuple(name for name in self.properties if name in names)
 
     @property
@@ -100,6 +102,12 @@ class Setup:
             profile = profile_named(self.profile)
             names = (names | profile.needed_properties) - profile.replaced_properties - self.ignored
         return tuple(item for item in properties_of(self.bounds.features) if item.name in names)
+
+    @property
+    def run_properties(self) -> tuple[Property, ...]:
+        """The `chosen_properties`, and those that no exploration can check."""
+        names = {*self.properties} - self.ignored
+        return (*self.chosen_properties, *(item for item in RUN_PROPERTIES if item.name in names))
 
     @property
     def tolerated(self) -> Profile:
@@ -121,15 +129,16 @@ class Setup:
     def system(self) -> RaftSystem:
         """The closed system to explore."""
         node = self.node()
+        chosen = self.run_properties if self.any_events else self.chosen_properties
         if not self.rules:
-            return disk_system(node, self.network_object(), self.chosen_properties)
+            return disk_system(node, self.network_object(), chosen)
         checker = replace(self.bounds.checker, profile=self.tolerated)
         rules = (
             each
             for each in rule_properties(self.bounds.servers, checker)
             if each.name not in self.ignored
         )
-        properties = (*self.chosen_properties, *rules)
+        properties = (*chosen, *rules)
         return monitored_system(node, self.network_object(), properties, checker)
 
     def node(self) -> RaftNode:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
@@ -23,6 +23,8 @@ ClientWrite: TypeAlias = Command | Members
 WriteOutcome: TypeAlias = Literal["accepted", "committed", "refused", "unknown"]
 """`accepted`: the write is appended at an index, and may be lost with its term. `committed`: it is
 at an index for good. `refused`: it is never applied. `unknown` promises nothing."""
+
+_ANSWERS = Appended, NotLeader, ChangeRefused
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,16 +64,15 @@ def requested_write(event: object) -> ClientWrite | None:
     return event.members if isinstance(event, ChangeRequest) else None
 
 
-def answers_of_core(event: object, outputs: Iterable[object]) -> Iterator[ClientAnswer]:
+def answers_of_core(event: object, outputs: Sequence[object]) -> list[ClientAnswer]:
     """The answers to writes among the outputs of a core."""
-    outputs = [*outputs]
-    # A core may also name the leader to those whose read or transfer it turns down.
-    others = sum(isinstance(each, ReadLost) for each in outputs)
-    others = max(others, isinstance(event, ReadRequest | TransferRequest))
-    for each in outputs:
-        if isinstance(each, Appended):
-            yield ClientAnswer("accepted", index=each.index, term=each.term)
-        elif isinstance(each, NotLeader) and others:
-            others -= 1
-        elif isinstance(each, NotLeader | ChangeRefused):
-            yield ClientAnswer("refused")
+    if not (found := [each for each in outputs if isinstance(each, _ANSWERS)]):
+        return []
+    accepted = [each for each in found if isinstance(each, Appended)]
+    answers = [ClientAnswer("accepted", None, None, each.index, each.term) for each in accepted]
+    if refusals := len(found) - len(accepted):
+        # A core may also name the leader to those whose read or transfer it turns down.
+        others = sum(isinstance(each, ReadLost) for each in outputs)
+        others = max(others, isinstance(event, ReadRequest | TransferRequest))
+        answers += [ClientAnswer("refused")] * (refusals - others)
+    return answers

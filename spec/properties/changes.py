@@ -9,7 +9,11 @@ from __future__ import annotations
 from typing import TypeAlias
 
 from raft_ref.events import (
+    Appended,
     Apply,
+    ChangeRefused,
+    ChangeRequest,
+    ClientRequest,
     NotLeader,
     ReadLost,
     ReadReady,
@@ -18,6 +22,7 @@ from raft_ref.events import (
     Restore,
     Send,
 )
+from spec.observation.answers import ClientAnswer
 from spec.observation.aspects import changed_fields
 from spec.properties.figure_3 import RaftStep
 from spec.property_forms import Property
@@ -30,6 +35,12 @@ _OF_OUTPUTS = {
     "applied": (Apply, Restore),
     "redirect": (NotLeader,),
     "read": (ReadReady, ReadLost),
+    "answers": (Appended, NotLeader, ChangeRefused, ClientAnswer),
+}
+_OF_EVENTS: dict[type, str] = {
+    ReadRequest: "read",
+    ClientRequest: "answers",
+    ChangeRequest: "answers",
 }
 
 
@@ -38,7 +49,7 @@ def changes_in(step: RaftStep) -> Changes:
     before, after = step.before, step.after
     if isinstance(step.event, Restart):  # it begins with what was durable, which may be less
         return _ALL
-    found = ["read"] if isinstance(step.event, ReadRequest) else []
+    found = [asked] if (asked := _OF_EVENTS.get(type(step.event))) else []
     for output in step.outputs:
         if not isinstance(output, Send):
             found += [

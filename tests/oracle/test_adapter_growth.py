@@ -80,6 +80,7 @@ def test_an_adapter_that_declares_nothing_is_checked_without_optional_fields(
     data = json.loads(report.read_text())
     assert data["verdict"] == "conforms"
     assert data["unjudged"] == {
+        "ClientAnswers": ["answers"],
         "APPLY-COMMITTED": ["applied"],
         "APPLY-ORDER": ["applied"],
         "REDIRECT-LEADER": ["redirect"],

@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from model_check.drive.consequences.monitor import HarmJudge
-from model_check.drive.cost import DAMAGE, HARM, SAFETY, rank
+from model_check.drive.cost import ANSWERS, DAMAGE, HARM, SAFETY, rank
 from model_check.drive.goals import GoalDriver, RunEnded
 from model_check.drive.judge import Judge
 from model_check.drive.run import Run, RunMove
@@ -114,7 +114,8 @@ def blamed(
         )
     elif name in SAFETY or (after_harm and not occurs_alone):
         of_safety = [each for each in breaches if not each.rule.serves_liveness]
-        found = [each for each in of_safety if each.rule.id not in routine] or of_safety
+        found = [each for each in of_safety if each.rule.id not in routine]
+        found = found if found or name == ANSWERS else of_safety
         if name == "LinearizableReads":  # a broken rule on reads explains it alone
             found = [each for each in found if each.rule.group == "read"] or found
     else:  # a healing phase, or the way to a crash, may break the rules of other causes, too

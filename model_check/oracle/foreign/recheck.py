@@ -51,7 +51,7 @@ def recheck(
     """Check ``actions``. ``take`` is called once for each step, in their order."""
     # A single run has no limits, and a schedule may let leases expire too late.
     bounds = with_features(Bounds(servers=reader.servers, clocks="arbitrary"), setup.features)
-    properties, _ = judgeable(setup.space.chosen_properties, reader.hidden)
+    properties, _ = judgeable(setup.space.run_properties, reader.hidden)
     servers = _SteppingOnce(reader, take)
     system = foreign_system(servers, replace(setup.space, bounds=bounds), properties)
     return _with_rules(setup, reader, replay(system, servers.following(actions)))

@@ -77,7 +77,7 @@ class ReplayResult(ForeignResult):
     ) -> ReplayResult:
         """The result of ``run``, in which some steps left the rules in ``undecided`` open."""
         finding = finding_in(run, breach)
-        judged, _ = judgeable(setup.space.chosen_properties, reader.hidden)
+        judged, _ = judgeable(setup.space.run_properties, reader.hidden)
         return cls(
             setup=setup,
             name=reader.init.name,

@@ -134,7 +134,7 @@ class AdapterServers(Servers[ForeignMessage]):
         self._begin(reader, shortcuts=shortcuts)
         self.checks = Checks(
             checker=checker,
-            properties=judgeable(setup.space.chosen_properties, reader.hidden)[0],
+            properties=judgeable(setup.space.run_properties, reader.hidden)[0],
             milestones=foreign_milestones(setup.features, has_disk="disk" not in reader.hidden),
             baseline=setup.baseline,
             monitor=MemoizedMonitor,

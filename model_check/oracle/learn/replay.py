@@ -31,7 +31,7 @@ def replay_schedule(
     with Learner(setup.adapter, workers=1) as learner:
         setup = setup.declaring(learner.table.init.features)
         hidden = learner.table.hidden
-        judged, _ = judgeable(setup.space.chosen_properties, hidden)
+        judged, _ = judgeable(setup.space.run_properties, hidden)
         node = ScheduledNode(learner, setup.space.bounds, schedule.actions)
         system, actions = foreign_system(node, setup.space, judged), [*schedule.actions]
         while (action := _redescribed(run := replay(system, actions))) is not None:

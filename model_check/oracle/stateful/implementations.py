@@ -31,7 +31,7 @@ from raft_ref import Config, Event, Message, NodeState, Transition
 from raft_ref.features import EXCLUSIVE, MEMBERSHIP
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import profile_named
-from spec.properties import FIGURE_3, PROPERTY_NAMES, properties_of
+from spec.properties import FIGURE_3, PROPERTY_NAMES, RUN_PROPERTIES, properties_of
 from spec.rules import RULES_BY_ID, rules_of
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
@@ -111,6 +111,7 @@ class _Implementation(ABC):
 def _require_some(setup: Setup, features: frozenset[str], lacking: Collection[str] = ()) -> None:
     """Refuse a choice of properties and rules of which none can be checked."""
     names = {each.name for each in properties_of(features)} | {it.id for it in rules_of(features)}
+    names.update(each.name for each in RUN_PROPERTIES)
     if not names - setup.ignored - {*lacking}:
         raise ValueError(
             "nothing is left to assert: only and ignore leave no property or rule that applies "
