@@ -1,22 +1,23 @@
 """The goals of a healing phase, and the states in which a correct Raft need not reach them.
 
 The goals come in an order. Those that need no client come first, since a new command or read would
-hide that a lost message is never sent again.
+hide that a lost message is never sent again. For the same reason, reads come before commands.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from itertools import chain
 from typing import Generic, NamedTuple
 
-from model_check.drive.configurations import change_towards
+from model_check.drive.healing.changes import ChangeGoals
+from model_check.drive.healing.lack import Lack
+from model_check.drive.healing.reads import ReadGoals
 from model_check.drive.run import NEW_COMMAND, Run, Sending
 from model_check.drive.servers import M
 from raft_ref import (
     AppendEntriesReply,
     Apply,
-    ChangeRequest,
     ClientRequest,
     Index,
     InstallSnapshot,
@@ -24,21 +25,14 @@ from raft_ref import (
     Members,
     NodeId,
     NodeState,
-    ReadRequest,
     Receive,
     Term,
     TransferRequest,
     TransferTimeout,
 )
-from raft_ref.types import ReadId
 from spec.monitor.profiles import ON_APPLY
 from spec.monitor.run import MonitoredStep
 from spec.observation.observed_step import ShutDown
-
-MOST_READS = 3
-"""A server gets so many reads, of which one must end: some servers drop one without a word."""
-MOST_CHANGES = 4
-"""The operator tries so many changes in turn: a Raft may refuse some on principle."""
 
 DEAD_END = (
     "no server can win an election, a known limit of configurations that take effect on apply"
@@ -50,26 +44,12 @@ LOST_SNAPSHOT = "a snapshot or its answer was lost, and heartbeat_timeout does n
 OLD_SNAPSHOT = "the leader's snapshot does not name the new member that needs it"
 
 
-class Lack(NamedTuple):
-    """The first goal that is not reached."""
-
-    words: str
-    server: NodeId | None = None
-    request: ClientRequest | ReadRequest | ChangeRequest | TransferRequest | None = None
-    """A client or an operator must send this to that server before the goal can be reached."""
-
-
 class Asked(NamedTuple):
-    """The requests of clients to the leader of a term, and those of the operator to any leader."""
+    """The command to the leader of a term, and the transfer that any leader was asked for."""
 
     term: Term = -1
     last_index: Index | None = None
     """The end of its log before the first command."""
-    reads: tuple[tuple[NodeId, ReadId], ...] = ()
-    changes: int = 0
-    """The number of refused changes, up to `MOST_CHANGES`; then it begins again."""
-    has_changed: bool = False
-    """Whether a leader has accepted a change."""
     target: NodeId | None = None
     """The server that is to take over."""
 
@@ -85,8 +65,14 @@ class Goals(Generic[M]):
         running = (it for it in run.nodes if not isinstance(self._state(it).role, ShutDown))
         self.up = frozenset(running) - down
         """The servers that run."""
-        self.asked = Asked()
+        self._asked = Asked()
         self._applied = dict.fromkeys(run.nodes, 0)
+        self._reads, self._changes = ReadGoals(run), ChangeGoals(run)
+
+    @property
+    def asked(self) -> Hashable:
+        """All about the requests so far that determines the next ones."""
+        return self._asked, self._reads.asked, self._changes.asked
 
     # --- members and leaders -------------------------------------------------------------------
 
@@ -131,124 +117,97 @@ class Goals(Generic[M]):
 
     def notice(self, step: MonitoredStep) -> None:
         """Take note of a step of the healing phase."""
-        node, asked = step.node, self.asked
+        node, asked = step.node, self._asked
+        self._reads.notice(step)
+        self._changes.notice(step)
         if isinstance(step.after.role, ShutDown):
             self.up -= {node}
         for each in step.outputs:
             if isinstance(each, Apply):
                 self._applied[node] = max(self._applied[node], each.index)
         if isinstance(step.event, ClientRequest) and asked.last_index is None:
-            self.asked = asked._replace(last_index=step.before.log.last_index)
-        elif isinstance(step.event, ReadRequest):
-            self.asked = asked._replace(reads=(*asked.reads, (node, step.event.id)))
-        elif isinstance(step.event, ChangeRequest):
-            is_accepted = step.after.log.last_index > step.before.log.last_index
-            changes = (asked.changes + 1) % MOST_CHANGES
-            self.asked = asked._replace(changes=changes, has_changed=is_accepted)
+            self._asked = asked._replace(last_index=step.before.log.last_index)
         elif isinstance(step.event, TransferRequest):
-            self.asked = asked._replace(target=step.event.target)
+            self._asked = asked._replace(target=step.event.target)
 
     def lack(self) -> Lack | None:
         """The first goal that is not reached; None if all are."""
         leader = self.leader()
         if leader is None:
             return Lack("no leader is elected")
-        if self.asked.term != self._term(leader):
-            self.asked = self.asked._replace(term=self._term(leader), last_index=None, reads=())
-        if (target := self.asked.target) is not None:  # the last goal
+        if self._asked.term != self._term(leader):
+            self._asked = self._asked._replace(term=self._term(leader), last_index=None)
+            self._reads = ReadGoals(self._run)
+        if (target := self._asked.target) is not None:  # the last goal
             return None if leader == target else _no_transfer(leader, target)
         command = Lack(f"the leader S{leader} accepts no command", leader, NEW_COMMAND)
         lacks = chain(
             self._when_idle(leader, command),
-            self._with_clients(leader, command),
-            self._with_operator(leader),
+            self._reads.lacks(leader, self.members(leader), self.up),
+            self._with_command(leader, command),
+            self._changes.lacks(leader, self.up),
+            self._transfers(leader),
         )
         return next(lacks, None)
 
     def _when_idle(self, leader: NodeId, command: Lack) -> Iterator[Lack]:
-        state = self._state(leader)
+        state, is_core = self._state(leader), self._run.servers.is_transparent
         log, name = state.log, f"the leader S{leader}"
         assert isinstance(state.role, Leader)
         if state.role.transferee is not None:
             yield Lack(f"{name} does not end its transfer to S{state.role.transferee}")
-        if not log.last_index or log.last_term != state.current_term:
-            yield command  # without an entry of its term, a leader commits nothing (§5.4.2)
+        # Without an entry of its term, a leader commits nothing (§5.4.2).
+        has_entry = log.last_index and log.last_term == state.current_term
+        if not has_entry and "noop" not in self._checker.features:
+            yield from self._lagging(leader) if is_core else ()
+            yield command
         if state.commit_index < log.last_index:
             yield Lack(f"{name} does not commit entry {state.commit_index + 1}")
-        for node in self._lagging(leader):
-            behind = f"it commits {self._state(node).commit_index} of {state.commit_index} entries"
-            yield Lack(f"S{node} does not catch up with {name}: {behind}")
-        for node in self._readers(leader):
-            for read in self._owed_reads(node):
-                yield Lack(f"S{node} does not end read {read}")
-        unanswered = self._run.unanswered if self._run.servers.is_transparent else ()
-        for node, read in sorted(unanswered):
-            if node in self.up and read not in self._run.servers.reads(self._state(node)).pending:
-                yield Lack(f"S{node} has dropped read {read} without an answer or a refusal")
+        yield from self._lagging(leader)
+        # etcd drops its own proposal during a transfer, and tries again at the next entry.
+        if is_core or TransferRequest not in self._run.accepted:
+            yield from self._joint(leader)
 
-    def _with_clients(self, leader: NodeId, command: Lack) -> Iterator[Lack]:
-        base, members = self.asked.last_index, self.members(leader)
+    def _lagging(self, leader: NodeId) -> Iterator[Lack]:
+        committed = self._state(leader).commit_index
+        for node in sorted(self.members(leader).servers & self.up):
+            if (own := self._state(node).commit_index) < committed:
+                behind = f"it commits {own} of {committed} entries"
+                yield Lack(f"S{node} does not catch up with the leader S{leader}: {behind}")
+            if index := self._unapplied(node):
+                yield Lack(f"S{node} does not apply entry {index}")
+
+    def _unapplied(self, node: NodeId) -> Index | None:
+        """The first committed command that a server is known not to have applied."""
+        state, applied = self._state(node), self._applied[node]
+        if "last_applied" not in self._checker.unobserved:
+            applied = state.last_applied
+        elif not applied:
+            return None
+        first = max(applied, state.log.snapshot_index)
+        waiting = enumerate(state.log.between(first, state.commit_index), start=first + 1)
+        return next((index for index, entry in waiting if entry.payload is not None), None)
+
+    def _joint(self, leader: NodeId) -> Iterator[Lack]:
+        if self.members(leader).outgoing and "auto_leave" in self._checker.features:
+            yield Lack(f"the leader S{leader} does not leave its joint configuration")
+
+    def _with_command(self, leader: NodeId, command: Lack) -> Iterator[Lack]:
+        base, members = self._asked.last_index, self.members(leader).servers & self.up
         if base is None or self._state(leader).log.last_index <= base:
             yield command
             return
-        for node in (
-            () if "applied" in self._checker.unobserved else sorted(members.servers & self.up)
-        ):
+        for node in () if "applied" in self._checker.unobserved else sorted(members):
             if max(self._applied[node], self._state(node).log.snapshot_index) <= base:
                 yield Lack(f"S{node} does not apply entry {base + 1}")
-        # Only after a command: etcd tries again whenever it applies an entry.
-        if members.outgoing and "auto_leave" in self._checker.features:
-            yield Lack(f"the leader S{leader} does not leave its joint configuration")
-        for node in self._readers(leader)[:2] if ReadRequest in self._run.servers.events else ():
-            reads = [read for reader, read in self.asked.reads if reader == node]
-            if self._run.servers.reads(self._state(node)).pending.issuperset(reads):
-                another = ReadRequest(0) if len(reads) < MOST_READS else None
-                yield Lack(f"S{node} does not end a read", node, another)
+        yield from self._joint(leader)
 
-    def _with_operator(self, leader: NodeId) -> Iterator[Lack]:
-        """A core that has accepted a change or a transfer before must complete another. A library
-        may refuse them for reasons that its adapter does not show."""
-        accepted = self._run.accepted if self._run.servers.is_transparent else ()
-        if ChangeRequest in accepted and not self.asked.has_changed:
-            changes = self._changes(leader)
-            if changes and len(self.up) == len(self._run.states):
-                change = changes[self.asked.changes % len(changes)]
-                yield Lack(f"the leader S{leader} accepts no change of the members", leader, change)
-        if TransferRequest in accepted:
+    def _transfers(self, leader: NodeId) -> Iterator[Lack]:
+        """A core that has accepted a transfer before must complete another. A library may refuse
+        it for reasons that its adapter does not show."""
+        if self._run.servers.is_transparent and TransferRequest in self._run.accepted:
             for target in sorted(self.members(leader).voters & self.up - {leader}):
                 yield _no_transfer(leader, target)
-
-    def _changes(self, leader: NodeId) -> list[ChangeRequest]:
-        """Changes that concern one other server, and that the environment may ask for."""
-        run, old = self._run, self.members(leader)
-        goals = []
-        for one in (frozenset({each}) for each in run.nodes if each != leader):
-            goals.append(Members(old.voters - one, learners=old.learners - one))
-            goals.append(Members(old.voters - one, learners=old.learners | one))
-        log, features = self._state(leader).log, self._checker.features
-        changes = (change_towards(each, log, features) for each in goals if each != old)
-        possible = (each for each in changes if next(run.moves_for(leader, each), None))
-        return [*dict.fromkeys(possible)][:MOST_CHANGES]
-
-    def _readers(self, leader: NodeId) -> list[NodeId]:
-        if "follower_reads" not in self._checker.features:
-            return [leader]
-        return [leader, *sorted((self.members(leader).voters & self.up) - {leader})]
-
-    def _lagging(self, leader: NodeId) -> list[NodeId]:
-        committed, members = self._state(leader).commit_index, self.members(leader).servers
-        return sorted(it for it in members & self.up if self._state(it).commit_index < committed)
-
-    def _owed_reads(self, node: NodeId) -> list[ReadId]:
-        """An adapter lists the reads that a server *may* still answer. A leader owes those for
-        which it has begun a round in its term, as long as it has voters to ask."""
-        run, term = self._run, self._term(node)
-        pending = sorted(run.servers.reads(self._state(node)).pending)
-        if run.servers.is_transparent:  # but for those that it keeps for another server
-            return [each for each in pending if (node, each) in run.unanswered]
-        if node not in self.leaders() or self.members(node).is_quorum(frozenset({node})):
-            return []
-        return [each for each in pending if run.rounds_begun.get((node, each)) == term]
 
     # --- what a correct Raft need not overcome ---------------------------------------------------
 

@@ -120,8 +120,8 @@ class RunHealer(Generic[M]):
                 return
 
     def _disturbance(self, run: Run[M]) -> Iterator[RunMove[M]]:
-        """A few requests to the leader of a healed run, each with some of what follows from it;
-        and perhaps its crash."""
+        """A few requests in a healed run, mostly to its leader, each with some of what follows
+        from it; and perhaps a crash."""
         chance, features = self._chance, run.servers.checks.checker.features
         leader = max(
             run.nodes,
@@ -132,12 +132,14 @@ class RunHealer(Generic[M]):
         )
         kinds = [each for each in _REQUESTS if each in run.servers.events]
         for kind in chance.choices(kinds, k=chance.randint(1, 3)):
-            event = random_event(kind, run.states[leader - 1], run.nodes, features, chance)
-            yield from run.moves_for(leader, event) if event != TransferRequest(leader) else ()
+            is_anywhere = kind in (ReadRequest, Compact) and chance.random() < 0.4
+            node = chance.choice(run.nodes) if is_anywhere else leader
+            event = random_event(kind, run.states[node - 1], run.nodes, features, chance)
+            yield from run.moves_for(node, event) if event != TransferRequest(leader) else ()
             for _ in range(chance.choice((0, 1, 2, 4)) * len(run.nodes) // 2):
                 writes = [*run.work_left(run.nodes)]
                 deliveries = [RunMove(it.link[1], None, it) for it in run.deliverable()]
                 if writes or deliveries:
                     yield chance.choice([*writes, *deliveries])
-        if chance.random() < 0.25:
-            yield from run.moves_for(leader, Restart())
+        if chance.random() < 0.4:
+            yield from run.moves_for(chance.choice((leader, chance.choice(run.nodes))), Restart())
