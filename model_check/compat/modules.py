@@ -418,7 +418,11 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.guided.rarity": "model_check.drive.rarity",
     "model_check.oracle.guided.shortening": "model_check.drive.shorten",
     "model_check.oracle.guided.retaking": "model_check.drive.retaking",
-    "model_check.oracle.guided.goals": "model_check.drive.healing.goals",
+    "model_check.oracle.guided.goals": (
+        "model_check.drive.healing.goals",
+        "model_check.drive.healing.lack: Lack",
+        "model_check.drive.healing.reads: MOST_READS",
+    ),
     "model_check.oracle.guided.healing": "model_check.drive.healing.phase",
     "model_check.oracle.guided.healed": "model_check.drive.healing.healed",
     "model_check.oracle.guided.environment": "model_check.drive.choosers.environment",

@@ -12,7 +12,7 @@ from typing import Any, Generic, NamedTuple, Self, TypeVar
 from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE
 from model_check.drive.baseline.signature import Baseline, Signature, covering
 from model_check.drive.consequences.guides import ClusterShape
-from model_check.drive.cost import Cost
+from model_check.drive.cost import Cost, risks_no_data
 from model_check.drive.failures import is_known
 from model_check.drive.guided.search import Reach
 from model_check.drive.guided.variants import VariantRun
@@ -59,6 +59,11 @@ class RungFault(Generic[F]):
     def labels(self) -> tuple[str, ...]:
         """Its `names`, with the kind of a failure."""
         return self.failure or self.names[0], *self.names[1:]
+
+    @property
+    def is_safe(self) -> bool:
+        """Whether it breaks only rules that risk no data. A worse bug may first show this way."""
+        return all(map(risks_no_data, self.names))
 
     def is_new(self, known: Collection[str]) -> bool:
         """Whether it adds something to the findings with the ``known`` labels."""
@@ -280,7 +285,8 @@ class Subject(ABC, Generic[F]):
             self._start, self.profile, self.tolerated = start, found, faults
         name = fault.names[0]
         is_unexplained = found is None and self.tolerated and name not in dict(self.uncombined)
-        if is_unexplained and (alone := clearing(start, self.fallbacks, accusations[-1:])):
+        alone = clearing(start, self.fallbacks, accusations[-1:]) if is_unexplained else None
+        if alone is not None and alone != start:  # or else it breaks only a fallback's promise
             self.uncombined += ((name, alone),)
         return found is not None
 
@@ -299,7 +305,8 @@ class Subject(ABC, Generic[F]):
                     new = [self.signed(each) for each in last.faults if each.is_new(known)]
                     faults += new
                     known = known.union(*(each.labels for each in last.faults))
-                    is_found = stop_at_first and not all(map(self.accepting, new))
+                    unsafe = (each for each in new if not each.is_safe)
+                    is_found = stop_at_first and not all(map(self.accepting, unsafe))
                     if is_found or last.has_gone_on or not new:
                         break
                     deadline.check()

@@ -124,7 +124,7 @@ CASES = {
         ["single_server_changes"],
         [(1, change([1, 2], learners=[3]), ALL), (2, ElectionTimeout(), ALL)],
         (),
-        "the leader S2 accepts no change",
+        "the leader S2 refuses to promote a learner",
     ),
     "next transfer": (
         f"{unending.__file__}:obeys",
@@ -152,8 +152,8 @@ def test_each_goal_shows_a_bug_and_the_core_reaches_it(case):
     assert (healing.run.violated, healing.undecided) == (None, None)
 
 
-@pytest.mark.parametrize("case", ["forgotten read", "next change", "next transfer"])
-def test_a_library_may_drop_a_read_and_refuse_an_operator(case):
+@pytest.mark.parametrize("case", ["forgotten read", "next transfer"])
+def test_a_library_may_drop_a_read_and_refuse_a_transfer(case):
     mutant, features, steps, _, _ = CASES[case]
     run = led(features, *steps, mutant=mutant)
     run.servers.is_transparent = False

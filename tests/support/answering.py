@@ -14,6 +14,7 @@ from raft_ref import (
     Transition,
     step,
 )
+from raft_ref.election import adopt_term as term_adopted
 
 
 def _instead_of_acceptance(result, answer):
@@ -33,6 +34,12 @@ def refuses_when_deposed(config, state, event):
     result = step(config, state, event)
     is_deposed = result.state.current_term > state.current_term
     return result.then(*(NotLeader(None) for _ in _own_commands(state) if is_deposed))
+
+
+def adopt_term(state, term):
+    """The same bug, for ``--mutant``."""
+    refusals = (NotLeader(None) for _ in _own_commands(state) if term > state.current_term)
+    return term_adopted(state, term).then(*refusals)
 
 
 def names_the_index_after_its_commits(config, state, event):

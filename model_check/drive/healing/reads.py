@@ -1,4 +1,4 @@
-"""The goals for reads: those of the run end, and each member that serves reads answers a new one."""
+"""The goals for reads: those of the run end, and each member answers a new one."""
 
 from __future__ import annotations
 
