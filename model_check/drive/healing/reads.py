@@ -14,7 +14,7 @@ from spec.monitor.run import MonitoredStep
 MOST_READS = 3
 """So many new reads may wait at a server: some servers drop one without a word."""
 
-_Reader: TypeAlias = tuple[NodeId, bool, bool]
+_ReadingMember: TypeAlias = tuple[NodeId, bool, bool]
 """A server, whether it is a voter, and whether the leader alone is a quorum. Reads take other paths
 if these change."""
 
@@ -22,10 +22,10 @@ if these change."""
 class AskedReads(NamedTuple):
     """The new reads of a healing phase."""
 
-    reader: _Reader | None = None
+    reader: _ReadingMember | None = None
     """The server whose turn it is."""
     waiting: frozenset[ReadId] = frozenset()
-    served: frozenset[_Reader] = frozenset()
+    served: frozenset[_ReadingMember] = frozenset()
 
 
 class ReadGoals:
