@@ -50,6 +50,9 @@ SAFETY: Mapping[str, str] = {
 HARM = "ElectionSafety", "LeaderCompleteness", "StateMachineSafety"
 """After two leaders or a wrong commit, correct servers break rules and fail, too."""
 
+SPOILS_ANSWERS = *HARM, "LogMatching", "LeaderAppendOnly", "CommitStability", "MonotonicTerm"
+"""After these, the answers of correct servers turn out wrong, too."""
+
 CONSEQUENCES: Mapping[str, str] = {
     **SAFETY,
     TOTALITY: "crashes a server",

@@ -7,12 +7,13 @@ from functools import lru_cache
 from typing import Any, NamedTuple, cast
 
 from model_check.drive.baseline.monitor import BaselineMonitor
+from model_check.drive.cost import ANSWERS, SPOILS_ANSWERS
 from model_check.drive.servers import Checks
 from raft_ref import NodeState
 from spec.extensions.disk.evidence import from_durable_state
 from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
-from spec.properties import RaftStep
+from spec.properties import ClientAnswers, RaftStep
 from spec.properties.changes import Changes, changes_in, is_affected
 from spec.property_forms import HistoryProperty, PairProperty, Property, StepProperty
 
@@ -44,6 +45,14 @@ class Judge:
             return name
         return next(iter(self._broken_rules(step)), None)
 
+    def wrong_answer(self, step: MonitoredStep) -> str | None:
+        """As `violated`, but only for `ANSWERS`, which is the last property if it is checked."""
+        item = self._properties[-1] if self._properties else None
+        if not isinstance(item, ClientAnswers) or not (fact := item.fact(cast("RaftStep", step))):
+            return None
+        memory = self._memories[item] = item.remember(self._memories[item], fact)
+        return ANSWERS if item.violation(memory) else None
+
     def _broken_rules(self, step: MonitoredStep) -> list[str]:
         """The rules that the next step breaks in a way that the baseline does not accept."""
         broken = self.rules.observe(step)
@@ -58,7 +67,8 @@ class Judge:
                 break
             names.append(name)
             self._memories = memories  # the properties after it have not seen the step
-            self._properties = tuple(each for each in self._properties if each.name != name)
+            done = (name, ANSWERS) if name in SPOILS_ANSWERS else (name,)
+            self._properties = tuple(each for each in self._properties if each.name not in done)
         return names
 
     def _violated_property(

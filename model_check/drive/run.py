@@ -116,6 +116,8 @@ class Run(Generic[M]):
         """The label of the failure in which it ends."""
         self.is_judged = only not in (PROGRESS, TOTALITY)
         """Whether its steps are checked. A stall or a failure shows without that."""
+        self.checks_answers = False
+        """Whether the answers to clients are checked even if nothing else is."""
         self.stall: Stall | None = None
         """How a healing phase at its end has failed."""
         self.snapshots: dict[tuple[NodeId, NodeId], Sending[M]] = {}
@@ -197,7 +199,7 @@ class Run(Generic[M]):
         return observer
 
     def unchecked(self) -> Run[M]:
-        """A `copy` without observers, whose steps are not checked. Only a failure ends it."""
+        """A `copy` without observers, whose steps are not checked, but see `checks_answers`."""
         other = self.copy()
         other.is_judged, other.violated, other._observers = False, None, {}
         return other
@@ -321,6 +323,8 @@ class Run(Generic[M]):
             observer.notice(self, step)
         if self.is_judged:
             self.violated = self.judge.violated(step, self.states)
+        elif self.checks_answers:
+            self.violated = self.judge.wrong_answer(step)
         return step
 
     def _note_requests(self, step: MonitoredStep) -> None:

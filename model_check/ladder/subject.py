@@ -12,7 +12,7 @@ from typing import Any, Generic, NamedTuple, Self, TypeVar
 from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE
 from model_check.drive.baseline.signature import Baseline, Signature, covering
 from model_check.drive.consequences.guides import ClusterShape
-from model_check.drive.cost import Cost, risks_no_data
+from model_check.drive.cost import ANSWERS, SPOILS_ANSWERS, Cost, risks_no_data
 from model_check.drive.failures import is_known
 from model_check.drive.guided.search import Reach
 from model_check.drive.guided.variants import VariantRun
@@ -252,6 +252,7 @@ class Subject(ABC, Generic[F]):
     ) -> RungResult[F]:
         """`search`, without the faults that fallbacks clear. These are in force from now on, and if
         there are no other faults, the search is repeated."""
+        ignored = ignored if ignored.isdisjoint(SPOILS_ANSWERS) else ignored | {ANSWERS}
         while True:
             profile, result = self.profile, self.search(rung, ignored, deadline, goes_on=goes_on)
             faults = tuple(filter(None, map(self.uncleared, result.faults)))

@@ -24,6 +24,7 @@ from spec.extensions.membership.milestones import LEARNER_PROMOTED
 from spec.milestones import RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
+from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 from spec.property_forms import Property
 from spec.rule_forms import Rule
 from spec.rules import rules_of
@@ -62,6 +63,8 @@ class ForeignSetup:
             self.profile.replaced_properties if self.space.rules else ()
         )
         names = tuple(name for name in self.space.properties if name not in as_rules)
+        if self.space.properties == WITHOUT_REDIRECTS:  # see `Setup.run_properties`
+            names += tuple(each.name for each in RUN_PROPERTIES)
         if self.space.rules:
             names += tuple(sorted(self.profile.needed_properties.difference(names)))
         object.__setattr__(self, "space", replace(self.space, properties=names))

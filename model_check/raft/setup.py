@@ -105,8 +105,10 @@ class Setup:
 
     @property
     def run_properties(self) -> tuple[Property, ...]:
-        """The `chosen_properties`, and those that no exploration can check."""
-        names = {*self.properties} - self.ignored
+        """The `chosen_properties`, and those that no exploration can check. The default choice
+        includes these."""
+        named = PROPERTY_NAMES if self.properties == WITHOUT_REDIRECTS else self.properties
+        names = {*named} - self.ignored
         return (*self.chosen_properties, *(item for item in RUN_PROPERTIES if item.name in names))
 
     @property

@@ -90,7 +90,7 @@ def properties_of(features: Container[str]) -> tuple[Property, ...]:
 
 PROPERTY_NAMES = tuple(item.name for item in ALL_PROPERTIES)
 WITHOUT_REDIRECTS = tuple(
-    item.name for item in ALL_PROPERTIES if not isinstance(item, ClientRedirection)
+    item.name for item in ALL_PROPERTIES if not isinstance(item, ClientRedirection | ClientAnswers)
 )
 """The properties that do not depend on how a non-leader answers a client."""
 FIGURE_3 = PROPERTY_NAMES[:5]

@@ -83,6 +83,18 @@ def climbed(*results: dict[str, Any] | BaseException) -> Climb[str]:
     return climb(Prepared(*results), PLAIN, Deadline())
 
 
+def test_the_first_finding_is_no_safe_one_if_a_worse_one_is_near() -> None:
+    safe, worse = ({"faults": (RungFault((name,), 4, ""),)} for name in ("REJOIN", "VOTE-ONCE"))
+    rungs = [rung_named("core", f"random-{number}") for number in range(1, 6)]
+    for results, expected in (
+        ([safe, worse], (1, 2)),
+        ([safe, {}, worse], (2, 2)),
+        ([safe], (3, 1)),
+    ):
+        found = climb(Prepared(*results), rungs, Deadline(), stop_at_first=True)
+        assert (len(found.results), len(found.faults)) == expected
+
+
 def test_a_plan_that_is_not_completed_is_inconclusive_and_says_what_is_left() -> None:
     assert climbed().outcome == "passed"
     result = climbed({}, OutOfTime("the budget"))

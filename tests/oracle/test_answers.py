@@ -3,6 +3,7 @@
 import msgspec
 import pytest
 
+from model_check.drive.healing.healed import Healed, RunHealer
 from model_check.drive.run import NEW_COMMAND, Run, RunMove
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.replies import AnswerPart
@@ -33,6 +34,7 @@ ALL = {(one, other) for one in (1, 2, 3) for other in (1, 2, 3)}
 BEAT, TIMEOUT, NEW = HeartbeatTimeout(), ElectionTimeout(), NEW_COMMAND
 RUNS = {
     "kept": [(1, NEW, {(1, 2)}), (2, TIMEOUT, ALL), (2, NEW, ALL)],
+    "open": [(1, NEW, {(1, 2), (1, 3)}), (2, TIMEOUT, ALL)],
     "lost": [
         *[(1, NEW, ()), (2, TIMEOUT, {(2, 3), (3, 2)}), (2, NEW, {(2, 3), (3, 2)})],
         *[(2, BEAT, ALL), (1, ReadRequest(1), ())],
@@ -85,6 +87,12 @@ def test_a_wrong_answer_is_found_and_confirmed(name, steps, words):
 )
 def test_right_answers_may_be_odd(name):
     assert {on_core(name, each).violated for each in RUNS} == {None}
+
+
+def test_a_healing_phase_may_commit_the_refused_write():
+    run, healer = on_core("refuses_when_deposed", "open"), RunHealer("0", Healed(), lambda: None)
+    healer.offer(run, 100)
+    assert (run.violated, healer.finding.violated) == (None, "ClientAnswers")
 
 
 def test_an_adapter_reports_answers(adapter):  # noqa: F811

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from model_check.drive.baseline.conditions import AFTER, RunConditions, of_step
 from model_check.drive.baseline.signature import Baseline, Signature, covering, without_numbers
+from model_check.drive.cost import ANSWERS
 from model_check.drive.stall import PROGRESS, Stall
 from model_check.kernel.monitor import TOTALITY
 from spec.monitor.run import MonitoredStep
@@ -17,7 +18,7 @@ _ONLY_FOR = {"read": "LinearizableReads", "client": "ClientRedirection"}
 
 def protects(rule: Rule, name: str) -> bool:
     """Whether breaking ``rule`` can explain a violation of the property of this name."""
-    return not rule.serves_liveness and _ONLY_FOR.get(rule.group, name) == name
+    return name != ANSWERS and not rule.serves_liveness and _ONLY_FOR.get(rule.group, name) == name
 
 
 class BaselineMonitor:

@@ -14,7 +14,7 @@ from typing import cast
 
 from model_check.drive.baseline.signature import Signature
 from model_check.drive.choosers.environment import Environment
-from model_check.drive.cost import HARM
+from model_check.drive.cost import ANSWERS, HARM
 from model_check.drive.failures import MOST_WASTE, is_known
 from model_check.drive.guided.large import Stratum
 from model_check.drive.guided.search import GuidedSearch
@@ -129,6 +129,9 @@ class Survey(GuidedSearch[M]):
             self._note(run, judge.broken)
             if not judge.is_harmed:
                 self.reach.variants.add(run, ending, judge.broken)
+        is_of_healing = run.violated == ANSWERS and not run.is_judged
+        if is_of_healing and not judge.known.accepts(*judge.known.of_property(ANSWERS)):
+            self._note(run, judge.broken)
         self.reach.known |= judge.known.seen
 
     def _note(self, run: Run[M], earlier: frozenset[str]) -> None:

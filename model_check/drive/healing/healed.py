@@ -75,13 +75,16 @@ class RunHealer(Generic[M]):
         self._chance = Random(f"healing {seed}")  # noqa: S311 - no secret
         self._healed, self._before_each, self._ignored = healed, before_each, ignored
         self.finding: Run[M] | None = None
-        """The first run whose progress has stopped, or in whose healing phase a server failed."""
+        """The first run whose progress has stopped, or whose healing shows another fault."""
 
     def offer(self, run: Run[M], steps: int) -> None:
         """Heal ``run``, which has just ended, if the ``steps`` of the search so far pay for it."""
         healed = self._healed
         if self.finding is not None or healed.steps >= SHARE * steps:
             return
+        # Healing commits what the run has left open. The harm of a known bug would go unnoticed
+        # there, and then look like a wrong answer.
+        run.checks_answers = not run.judge.known.seen
         while run.violated is None:
             healing = heal(
                 run, self._down(run), before_each=self._before_each, most_steps=LONGEST_PHASE

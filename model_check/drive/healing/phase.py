@@ -66,7 +66,7 @@ class Healing(Generic[M]):
     """The result of a healing phase."""
 
     run: Run[M]
-    """With its moves. It violates `PROGRESS`, or `TOTALITY` if a server has failed, or nothing."""
+    """With its moves. It may violate `PROGRESS` or `TOTALITY`; also see `Run.checks_answers`."""
     steps: int
     """The steps that were taken. Of a stall, `run` has only the first."""
     undecided: str | None = None
@@ -305,7 +305,7 @@ class _Healer(Generic[M]):
         run = self._run
         self._before_each()
         step = run.take(move)
-        if step is None:
+        if step is None or run.violated:
             raise _End
         self._goals.notice(step)
         if self._patience.is_headway(step, move.sending):
