@@ -33,7 +33,7 @@ from model_check.oracle.baseline_file import read_baseline
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.foreign.fallbacks import accusation_in
 from model_check.oracle.libraries.catalogue import arguments_of, libraries
-from model_check.oracle.play.plan import DEFAULT_KINDS, named_runs
+from model_check.oracle.play.plan import DEFAULT_KINDS, PlannedRun, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.schedules.writer import schedule_text
@@ -234,7 +234,7 @@ class _PlayedRuns:
         except Exception:  # a defect of raft-ref, which must not look like a finding
             return RunResult(verdict="internal-error", text=traceback.format_exc())
 
-    def _played(self, run: Sequence[RaftAction], *, is_known: bool) -> RunResult:
+    def _played(self, run: PlannedRun, *, is_known: bool) -> RunResult:
         setup, player = self._setup, self._started()
         played = player.play(run, is_known=is_known)
         if played.finding is None:
@@ -305,7 +305,7 @@ def _parsed(options: PluginOptions) -> tuple[PlayOptions, str | None]:
 
 def _named_runs(
     chosen: PlayOptions, vectors: str | None, features: frozenset[str]
-) -> Iterator[tuple[str, Sequence[RaftAction]]]:
+) -> Iterator[tuple[str, PlannedRun]]:
     if vectors is not None:
         yield from _traces(Path(vectors), chosen.bounds.servers)
     if chosen.schedules or vectors is None:

@@ -26,7 +26,7 @@ from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subje
 from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
-from model_check.oracle.coverage import NO_COMMIT, shortfalls
+from model_check.oracle.coverage import NO_COMMIT
 from model_check.oracle.foreign.fallbacks import first_breach, is_cleared
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, monitored_steps
 from model_check.oracle.foreign.reader import StepReader
@@ -36,7 +36,6 @@ from model_check.oracle.learn.exploration import NEEDED, Conformance, conform
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import Plan
 from model_check.oracle.play.survey import survey_campaign
-from model_check.oracle.schedules.episodes import play_random_schedules
 from model_check.oracle.self_test.checks import SelfTest, self_test
 from model_check.oracle.self_test.recording import RecordedStep
 from model_check.oracle.self_test.visibility import visibility
@@ -258,17 +257,6 @@ class ForeignSubject(Subject[Finding]):
     def _play(
         self, rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, goes_on: bool
     ) -> RungResult[Finding]:
-        if not plan.kinds:
-            cover, finding = play_random_schedules(setup, plan.walks, deadline)
-            if finding is None and (lacking := shortfalls(cover, self.tested.hidden)):
-                return RungResult.skipped(rung, "; ".join(map(str, lacking)))
-            return RungResult(
-                rung=rung,
-                faults=() if finding is None else (_fault(finding),),
-                size=cover.steps,
-                reached=cover.reached,
-                unjudged=cover.undecided | unjudged(setup.space, self.tested.hidden),
-            )
         plan = replace(plan, workers=1, seed=plan.seed + self.seed)
         if goes_on:
             played = survey_campaign(setup, plan, deadline, self._needs_fallback)

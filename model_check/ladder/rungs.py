@@ -28,8 +28,7 @@ class Rung:
     stage: Stage
     bounds: Bounds
     plan: Plan | None = None
-    """The runs to play, with the servers of ``bounds``. A plan without kinds stands for the random
-    schedules of `model_check.oracle.schedules.episodes`."""
+    """The runs to play, with the servers of ``bounds``."""
     steps: int = 0
     """The steps of guided runs to take, with the servers and initial voters of ``bounds``."""
     depth: Depth = "deep"

@@ -11,13 +11,6 @@ from model_check.raft.bounds import Bounds
 
 PLAYS = (
     Rung(
-        "episodes",
-        "leaders that are cut off, whatever their messages",
-        "play",
-        Bounds(),
-        Plan(kinds=(), walks=60),
-    ),
-    Rung(
         "partitions",
         "logs that diverge over several terms",
         "play",

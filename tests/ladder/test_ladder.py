@@ -288,7 +288,6 @@ def _few_runs_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
     monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
     monkeypatch.setattr("model_check.oracle.self_test.checks.REPETITIONS", 2)
-    monkeypatch.setattr("model_check.oracle.schedules.episodes.EPISODES", 2)
     monkeypatch.setattr(Adapter, "start", in_process.start)
 
 
@@ -459,7 +458,7 @@ def test_conforms_carries_its_detection_power_everywhere(
 
 @pytest.mark.usefixtures("_few_runs_in_process")
 def test_a_finding_of_a_random_schedule_is_shortened(only: Callable[..., None]) -> None:
-    only("episodes")
+    only("partitions")
     options = ["--option", "bug=ignores-logs", "--stop-at-first"]
     assert run(["conform", *FILES, *options, "--", sys.executable, str(TOY)]) == 1
     (finding,) = written("conform_report")[0]["findings"]

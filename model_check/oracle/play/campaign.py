@@ -27,7 +27,7 @@ from model_check.oracle.foreign.servers import ForeignSystem
 from model_check.oracle.learn.escalation import FIRST_LOOK, escalation
 from model_check.oracle.learn.exploration import ForeignExploration
 from model_check.oracle.learn.learner import Learner
-from model_check.oracle.play.plan import Job, Plan, ScheduleKind, jobs, runs_of
+from model_check.oracle.play.plan import Job, Plan, ScheduleKind, jobs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.setup import (
@@ -228,7 +228,7 @@ def _do(job: Job) -> _JobDone | AdapterFailed:
 def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: None) -> _JobDone:
     coverage, played_runs = Coverage(), 0
     violating: Finding | None = None
-    for run in runs_of(job, len(player.reader.initial)):
+    for run in job.runs:
         played = player.play(run, before_each, is_known=job.kind == "mutants")
         played_runs += 1
         coverage.add(played.coverage)

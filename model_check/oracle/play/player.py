@@ -1,4 +1,4 @@
-"""Playing runs of the core on the servers of one adapter process."""
+"""Playing runs on the servers of one adapter process."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ from itertools import filterfalse
 from typing import TypeAlias
 
 from model_check.drive.baseline.signature import Baseline
-from model_check.drive.consequences.guides import Following, Guide, guide_for
+from model_check.drive.choosers.phases.kinds import SeededRun
+from model_check.drive.consequences.guides import Following, guide_for
 from model_check.drive.goals import RunEnded
 from model_check.drive.judge import PropertyJudge
 from model_check.drive.run import Run
@@ -25,8 +26,9 @@ from model_check.oracle.foreign.finding import Finding, finding_in
 from model_check.oracle.foreign.recheck import Rechecked, recheck
 from model_check.oracle.foreign.step import can_occur
 from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.play.plan import PlannedRun
 from model_check.oracle.play.recording import RecordingDriver
-from model_check.oracle.play.translation import Translation
+from model_check.oracle.play.translation import Translation, may_wait
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup
@@ -157,7 +159,7 @@ class Player:
 
     def play(
         self,
-        actions: Sequence[RaftAction],
+        run: PlannedRun,
         before_each: Callable[[], None] = lambda: None,
         *,
         is_known: bool = False,
@@ -166,31 +168,36 @@ class Player:
 
         ``before_each`` is called before each action, and may raise an exception.
         """
-        coverage = Coverage()
-        for script in self.scripts(actions, is_known=is_known):
+        scripts = self.scripts(run, is_known=is_known)
+        played = self.drive(next(scripts), before_each)
+        coverage = played.coverage
+        while played.finding is None and (script := next(scripts, None)):
             played = self.drive(script, before_each)
             coverage.add(played.coverage)
-            if played.finding is not None:
-                break
         return replace(played, coverage=coverage)
 
-    def scripts(self, actions: Sequence[RaftAction], *, is_known: bool) -> Iterator[Script]:
-        """The ways to play a run of the core; first, as closely as the implementation allows.
+    def scripts(self, run: PlannedRun, *, is_known: bool) -> Iterator[Script]:
+        """The ways to play a run; first, as closely as the implementation allows.
 
         Servers with asynchronous disks, or a thread that applies, play it twice: with fast ones,
         then with slow ones. Sticky servers also play a run of Figure 2 literally, in which they
         must ignore some candidates. A run that ``is_known`` to expose a bug is also followed by its
         goals: after one no-op more, the same messages achieve something else.
         """
-        is_literal = any(map(_is_of_election_feature, actions))
-        closely = partial(_translate, actions, is_literal=is_literal)
-        yield partial(self._completed, closely)
+        others: list[Script] = []
+        if isinstance(run, SeededRun):
+            closely = partial(_choose, run)
+        else:
+            is_literal = any(map(_is_of_election_feature, run))
+            closely = partial(_translate, run, is_literal=is_literal)
+            if "contact_lost" in events_of(self.setup.features) and not is_literal:
+                others.append(partial(_translate, run, is_literal=True))
+            if is_known:
+                others.append(partial(_follow, run))
         if not self.reader.init.provided.isdisjoint({"disk", "apply_turn"}):
-            yield partial(self._varied, partial(closely, slow_disks=True))
-        if "contact_lost" in events_of(self.setup.features) and not is_literal:
-            yield partial(self._varied, partial(closely, is_literal=True))
-        if is_known:
-            yield partial(self._varied, partial(_follow, guide_for(actions)))
+            others.insert(0, partial(_slowly, closely))
+        yield partial(self._completed, closely)
+        yield from (partial(self._varied, each) for each in others)
 
     def _varied(self, script: Script, driver: RecordingDriver) -> None:
         """A variation takes the servers away from the run, so skipped deliveries are no fault."""
@@ -238,20 +245,28 @@ class Player:
         return self.drive(script, before_each)
 
 
-def _translate(
-    actions: Iterable[RaftAction],
-    driver: RecordingDriver,
-    *,
-    is_literal: bool,
-    slow_disks: bool = False,
-) -> None:
-    translation = Translation(driver, slow_disks=slow_disks, is_literal=is_literal)
+def _slowly(script: Script, driver: RecordingDriver) -> None:
+    driver.writes_wait, driver.applies_wait = may_wait, True
+    script(driver)
+
+
+def _choose(run: SeededRun, driver: RecordingDriver) -> None:
+    chooser = run.chooser(driver.run)
+    for move in chooser.moves():
+        driver.coverage.actions += 1
+        driver.take(move)
+    driver.coverage.unsupported.update(filter(None, map(driver.unsupported, chooser.unsupported)))
+
+
+def _translate(actions: Iterable[RaftAction], driver: RecordingDriver, *, is_literal: bool) -> None:
+    translation = Translation(driver, is_literal=is_literal)
     for action in actions:
         driver.coverage.actions += 1
         translation.take(action)
 
 
-def _follow(guide: Guide, driver: RecordingDriver) -> None:
+def _follow(actions: Sequence[RaftAction], driver: RecordingDriver) -> None:
+    guide = guide_for(actions)
     following = Following(driver, driver.others, is_literal=guide.is_literal)
     for cue in guide.cues:
         following.take(cue)

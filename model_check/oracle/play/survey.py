@@ -7,7 +7,7 @@ what was found. So a finding comes from a run that breaks as few other rules as 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from contextlib import closing
 from dataclasses import replace
 from typing import NamedTuple
@@ -22,16 +22,15 @@ from model_check.oracle.play.campaign import (
     CampaignProgress,
     campaign_of,
 )
-from model_check.oracle.play.plan import Plan, ScheduleKind, jobs, runs_of
+from model_check.oracle.play.plan import Plan, PlannedRun, ScheduleKind, jobs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.setup import ForeignSetup
-from model_check.raft.system import RaftAction
 
 
 class _PlannedRun(NamedTuple):
     kind: ScheduleKind
-    actions: Sequence[RaftAction]
+    actions: PlannedRun
 
 
 class _Ended(Exception):
@@ -74,7 +73,7 @@ class _PlayedSurvey:
             player = self._player()
         reader: StepReader = player.reader
         planned = jobs(self._plan, servers, deadline)
-        runs = (_PlannedRun(job.kind, run) for job in planned for run in runs_of(job, servers))
+        runs = (_PlannedRun(job.kind, run) for job in planned for run in job.runs)
         try:
             left = self._round(player, runs)
             while left and deadline.ended is None:

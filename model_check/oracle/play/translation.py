@@ -83,16 +83,12 @@ acknowledges its entries."""
 class Translation:
     """Takes the actions of a run of the core in one run of an implementation."""
 
-    def __init__(
-        self, driver: RecordingDriver, *, slow_disks: bool = False, is_literal: bool = False
-    ) -> None:
+    def __init__(self, driver: RecordingDriver, *, is_literal: bool = False) -> None:
         self._driver = driver
         self._first_term = max(each.current_term for each in driver.run.states)
         self._first_index = driver.state(1).log.last_index
         self._terms = TermMap()
         self._is_literal = is_literal
-        if slow_disks:
-            driver.writes_wait, driver.applies_wait = _may_wait, True
 
     def take(self, action: RaftAction) -> None:
         """Take the moves that correspond to ``action``."""
@@ -112,7 +108,7 @@ class Translation:
             held = most_similar(wanted, state.waiting, self._first_term)
             if found is None or not _has_same_effect(found):
                 return False
-            return _may_wait(state) and (held is None or held[1] < found[1])
+            return may_wait(state) and (held is None or held[1] < found[1])
 
         self._driver.complete_writes(wanted.source, has_left)
 
@@ -314,7 +310,7 @@ class Translation:
         return most_similar(wanted, in_flight, self._first_term)
 
 
-def _may_wait(state: ObservedState) -> bool:
+def may_wait(state: ObservedState) -> bool:
     """Whether the writes of a server can be left until one of its messages is wanted."""
     return all(each.kind in FIGURE_2_KINDS for each in state.waiting)
 
