@@ -200,9 +200,9 @@ def proposes_term(message: Message) -> bool:
 
 def claim_in(message: Message) -> CommitClaim | None:
     """The entry that a vote or pre-vote message calls committed, if it does."""
-    if isinstance(message, PreVote | PreVoteReply):
+    if isinstance(message, (PreVote, PreVoteReply)):
         return message.committed
-    return message.committed if isinstance(message, RequestVote | RequestVoteReply) else None
+    return message.committed if isinstance(message, (RequestVote, RequestVoteReply)) else None
 
 
 def as_append_entries(request: LeaderRequest) -> AppendEntries:

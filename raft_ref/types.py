@@ -145,7 +145,7 @@ class Log:
 
     def entry_at(self, index: Index) -> Entry | None:
         """The entry at ``index``, or None if the log does not hold it."""
-        if self.snapshot_index < index <= self.last_index:
+        if self.snapshot_index < index <= self.snapshot_index + len(self.entries):
             return self.entries[index - self.snapshot_index - 1]
         return None
 

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from itertools import count
+from math import inf
+from typing import TypeVar
 
 from model_check.drive.situations import Detailed
+
+_T = TypeVar("_T")
 
 _NUMBERS = defaultdict[Hashable, int](count().__next__)
 
@@ -14,6 +18,15 @@ _NUMBERS = defaultdict[Hashable, int](count().__next__)
 def numbered(details: Iterable[Hashable]) -> tuple[int, ...]:
     """A number for each detail. That is worth it for those which are looked up many times."""
     return tuple(map(_NUMBERS.__getitem__, details))
+
+
+def rarest(moves: Iterable[_T], frequency: Callable[[_T], float], below: float = inf) -> _T | None:
+    """The first of the rarest moves, if it is ``below`` a limit. A new one ends the search."""
+    found = None
+    for move in moves:
+        if below and (seen := frequency(move)) < below:
+            found, below = move, seen
+    return found
 
 
 class Rarity:
@@ -30,7 +43,11 @@ class Rarity:
         """How often the rarest detail of ``step`` has occurred in its situation."""
         situation, details = step
         counts = self._counts[situation[:4]]
-        return min(counts[situation.pending], *map(counts.__getitem__, details))
+        least = counts[situation.pending]
+        for each in details:
+            if (found := counts[each]) < least:
+                least = found
+        return least
 
     def add(self, step: Detailed) -> None:
         """Count a step."""

@@ -334,14 +334,14 @@ class Run(Generic[M]):
         elif isinstance(step.event, ClientRequest):
             if (number := step.event.command[1:20]).isdecimal():
                 self.last_command = max(self.last_command, int(number))
-        elif isinstance(step.event, ChangeRequest | TransferRequest) and step.after != step.before:
+        elif isinstance(step.event, (ChangeRequest, TransferRequest)) and step.after != step.before:
             self.accepted |= {type(step.event)}
         if not self.unanswered:
             return
         if isinstance(step.event, Restart):
             self.unanswered = {each for each in self.unanswered if each[0] != step.node}
         for each in step.outputs:
-            if isinstance(each, ReadReady | ReadLost):
+            if isinstance(each, (ReadReady, ReadLost)):
                 self.unanswered -= {(step.node, each.id)}
 
     def _term_of_round(self, step: MonitoredStep) -> Term | None:

@@ -33,17 +33,21 @@ class SituationObserver(RunObserver):
         """The members in the log of a server, and its details, once they have been needed."""
         self._of_followers: dict[NodeId, tuple[Hashable, ...]] = {}
         """Likewise for a leader, the details of its followers; they last until the next step."""
+        self._of_moves: list[dict[Hashable, Detailed]] = [{} for _ in run.nodes]
+        """By server, the situations of the deliveries that were weighed since its last step."""
 
     def copy(self) -> SituationObserver:
         """An observer that knows the same."""
         other = shallow_copy(self)
         other.stances, other._of_followers = [*self.stances], {}
         other._led_with, other._details = {**self._led_with}, {**self._details}
+        other._of_moves = [*self._of_moves]
         return other
 
     def notice(self, run: Run[Any], step: MonitoredStep) -> None:
         """Forget the details that ``step`` has outdated."""
         self._of_followers.clear()
+        self._of_moves[step.node - 1] = {}
         if step.after is not step.before:
             self.stances[step.node - 1] = stance_at(run, step.node)
             if isinstance(step.before.role, Leader) and not isinstance(step.after.role, Leader):
@@ -54,7 +58,10 @@ class SituationObserver(RunObserver):
         """The situation of the step that ``move`` would cause."""
         node, event, sending, _ = move
         if sending is not None:
-            return self.of_event(run, node, sending.arrival)
+            known = self._of_moves[node - 1]
+            if sending not in known:
+                known[sending] = self.of_event(run, node, sending.arrival)
+            return known[sending]
         assert event is not None
         situation, own = self.of_event(run, node, event)
         if situation.role != "leader":

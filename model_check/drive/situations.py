@@ -7,7 +7,8 @@ is taken, and means the same for every implementation.
 from __future__ import annotations
 
 from collections.abc import Hashable
-from functools import lru_cache
+from functools import cache, lru_cache
+from itertools import compress
 from typing import NamedTuple, TypeAlias
 
 from raft_ref import (
@@ -74,14 +75,16 @@ def stance_of(state: NodeState, *, has_reads: bool) -> Stance:
     """The stance of a server; ``has_reads`` says whether reads wait at it."""
     role, log, committed, disk = state.role, state.log, state.commit_index, disk_of(state)
     has_change = bool(log.snapshot_members) and log.configuration_index(log.last_index) > committed
-    pending = (
-        ("read",) * has_reads
-        + ("change",) * has_change
-        + ("transfer",) * (isinstance(role, Leader) and role.transferee is not None)
-        + ("write",) * (disk is not None and bool(disk.writes))
-        + ("snapshot",) * (log.snapshot_index > 0)
+    transfers = isinstance(role, Leader) and role.transferee is not None
+    writes = disk is not None and bool(disk.writes)
+    return _stance(
+        role_name(role), has_reads, has_change, transfers, writes, log.snapshot_index > 0
     )
-    return Stance(role_name(role), pending)
+
+
+@cache
+def _stance(role: str, *has: bool) -> Stance:
+    return Stance(role, tuple(compress(("read", "change", "transfer", "write", "snapshot"), has)))
 
 
 def situation_of(stance: Stance, state: NodeState, event: ObservedEvent) -> Situation:

@@ -84,8 +84,7 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
             server, own = replace(server, persistent=own.durable), AsyncDisk(own.durable)
         outcomes = self._node.outcomes(node, server, event)
         with self._node.in_force():
-            found = [self._written(own, outcome) for outcome in outcomes]
-        return tuple(outcome for outcome in found if outcome is not None)
+            return tuple(filter(None, [self._written(own, outcome) for outcome in outcomes]))
 
     def _written(
         self, own: AsyncDisk, outcome: Outcome[NodeState, Output, Message]
@@ -102,6 +101,8 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
         """``own`` with its messages in an order that says no more than the network asks for. Its
         writes may begin with some that are ``ordered``."""
         writes = own.writes
+        if writes is ordered:
+            return own
         for place in range(common_length(ordered, writes), len(writes)):
             given = writes[place].messages
             if len(given) > 1 and (messages := tuple(sorted(given, key=self._place))) != given:

@@ -16,7 +16,7 @@ See `spec.observation.variables`, and for reads `spec.extensions.reads.evidence`
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import field, fields, replace
 from functools import cache
 from typing import Any, cast
 
@@ -38,6 +38,7 @@ from spec.extensions.elections import evidence as elections
 from spec.extensions.reads.begun import BegunRead
 from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
 from spec.observation.events import UnknownMessage
+from spec.observation.records import monitor_record
 from spec.observation.variables import (
     Acknowledged,
     ApplyVariable,
@@ -60,7 +61,7 @@ def _variable(variable: Variable[V]) -> V:
     return declared
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class Evidence:
     """The messages of the current term that have arrived at a server, and the entries it has
     applied."""

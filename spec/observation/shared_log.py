@@ -322,6 +322,8 @@ def differences(before: Log, after: Log, until: Index | None = None) -> Iterator
     if before is after:
         return
     first = first_possible_difference(before, after)
+    if until is not None and first > until:
+        return
     last = max(before.last_index, after.last_index)  # a wrong commit index may be far beyond
     for index in range(first, (last if until is None else min(last, until)) + 1):
         if before.entry_at(index) != after.entry_at(index):

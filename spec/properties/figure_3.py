@@ -166,6 +166,10 @@ class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory
 
     def fact(self, step: RaftStep) -> CommitHistory | None:
         after = step.after
+        if after.commit_index <= step.before.commit_index and not becomes_leader(
+            step.before, after
+        ):
+            return None
         committed = frozenset(
             CommittedEntry(index, entry, after.current_term)
             for index, entry in newly_committed(step)

@@ -54,8 +54,8 @@ class LinearizableReads(HistoryProperty[NodeState, Event, Output, ReadFact, Read
         return ReadHistory()
 
     def fact(self, step: RaftStep) -> ReadFact | None:
-        event = step.event if isinstance(step.event, ReadRequest | Restart) else None
-        answers = tuple(each for each in step.outputs if isinstance(each, ReadReady | ReadLost))
+        event = step.event if isinstance(step.event, (ReadRequest, Restart)) else None
+        answers = tuple(each for each in step.outputs if isinstance(each, (ReadReady, ReadLost)))
         before, after = (
             max(each.commit_index, each.log.snapshot_index) for each in (step.before, step.after)
         )
@@ -96,8 +96,8 @@ class ReadsOfAppliedWrites(LinearizableReads):
     # Only the leader that appended an entry answers its client, and it is such a server. The upper
     # bound needs no check here: READ-APPLIED and State Machine Safety give it.
     def fact(self, step: RaftStep) -> ReadFact | None:
-        event = step.event if isinstance(step.event, ReadRequest | Restart) else None
-        answers = tuple(each for each in step.outputs if isinstance(each, ReadReady | ReadLost))
+        event = step.event if isinstance(step.event, (ReadRequest, Restart)) else None
+        answers = tuple(each for each in step.outputs if isinstance(each, (ReadReady, ReadLost)))
         state = step.after
         known = [each.index for each in answers if isinstance(each, ReadReady)]
         known += (

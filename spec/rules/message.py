@@ -47,7 +47,7 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
         if message.destination == own:
             return Mismatch("the destination of the message", "another server", f"S{own} itself")
         is_refusal = (
-            isinstance(message, PreVoteReply | RequestVoteReply) and not message.vote_granted
+            isinstance(message, (PreVoteReply, RequestVoteReply)) and not message.vote_granted
         )
         if is_refusal and message.term == 0:
             continue  # a server need not enter the term of a candidate that it refuses
@@ -87,7 +87,7 @@ def _without_term_0(message: Message, log: Log) -> Message:
 
     No leader appends such an entry, but some implementations begin every log with one.
     """
-    if log.term_at(1) != 0:
+    if not isinstance(message, (AppendEntries, RequestVote, PreVote)) or log.term_at(1) != 0:
         return message
 
     def raised(index: Index, term: Term) -> Term:

@@ -7,13 +7,14 @@ progress. The `Rates` say how often it does something else.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from itertools import accumulate, permutations
-from operator import itemgetter
 from random import Random
 from typing import Generic, Self
 
 from model_check.drive.choosers.rates import AimedMoment, Happening, Rates, Reaction
 from model_check.drive.choosers.requests import KINDS, random_event
+from model_check.drive.rarity import rarest
 from model_check.drive.run import Run, RunMove, Sending
 from model_check.drive.servers import M
 from model_check.drive.situation_observer import SituationObserver
@@ -162,19 +163,20 @@ class Environment(Generic[M]):
     def _moments(self, step: MonitoredStep) -> Iterator[AimedMoment]:
         before, after = step.before, step.after
         leads, pending = isinstance(after.role, Leader), self._stances[step.node - 1].pending
-        if after.voted_for not in (None, step.node, before.voted_for):
+        old, new = before.persistent, after.persistent
+        if new.voted_for not in (None, step.node, old.voted_for):
             yield "granted"
         if leads and not isinstance(before.role, Leader):
             yield "elected"
-        elif after.log.last_index > before.log.last_index:
+        elif new.log is not old.log and new.log.last_index > old.log.last_index:
             yield "appended" if leads else "acknowledged"
             if "change" in pending:
                 yield "changed"
-        if after.log.snapshot_index > before.log.snapshot_index:
+        if new.log.snapshot_index > old.log.snapshot_index:
             yield "compacted"
         if after.commit_index > before.commit_index:
             yield "committed"
-        if type(step.event) in (*KINDS["read"], *KINDS["transfer"]):
+        if type(step.event) in (ReadRequest, TransferRequest):
             yield "asked"
         if isinstance(step.event, Restart):
             yield "restarted"
@@ -216,7 +218,11 @@ class Environment(Generic[M]):
         if name == "request" and is_full and chance.random() < 0.8:
             return None
         event = random_event(kind, state, run.nodes, self._features, chance)
-        return None if event == TransferRequest(node) else RunMove(node, event)
+        return (
+            None
+            if kind is TransferRequest and event == TransferRequest(node)
+            else RunMove(node, event)
+        )
 
     def _rare_move(self, node: NodeId) -> RunMove[M] | None:
         """The rarest of the messages that ``node`` has just sent, of some events and old messages
@@ -224,16 +230,15 @@ class Environment(Generic[M]):
         run, chance = self.run, self._chance
         leads = self._stances[node - 1].role == "leader"
         names = _OF_LEADERS if leads else ("compact", "restart")
-        moves = [_delivery(it) for it in self._under_way() if it.origin == len(run.moves) - 1]
+        last = len(run.moves) - 1
+        moves = [_delivery(it) for it in self._under_way() if it.origin == last]
         moves += filter(None, (self._drawn(name, node) for name in names))
         old = [each for each in (*run.delivered, *run.delayed) if each.link[1] == node]
         for some in (old, old[-12:]) if old else ():
             moves += map(_delivery, chance.choices(some, k=3))
         if not leads and (others := [each for each in run.nodes if each != node]):
             moves.append(RunMove(chance.choice(others), ElectionTimeout()))
-        counted = ((self._frequency(run, move), move) for move in moves)
-        count, rarest = min(counted, key=itemgetter(0), default=(RARE, None))
-        return rarest if count < RARE else None
+        return rarest(moves, partial(self._frequency, run), RARE)
 
     def _followed_up(self, rare: RunMove[M]) -> Iterator[RunMove[M]]:
         """``rare`` if it is possible; then its server is watched, even if it has not changed."""
@@ -244,7 +249,7 @@ class Environment(Generic[M]):
     def _rarest(self, moves: Iterable[RunMove[M]]) -> Iterator[RunMove[M]]:
         possible = [*moves]
         if len(possible) > 1:
-            possible = [min(possible, key=lambda move: self._frequency(self.run, move))]
+            possible = [rarest(possible, partial(self._frequency, self.run)) or possible[0]]
         for move in possible:
             yield from [move] if move.event is None else self.run.moves_for(move.node, move.event)
 

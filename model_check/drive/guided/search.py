@@ -208,9 +208,11 @@ class GuidedSearch(Generic[M]):
                 environment.notice(step, count)
                 if self._is_discovery(step, situation, count, last):
                     discovery = situation
+                seen = cast(RaftStep, step)
                 for each in milestones:
-                    if each.name not in reach.milestones and each.reached_by(cast(RaftStep, step)):
+                    if each.reached_by(seen):
                         reach.milestones[each.name] = len(run.moves)
+                        milestones = [other for other in milestones if other is not each]
             idle = idle + 1 if len(run.moves) == taken else 0
             if idle == MOST_IDLE:
                 reach.skipped += max(0, until - reach.steps)
@@ -260,10 +262,7 @@ class GuidedSearch(Generic[M]):
             last_log_index=own.log.last_index,
             last_log_term=own.log.last_term,
         )
-        met = (
-            situations.of_event(run, node, Receive(request))
-            for node in run.nodes
-            if node != move.node
-        )
+        arrival = Receive(request)
+        met = [situations.of_event(run, node, arrival) for node in run.nodes if node != move.node]
         own_count = self._rarity.count(situations.of_move(run, move))
         return min([own_count, *map(self._rarity.count, met)]) + own_count * IN_VAIN

@@ -8,10 +8,9 @@ for an index is noted in the same way, as a read that begins when the request fi
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from itertools import compress
 from operator import not_
-from typing import NamedTuple
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import (
@@ -59,6 +58,7 @@ from spec.extensions.reads.pending import (
 )
 from spec.observation.changed import changed
 from spec.observation.events import ObservedEvent, may_bring_evidence
+from spec.observation.records import monitor_record
 from spec.observation.sequences import (
     first_where,
     id_of,
@@ -81,7 +81,8 @@ MOST_PASSED = 16
 """How many requests of a follower are remembered before the last one that has got a reply."""
 
 
-class ReadStep(NamedTuple):
+@monitor_record
+class ReadStep:
     """The part of a step on which this evidence depends."""
 
     id: NodeId
@@ -94,7 +95,7 @@ class ReadStep(NamedTuple):
     sent: Sequence[Message]
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class LeaseEvidence:
     """The part that a server has in leases: as a leader, and as a voter."""
 
@@ -135,29 +136,23 @@ class LeaseEvidence:
 
     def updated(self, step: ReadStep) -> LeaseEvidence:
         """The evidence after a step."""
-        expired, is_transferee, term = self.expired, self.is_transferee, step.after.current_term
-        match step.event:
-            case LeaseExpired(number) if isinstance(step.after.role, Leader):
-                expired = max(expired, number)
-            case Receive(TimeoutNow() as request):
-                is_transferee |= step.before.current_term <= request.term == term - 1
-            case _:
-                pass
-        has_led = isinstance(step.before.role, Leader) and step.before.current_term == term
-        if has_led and not isinstance(step.after.role, Leader):
+        event, term = step.event, step.after.current_term
+        expired, is_transferee, transfers = self.expired, self.is_transferee, self.has_transferred
+        if isinstance(event, Receive) and isinstance(request := event.message, TimeoutNow):
+            is_transferee |= step.before.current_term <= request.term == term - 1
+        if isinstance(step.after.role, Leader):
+            if isinstance(event, LeaseExpired):
+                expired = max(expired, event.round)
+        elif isinstance(step.before.role, Leader) and step.before.current_term == term:
             expired = ALL_ROUNDS
-        transfers = any(isinstance(each, TimeoutNow) for each in step.sent)
-        promised = self._promised_after(step)
-        replies = (each for each in step.sent if isinstance(each, AppendEntriesReply))
-        answers = any(each.round and each.term == promised for each in replies)
-        return changed(
-            self,
-            expired=expired,
-            has_transferred=self.has_transferred or transfers,
-            is_transferee=is_transferee,
-            promised_term=promised,
-            is_unanswered=self.awaits_answer(promised, answers=answers),
-        )
+        promised, answers = self._promised_after(event, term), False
+        for each in step.sent:
+            transfers |= isinstance(each, TimeoutNow)
+            if isinstance(each, AppendEntriesReply) and each.round and each.term == promised:
+                answers = True
+        awaits = self.awaits_answer(promised, answers=answers)
+        new = LeaseEvidence(expired, transfers, is_transferee, promised, awaits)
+        return self if new == self else new
 
     def is_released_by(self, message: Message) -> bool:
         """Whether a message ends the promise, because it shows a transfer or a later leader."""
@@ -169,20 +164,15 @@ class LeaseEvidence:
             case _:
                 return isinstance(message, TimeoutNow) and message.term >= self.promised_term
 
-    def _promised_after(self, step: ReadStep) -> Term | None:
-        term = step.after.current_term
-        match step.event:
-            case Receive(AppendEntries() | InstallSnapshot() as it) if it.round and it.term == term:
-                return term
-            case Receive(message) if self.is_released_by(message):
-                return None
-            case ContactLost() | ElectionTimeout():
-                return None
-            case _:
-                return self.promised_term
+    def _promised_after(self, event: ObservedEvent, term: Term) -> Term | None:
+        if not isinstance(event, Receive):
+            return None if isinstance(event, (ContactLost, ElectionTimeout)) else self.promised_term
+        if isinstance(it := event.message, LeaderRequest) and it.round and it.term == term:
+            return term
+        return None if self.is_released_by(it) else self.promised_term
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class ReadEvidence:
     """The rounds of the current term at a server, and its pending reads."""
 
@@ -249,10 +239,12 @@ class ReadEvidence:
 
     def updated(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
         """The evidence after a step; ``lease`` is None if leases do not count."""
-        evidence = self
-        if step.before.current_term == step.after.current_term:  # it may be first seen as leader
-            evidence = evidence._as_leader(step.before)
-        evidence = evidence._with_event(step)._as_leader(step.after)
+        evidence, before, after = self, step.before, step.after
+        if isinstance(before.role, Leader) and before.current_term == after.current_term:
+            evidence = evidence._as_leader(before)  # it may be first seen as leader
+        evidence = evidence._with_event(step)
+        if isinstance(after.role, Leader):
+            evidence = evidence._as_leader(after)
         members, earlier = step.members, step.members_before
         if members is not earlier and members.halves != earlier.halves:
             evidence = evidence._with_new_voters(step, lease)
@@ -283,8 +275,6 @@ class ReadEvidence:
         return changed(self, pending=pending, asked=asked)
 
     def _as_leader(self, state: NodeState) -> ReadEvidence:
-        if not isinstance(state.role, Leader):
-            return self
         inherited = self.inherited_index
         if inherited is None:
             inherited = state.log.last_index_of(state.current_term - 1)
@@ -325,8 +315,9 @@ class ReadEvidence:
         return (aged if lease else self)._counted(step.id, step.members)
 
     def _counted(self, own: NodeId, members: Members) -> ReadEvidence:
-        last = max([self.sent, *self.answered.values()])
-        confirmed = max(self.confirmed, members.reached_by_quorum({**self.answered, own: last}))
+        answered = dict(self.answered.pairs)
+        last = max([self.sent, *answered.values()])
+        confirmed = max(self.confirmed, members.reached_by_quorum({**answered, own: last}))
         later = tuple(pair for pair in self.answered.pairs if pair[1] > confirmed)
         return changed(self, answered=IndexMap(later), confirmed=confirmed)
 

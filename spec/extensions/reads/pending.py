@@ -7,7 +7,6 @@ and bisection finds them among thousands.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from itertools import compress
 from operator import attrgetter
 from typing import TypeVar
@@ -17,13 +16,14 @@ from raft_ref.messages import ReadIndexReply
 from raft_ref.types import Index, NodeId, ReadId, ReadRequestId, Round
 from spec.observation.changed import changed
 from spec.observation.events import UnknownMessage
+from spec.observation.records import monitor_record
 from spec.observation.sequences import (
     first_where,
     mapped_between,
 )
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class PendingRead:
     """A read that has begun at a server, and is not answered yet."""
 
@@ -57,7 +57,7 @@ class PendingRead:
         return self.given_index is not None and answer.index >= self.given_index
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class PendingRequest:
     """A follower's request for a read index that has arrived at a server."""
 
