@@ -29,7 +29,7 @@ FOR_ELECTIONS = 3_000
 attempts is quadratic in that of the elections."""
 MOST_HANGS = 30
 """Shortening is given up once failures have taken as long as this many step timeouts."""
-LARGE, FOR_LARGE = 150, 20_000
+LARGE, FOR_LARGE = 150, 10_000
 """It is also given up after so many steps, while bursts have more than `LARGE` moves."""
 
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Self
+from typing import Self, cast
 
 from model_check.drive.baseline.signature import Signature, covering
 from model_check.drive.consequences.guides import ClusterShape, shape_of
@@ -20,10 +20,12 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.ladder.guided import GuidedRung
+from model_check.ladder.large import smaller
 from model_check.ladder.rungs import Rung
 from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
-from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS
+from model_check.oracle.adapter.declarations import REPEAT, SOLE_VOTER_WAITS, WIDE_LIMITS
+from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.coverage import NO_COMMIT
@@ -43,7 +45,7 @@ from model_check.oracle.setup import ForeignSetup, foreign_milestones, unjudged,
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.age import age_of
 from model_check.raft.bounds import ASYNC_DISK, Bounds
-from raft_ref import ClientRequest, ContactLost, Leader
+from raft_ref import ClientRequest, ContactLost, Leader, NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.milestones import RaftMilestone
 from spec.monitor.profiles import Profile
@@ -175,7 +177,7 @@ class ForeignSubject(Subject[Finding]):
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
     ) -> RungFault[Finding] | None:
         """None also if a departure tolerates it."""
-        setup = self._setup_of(shape_of(variant.initial)).aged(age_of(variant.initial))
+        setup = self._setup_of(shape_of(variant.initial), variant.initial)
         setup = replace(setup, baseline=(*self.baseline, *known))
         try:
             with closing(AdapterServers(setup)) as servers:
@@ -192,7 +194,7 @@ class ForeignSubject(Subject[Finding]):
     def servers_like(self, finding: Finding, shape: ClusterShape) -> AdapterServers | None:
         """Those of a new process, at the age of the finding."""
         try:
-            return AdapterServers(self._setup_of(shape).aged(age_of(finding.run.initial)))
+            return AdapterServers(self._setup_of(shape, finding.run.initial))
         except AdapterFailed:
             if shape.servers == len(finding.run.initial):
                 raise
@@ -200,12 +202,15 @@ class ForeignSubject(Subject[Finding]):
 
     def confirmed(self, run: Run[ForeignMessage]) -> RungFault[Finding]:
         """On new processes."""
-        return _fault(confirmed(self._setup_of(shape_of(run.servers.initial)), run))
+        initial = run.servers.initial
+        return _fault(confirmed(self._setup_of(shape_of(initial), initial), run))
 
-    def _setup_of(self, shape: ClusterShape) -> ForeignSetup:
-        """With the property of redirections, for which the rungs have only a rule."""
+    def _setup_of(self, shape: ClusterShape, like: Sequence[NodeState]) -> ForeignSetup:
+        """With the age and the limits of the initial states ``like``; and with the property of
+        redirections, for which the rungs have only a rule."""
         voters = shape.voters if shape.voters < shape.servers else None
         setup = self._setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
+        setup = setup.widened(cast(ObservedState, like[0]).has_wide_limits).aged(age_of(like))
         return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
 
     def _setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> ForeignSetup:
@@ -236,6 +241,9 @@ class ForeignSubject(Subject[Finding]):
         voters = rung.bounds.voters if self.features & MEMBERSHIP else None
         setup = self._setup_for(replace(rung.bounds, voters=voters), ignored)
         usual, remark = self._setup_for(self.given.space.bounds, ignored), None
+        is_wide = bool(rung.strata) and WIDE_LIMITS in self.init.provided
+        setup, usual = setup.widened(is_wide), usual.widened(is_wide)
+        own = rung if REPEAT in self.init.provided else smaller(rung)
         needs_two = self._has_disk and SOLE_VOTER_WAITS not in self.init.provided
         if needs_two and len(setup.adapter.initial_voters) == 1:
             setup = usual  # one voter alone may commit in memory
@@ -249,8 +257,8 @@ class ForeignSubject(Subject[Finding]):
             return _fault(confirmed(setup, run))
 
         with closing(servers):
-            result = GuidedRung(self, rung, servers, fault_of, deadline).result(goes_on=goes_on)
-        result = replace(result, doubt=result.doubt or servers.process.failed_start)
+            result = GuidedRung(self, own, servers, fault_of, deadline).result(goes_on=goes_on)
+        result = replace(result, rung=rung, doubt=result.doubt or servers.process.failed_start)
         unobserved = unjudged(setup.space, self.tested.hidden)
         return replace(result, remark=remark, unjudged={**result.unjudged, **unobserved})
 

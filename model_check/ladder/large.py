@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 
 from model_check.drive.choosers import loads
 from model_check.drive.guided.large import Stratum
 from model_check.ladder.features import ALL_FEATURES
-from model_check.ladder.rungs import Depth, Rung
+from model_check.ladder.rungs import Depth, Rung, SubjectKind
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 
 _COSTLY = frozenset({ASYNC_DISK, "max_size_per_append"})
@@ -17,7 +18,9 @@ _VARIANTS = frozenset({"lease_reads", "members_on_apply"})
 _MOST = ALL_FEATURES - _COSTLY - _VARIANTS
 
 _full = partial(Stratum, on=_MOST, off=_COSTLY | _VARIANTS)
-_plain = partial(Stratum, on=frozenset({"snapshots"}), off=ALL_FEATURES)
+_plain = partial(Stratum, off=ALL_FEATURES)
+_few = partial(_plain, on=frozenset({"snapshots", "conflict_hints"}))
+"""Without hints, a leader would take thousands of steps to find where two logs match."""
 _other = partial(Stratum, on=ALL_FEATURES - {"read_index", "single_server_changes", "noop"})
 _drawn = partial(Stratum, is_unlimited=False)
 
@@ -51,12 +54,19 @@ _STANDARD: Sequence[_Batch] = (
             _plain(loads.TIMEOUTS, 1_050, 1_300),
             _full(loads.HEARTBEATS, 1_050, 1_300),
             _full(loads.EARLY_READS, 270, 450),
-            _full(loads.FORWARDED_READS, 270, 750),
+            _full(loads.FORWARDED_READS, 270, 1_000),
             _full(loads.READS, 2_100, 2_600),
         ],
     ),
-    (_THREE, [_full(loads.ENTRIES, 2_100, 7_500)]),
-    (_THREE, [_full(loads.ENTRIES_AFTER_CHANGE, 530, 900), _plain(loads.ENTRIES, 2_100, 4_500)]),
+    (_THREE, [_full(loads.ENTRIES, 2_100, 5_900)]),
+    (
+        _THREE,
+        [
+            _plain(loads.ENTRIES, 135, 2_200),
+            _full(loads.ENTRIES_AFTER_CHANGE, 1_050, 1_300),
+            _few(loads.ENTRIES, 2_100, 2_800),
+        ],
+    ),
 )
 
 _LOADS = dict.fromkeys(each.load for _, strata in _STANDARD for each in strata)
@@ -73,10 +83,33 @@ _BATCHES: Mapping[Depth, Sequence[_Batch]] = {
 findings are faster to shorten."""
 
 
-def large() -> Iterator[Rung]:
+MOST_ADDED = 400
+SMALLER_SIZE, FEWER_STEPS = 270, 1_200
+
+
+def smaller(rung: Rung) -> Rung:
+    """``rung`` for an adapter that sends a whole log with each reply."""
+    strata = (
+        it._replace(size=min(it.size, SMALLER_SIZE), steps=min(it.steps, FEWER_STEPS))
+        for it in rung.strata
+    )
+    return replace(rung, strata=tuple(strata))
+
+
+def _for_adapters(strata: Sequence[Stratum]) -> list[Stratum]:
+    """Their features cannot be turned off, and they have more to do after each request."""
+    return [
+        each._replace(steps=each.steps + min(MOST_ADDED, (each.steps - each.size) // 2))
+        for each in strata
+        if each.off != ALL_FEATURES
+    ]
+
+
+def large(kind: SubjectKind) -> Iterator[Rung]:
     """The rungs of all depths."""
     batches = ((depth, *each) for depth, own in _BATCHES.items() for each in own)
-    for number, (depth, bounds, strata) in enumerate(batches, start=1):
+    for number, (depth, bounds, own) in enumerate(batches, start=1):
+        strata = own if kind == "core" or depth == "quick" else _for_adapters(own)
         yield Rung(
             f"large-{number}",
             "limits on sizes and counts, in large runs",

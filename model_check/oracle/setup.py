@@ -10,6 +10,7 @@ from model_check.drive.baseline.signature import Baseline
 from model_check.drive.configurations import voters_at_start
 from model_check.drive.stall import Stall
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.declarations import WIDE_LIMITS
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import HealPart, NetworkPart, Schedule
 from model_check.raft.age import ClusterAge, age_of
@@ -75,6 +76,13 @@ class ForeignSetup:
         """The setup for runs that begin at this age."""
         return replace(self, space=replace(self.space, age=age))
 
+    def widened(self, is_wide: bool) -> ForeignSetup:
+        """With large batches and windows if it ``is_wide``, unless the user has chosen."""
+        if not is_wide or WIDE_LIMITS in dict(self.adapter.options):
+            return self
+        options = *self.adapter.options, (WIDE_LIMITS, "true")
+        return replace(self, adapter=replace(self.adapter, options=options))
+
     def declaring(self, features: Collection[str]) -> ForeignSetup:
         """The setup once the adapter has started, and has declared these features."""
         bounds = with_features(self.space.bounds, features)
@@ -120,7 +128,7 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
         servers=len(run.initial),
         voters=voters_at_start(run.initial),
         age=space.age or age_of(run.initial),
-        options=dict(setup.adapter.options),
+        options=dict(setup.widened(run.initial[0].has_wide_limits).adapter.options),
         network=NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss),
         finding="" if violation is None else f"{violation.property}: {violation.explanation}",
         actions=tuple(moment.action for moment in run.moments[: stall.begins if stall else None]),

@@ -50,7 +50,7 @@ _OF_LAGGARDS = (
 
 ENTRIES = RunLoad(
     "isolate",
-    "request",
+    "queue!",
     (
         *(f"{_COMMIT}, {each}" for each in _OF_LAGGARDS),
         f"{_DEPOSE}, {_REJOIN}, newest first, restart first",
@@ -64,9 +64,9 @@ ENTRIES = RunLoad(
         f"change, pause helper, {_COMMIT}, timeout helper, restart helper, resume, {_REJOIN}",
     ),
     (
-        f"quorum, flood, stale, {_REJOIN}",
-        f"{_DEPOSE}, burst, sync, {_REJOIN}",
         f"{_COMMIT}, {_DEPOSE}, {_REJOIN}",
+        f"{_DEPOSE}, burst, sync, {_REJOIN}",
+        f"quorum, flood, stale, {_REJOIN}",
     ),
 )
 """Uncommitted entries and messages in flight; then batches, jumps of the commit index, followers
@@ -74,7 +74,7 @@ that are far behind, gaps to a snapshot, and tails that conflict."""
 
 ENTRIES_AFTER_CHANGE = RunLoad(
     "isolate, change",
-    "request",
+    "queue!",
     (
         f"change, {_COMMIT}, compact, {_REJOIN}",
         f"{_DEPOSE}, {_REJOIN}, elect first",
@@ -99,7 +99,10 @@ READS = RunLoad(
 EARLY_READS = READS._replace(before="restart, elect first!, isolate")
 """Reads that wait for the first commit of a term."""
 FORWARDED_READS = READS._replace(
-    before="mute, expire", lap="read helper", features=("read_index", "follower_reads")
+    before="mute, expire",
+    lap="read helper",
+    sequels=(*_OF_READS[1:], _OF_READS[0]),
+    features=("read_index", "follower_reads"),
 )
 
 _OF_TIMERS = (
@@ -116,7 +119,7 @@ RESTARTS = RunLoad("quorum, request", "restart helper", _OF_TIMERS, needs=Restar
 WRITES = RunLoad(
     "quorum, pause helper",
     "request",
-    ("resume, sync", f"restart helper, resume, {_DEPOSE}", "isolate, timeout laggard, resume"),
+    (f"restart helper, resume, {_DEPOSE}", "connect, elect laggard, resume"),
     (f"resume, {_REJOIN}",),
     WriteCompleted,
     ("async_disk",),

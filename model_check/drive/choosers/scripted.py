@@ -31,6 +31,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
+from spec.extensions.disk.evidence import disk_of
 from spec.extensions.reads.evidence import ALL_ROUNDS
 from spec.monitor.run import MonitoredStep
 
@@ -38,6 +39,8 @@ ScriptMoves: TypeAlias = Iterator[RunMove[M]]
 
 PATIENCE = 16
 """The moves for each server after which the next act comes, even if the cluster is still busy."""
+MOST_WAITING = 16
+"""The writes, and the messages that wait for them, beyond which a burst lets the disk work."""
 KEPT_BACK = 12
 """So many of the messages that were held back may still arrive after the script."""
 
@@ -109,7 +112,7 @@ class ScriptedEnvironment(Environment[M]):
         for act in filter(None, script.split(", ")):
             verb, _, part = act.removesuffix("!").partition(" ")
             yield from self._act(verb, self._server(part or "leader"))
-            yield from () if act.endswith("!") else self._exchange()
+            yield from () if act.endswith("!") else self.exchange()
 
     def _server(self, part: str) -> NodeId:
         (first, helpers, laggards), states = self.parts, self.run.states
@@ -128,8 +131,8 @@ class ScriptedEnvironment(Environment[M]):
         if verb in _EVENTS:
             return run.moves_for(node, _EVENTS[verb])
         match verb:
-            case "burst":
-                return self._burst(node)
+            case "burst" | "queue":
+                return self._burst(node) if verb == "burst" else self._queue(node)
             case "compact" | "trim":
                 return self._compact(node, is_whole=verb == "compact")
             case "change":
@@ -154,9 +157,16 @@ class ScriptedEnvironment(Environment[M]):
         cut = self._cut
         self._split([node])
         for _ in range(self.size):
-            yield from self.run.moves_for(node, NEW_COMMAND)
-            yield from self._exchange()
+            yield from self._queue(node)
+        yield from self.exchange()
         self._cut = cut
+
+    def _queue(self, node: NodeId) -> ScriptMoves[M]:
+        """A request. A disk that groups its writes need not complete one for it."""
+        yield from self.run.moves_for(node, NEW_COMMAND)
+        disk = disk_of(self.run.states[node - 1])
+        if disk and sum(1 + len(each.messages) for each in disk.writes) > MOST_WAITING:
+            yield from self.run.moves_for(node, WriteCompleted())
 
     def _compact(self, node: NodeId, *, is_whole: bool) -> ScriptMoves[M]:
         """All committed entries, or so few that most remain."""
@@ -184,7 +194,7 @@ class ScriptedEnvironment(Environment[M]):
                 for event in [QuorumCheck()] * 2 if leads else self._end_of_contact(other):
                     yield from run.moves_for(other, event)
             yield from run.moves_for(node, ElectionTimeout())
-            yield from self._exchange(until=lambda: node in self._leaders())
+            yield from self.exchange(until=lambda: node in self._leaders())
             if node in self._leaders():
                 return
 
@@ -220,7 +230,7 @@ class ScriptedEnvironment(Environment[M]):
 
         for _ in range(2):
             yield from self.run.moves_for(leader, HeartbeatTimeout())
-            yield from self._exchange(until=None if is_acknowledged else is_level)
+            yield from self.exchange(until=None if is_acknowledged else is_level)
             if is_level():
                 return
 
@@ -232,8 +242,9 @@ class ScriptedEnvironment(Environment[M]):
                 yield _delivery(sending)
                 yield from islice(iter(partial(self._work, [node], WriteCompleted), None), 2)
 
-    def _exchange(self, until: Callable[[], bool] | None = None) -> ScriptMoves[M]:
-        """Writes come first, and entries are applied last: there may be thousands."""
+    def exchange(self, until: Callable[[], bool] | None = None) -> ScriptMoves[M]:
+        """As `stabilizing`, but over the links that work, and without the slow server's work.
+        Entries are applied last: there may be thousands."""
         nodes = self.run.nodes
         for _ in range(PATIENCE * len(nodes) + self.patience):
             move = (

@@ -7,13 +7,13 @@ follows the largest size, and one follows each round size. The other steps go to
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from itertools import count
+from itertools import chain, count
 from random import Random
 from typing import Generic, NamedTuple
 
 from model_check.drive.choosers.loads import START, RunLoad
 from model_check.drive.choosers.rates import draw_rates
-from model_check.drive.choosers.scripted import ScriptMoves, ScriptedEnvironment, ServerParts
+from model_check.drive.choosers.scripted import ScriptedEnvironment, ScriptMoves, ServerParts
 from model_check.drive.choosers.sizes import draw_size, round_sizes
 from model_check.drive.configurations import voters_at_start
 from model_check.drive.servers import M, Scale, Servers
@@ -23,8 +23,6 @@ FOR_LAPS = 0.85
 DRAWN_SIZES = 12
 RANDOM_MOVES = 6, 30
 """The random choices after a sequel at a fixed size, and at a drawn one."""
-STEPS_A_LAP = 3
-"""An estimate for a long sequel."""
 
 
 class Stratum(NamedTuple):
@@ -38,7 +36,8 @@ class Stratum(NamedTuple):
     """Features, where they can be chosen. The others are drawn."""
     is_unlimited: bool = True
     """Whether batches and windows are to hold all entries. Then server 1 leads, to which adapters
-    give their largest settings. Otherwise these limits and the leader are drawn."""
+    give their largest settings, and the cluster is new, so that indexes and terms pass each round
+    size, too. Otherwise all these are drawn."""
 
 
 class LargeRuns(Generic[M]):
@@ -62,6 +61,8 @@ class LargeRuns(Generic[M]):
         """The environment of each run. Take a run before asking for the next."""
         for stratum in strata:
             servers = self._servers.drawn(self._chance).scaled(self._scale(stratum))
+            if stratum.is_unlimited:
+                servers = servers.aged(None) or servers
             if stratum.load.needs not in servers.events:
                 continue
             self._until, self._prefixes = self._taken() + stratum.steps, {}
@@ -94,12 +95,14 @@ class LargeRuns(Generic[M]):
         return ServerParts(order[0], order[1 : voters // 2 + 1], order[voters // 2 + 1 :])
 
     def _laps(self, environment: ScriptedEnvironment[M], stratum: Stratum) -> ScriptMoves[M]:
-        most = min(stratum.size, environment.run.servers.largest_burst)
+        most = stratum.size
         kept = {*round_sizes(most), *(draw_size(self._chance, most) for _ in range(DRAWN_SIZES))}
+        kept.update(each + each // 32 + 2 for each in round_sizes(most))
         yield from environment.acts(f"{START}, {stratum.load.before}")
         for size in count(1):
             yield from environment.acts(stratum.load.lap)
             is_last = size >= most or self._left < (1 - FOR_LAPS) * stratum.steps
+            yield from environment.exchange() if is_last else ()
             if is_last or size in kept:
                 self._prefixes[size] = environment.with_run(environment.run.copy())
             if is_last:
@@ -113,8 +116,9 @@ class LargeRuns(Generic[M]):
             yield self._sequel(sizes[-1], script, few)
         for size in reversed(round_sizes(sizes[-1] - 1)):
             yield self._sequel(size, load.sequels[0], 0)
-        for script in chance.sample(load.long_sequels, len(load.long_sequels)):
-            size = max([sizes[0], *(it for it in sizes if STEPS_A_LAP * it <= self._left)])
+        for script in load.long_sequels:  # one takes about two steps for each of the load
+            moves = {size: len(each.run.moves) for size, each in self._prefixes.items()}
+            size = max([sizes[0], *(it for it in sizes if 2 * moves[it] <= self._left)])
             yield self._sequel(size, script, few, patience=2 * size)
         while True:
             acts = chance.choice(load.sequels).split(", ")
@@ -128,5 +132,5 @@ class LargeRuns(Generic[M]):
         environment = prefix.with_run(prefix.run.resume())
         environment.size, environment.patience = size, patience
         environment.set_rates(draw_rates(self._chance))
-        environment.follow(environment.acts(script), random_moves)
+        environment.follow(chain(environment.exchange(), environment.acts(script)), random_moves)
         return environment

@@ -54,7 +54,8 @@ from spec.extensions.disk.evidence import disk_of
 
 def schedule_text(setup: ForeignSetup, run: ForeignReplay) -> str:
     """A run of an implementation as a schedule."""
-    options = (f"option {_word(name)}={_word(value)}" for name, value in setup.adapter.options)
+    adapter = setup.widened(run.initial[0].has_wide_limits).adapter
+    options = (f"option {_word(name)}={_word(value)}" for name, value in adapter.options)
     return _text(setup.space, options, run)
 
 
