@@ -87,10 +87,14 @@ class Judge:
                 return item.name
         for pair in of_pairs:
             view = pair.view(step.after)
-            if view != pair.view(step.before) and any(
-                pair.violation(step.node, view, other, pair.view(state))
-                for other, state in enumerate(states, start=1)
-                if other != step.node
+            if (
+                view is not (old := pair.view(step.before))
+                and view != old
+                and any(
+                    pair.violation(step.node, view, other, pair.view(state))
+                    for other, state in enumerate(states, start=1)
+                    if other != step.node
+                )
             ):
                 return pair.name
         return None

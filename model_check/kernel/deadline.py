@@ -87,7 +87,7 @@ class Deadline:
         Raises:
             OutOfTime: otherwise, unless the current work must be finished (`finishing`).
         """
-        extra = max(self._extra, default=None)
+        extra = max(self._extra) if self._extra else None
         if extra is None and self.ended is not None:
             raise OutOfTime(self.ended)
         if self.seconds is None:

@@ -9,6 +9,7 @@ from itertools import compress, count
 from operator import attrgetter
 
 from raft_ref.types import Entry, Index, Log, Members
+from spec.observation.sequences import common_length
 
 LONG = 32
 """Up to this length, a search through the entries is cheaper than an index."""
@@ -43,10 +44,19 @@ class LongLog(Log):
 
     def append(self, *entries: Entry) -> Log:
         """As in `Log`."""
-        log = Log.append(self, *entries)
-        if type(log) is LongLog and len(log.entries) == len(self.entries) + len(entries):
-            new = _configurations(log.entries[len(self.entries) :], self.last_index + 1)
-            vars(log)["_configurations"] = self._configurations + new
+        return self._with_index(Log.append(self, *entries))
+
+    def truncate_from(self, index: Index) -> Log:
+        """As in `Log`."""
+        return self._with_index(Log.truncate_from(self, index))
+
+    def _with_index(self, log: Log) -> Log:
+        """``log``, which need not search the entries that it shares with this one."""
+        if type(log) is LongLog and log.snapshot_index == self.snapshot_index:
+            shared = common_length(self.entries, log.entries)
+            last, known = self.snapshot_index + shared, self._configurations
+            new = _configurations(log.entries[shared:], last + 1)
+            vars(log)["_configurations"] = known[: bisect_right(known, last)] + new
         return log
 
 

@@ -7,10 +7,20 @@ from random import Random
 
 import pytest
 
-from raft_ref import AppendEntries, Entry, Log, Members, PersistentState, ReadIndexReply, codec
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    Entry,
+    Log,
+    Members,
+    PersistentState,
+    ReadIndexReply,
+    codec,
+)
 from raft_ref.disk import AsyncDisk, Write
 from spec.extensions.disk.writes import is_waiting, new_stages, no_longer_waiting, stages
 from spec.extensions.reads import pending
+from spec.extensions.reads.begun import BegunRead, _with_answer
 from spec.extensions.reads.pending import PendingRead
 from spec.observation.long_log import LONG, LongLog, indexed
 from spec.observation.observed_step import first_conflict
@@ -20,6 +30,7 @@ from spec.observation.variables import log_contains
 from spec.properties import LeaderCompleteness, LogMatching
 from spec.properties.figure_3 import CommitHistory, CommittedEntry, ElectedLeader
 from spec.properties.sorted_sets import SetKey, SortedSet
+from spec.rules.message import _is_long_and_well_formed
 
 ENTRIES = tuple(
     Entry(1 + each // 8, f"v{each}", None if each % 11 != 3 else Members(frozenset({each})))
@@ -183,3 +194,32 @@ def test_outstanding_writes(dice):
         pairs = new_stages(old, new), zip((old[0], *new), new, strict=False)
         stored = [[it for it in each if it[1] not in old] for each in pairs]
         assert stored[0] == stored[1]
+
+
+def test_begun_reads(dice):
+    begun, term = (), 1
+    for number in range(60):
+        term += dice.random() < 0.1
+        begun += (BegunRead(number, term, number // 2, 0, Members(frozenset()), frozenset({1})),)
+        drawn = {"source": dice.randint(2, 4), "round": number // 2 + dice.randint(-3, 1)}
+        reply = AppendEntriesReply(
+            **drawn, destination=1, term=term - dice.randrange(2), success=True, match_index=0
+        )
+        plain = [
+            it.confirmers | {reply.source} if it.counts(reply) else it.confirmers for it in begun
+        ]
+        begun = _with_answer(begun, reply)
+        assert [each.confirmers for each in begun] == plain
+
+
+def test_long_requests_are_judged_as_short_ones(dice):
+    seen = set()
+    for _ in range(60):
+        entries = [*ENTRIES]
+        entries[dice.choice([0, 20, -1])] = Entry(dice.randrange(8), "")
+        header = {"source": 1, "destination": 2, "term": 6, "leader_commit": 0}
+        request = AppendEntries(**header, prev_log_index=0, prev_log_term=0, entries=(*entries,))
+        terms = [1, *(each.term for each in entries), 6]
+        seen.add(is_right := terms == sorted(terms))
+        assert _is_long_and_well_formed(request) == is_right
+    assert seen == {True, False}
