@@ -35,7 +35,6 @@ from raft_ref.types import (
     Term,
 )
 from spec.extensions.disk.evidence import after_crash, holds_base, last_common_index
-from spec.extensions.disk.writes import stages
 from spec.extensions.elections import evidence as elections
 from spec.extensions.reads.evidence import ReadStep
 from spec.observation.changed import changed
@@ -50,6 +49,7 @@ from spec.observation.updates import with_applied, with_event, with_expiring, wi
 from spec.observation.variables import (
     ApplyStep,
 )
+from spec.observation.writes import stages
 
 _KINDS = frozenset(each.__name__ for each in get_args(BasicMessage))
 

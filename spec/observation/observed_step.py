@@ -39,7 +39,6 @@ from raft_ref.types import (
     role_name,
 )
 from spec.extensions.disk.evidence import Released, holds_base
-from spec.extensions.disk.writes import is_waiting, new_stages, no_longer_waiting
 from spec.extensions.reads.evidence import PendingRead
 from spec.observation.events import ObservedEvent
 from spec.observation.monitor_state import MonitorState, updated_evidence
@@ -49,6 +48,7 @@ from spec.observation.sequences import (
     places_of,
 )
 from spec.observation.shared_log import differences, unshared_entries
+from spec.observation.writes import is_waiting, new_stages, no_longer_waiting
 
 M = TypeVar("M", bound=Message)
 

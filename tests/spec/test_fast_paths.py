@@ -18,7 +18,6 @@ from raft_ref import (
     codec,
 )
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.writes import is_waiting, new_stages, no_longer_waiting, stages
 from spec.extensions.reads import pending
 from spec.extensions.reads.begun import BegunRead, _with_answer
 from spec.extensions.reads.pending import PendingRead
@@ -27,6 +26,7 @@ from spec.observation.observed_step import first_conflict
 from spec.observation.sequences import without_ids
 from spec.observation.shared_log import differences
 from spec.observation.variables import log_contains
+from spec.observation.writes import is_waiting, new_stages, no_longer_waiting, stages
 from spec.properties import LeaderCompleteness, LogMatching
 from spec.properties.figure_3 import CommitHistory, CommittedEntry, ElectedLeader
 from spec.properties.sorted_sets import SetKey, SortedSet
