@@ -32,7 +32,7 @@ _STANDARD: Sequence[_Batch] = (
     (Bounds(servers=8), [_full(loads.QUORUMS, 2, 900)]),
     (Bounds(servers=9), [_full(loads.QUORUMS, 2, 1_100), _other(loads.QUORUMS, 2, 700)]),
     (Bounds(servers=5), [_full(loads.ENTRIES, 70, 1_500, is_unlimited=False)]),
-    (Bounds(servers=4, voters=3), [_other(loads.ENTRIES, 270, 2_500)]),
+    (Bounds(servers=4, voters=3), [_other(loads.ENTRIES, 270, 2_000)]),
     (
         _THREE,
         [
@@ -55,7 +55,7 @@ _STANDARD: Sequence[_Batch] = (
             _full(loads.HEARTBEATS, 1_050, 1_300),
             _full(loads.EARLY_READS, 270, 450),
             _full(loads.FORWARDED_READS, 270, 1_000),
-            _full(loads.READS, 2_100, 2_600),
+            _full(loads.READS, 2_100, 2_550),
         ],
     ),
     (_THREE, [_full(loads.ENTRIES, 2_100, 5_900)]),
@@ -97,9 +97,12 @@ def smaller(rung: Rung) -> Rung:
 
 
 def _for_adapters(strata: Sequence[Stratum]) -> list[Stratum]:
-    """Their features cannot be turned off, and they have more to do after each request."""
+    """Their features cannot be turned off, and each exchange takes more steps. The large strata have
+    steps to spare."""
     return [
         each._replace(steps=each.steps + min(MOST_ADDED, (each.steps - each.size) // 2))
+        if each.size <= SMALLER_SIZE and each.load not in (loads.ENTRIES, loads.QUORUMS)
+        else each
         for each in strata
         if each.off != ALL_FEATURES
     ]

@@ -49,7 +49,8 @@ def _actions_code(actions: Sequence[Action[Any, Any]]) -> Iterator[str]:
     """The items of a list of ``actions``. Bursts and long batches are comprehensions."""
 
     def batch(found: re.Match[str]) -> str:
-        return ", ".join(_items_code(re.findall(_ENTRY, found[0])))
+        items = [*_items_code(re.findall(_ENTRY, found[0]))]
+        return ", ".join(items) if items[1:] else f"{items[0]},"
 
     return _items_code([re.sub(f"{_ENTRY}(, {_ENTRY})+", batch, repr(each)) for each in actions])
 
