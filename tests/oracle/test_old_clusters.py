@@ -10,6 +10,7 @@ import pytest
 
 from model_check.drive.ages import BOUNDARIES, FARTHEST, crossings, distance, draw_age
 from model_check.drive.core import CoreServers, Swarm
+from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened
@@ -62,6 +63,14 @@ def test_all_boundaries_and_distances_are_drawn():
     for numbers in ({it.term for it in ages} - {1}, {it.index for it in ages} - {2}):
         assert {each + distance(each) for each in numbers} == {*BOUNDARIES}
         assert {*map(distance, numbers)} == {*range(1, FARTHEST + 1)}
+
+
+def test_a_search_finds_a_bug_of_age():
+    mutant = f"{age_bugs.__file__}:append_entries_for"
+    on = frozenset({"snapshots"})
+    servers = CoreServers(Setup(bounds=Bounds(), mutant=mutant), Swarm(features=on, required=on))
+    runs = (GuidedSearch(servers, str(seed)).violating_run(20) for seed in range(200))
+    assert next(filter(None, runs)).violated == "APPEND-TRUTHFUL"
 
 
 def test_a_core_without_snapshots_has_only_a_high_term():
