@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import count, filterfalse, takewhile
+from itertools import takewhile
 from typing import Any, Generic, NamedTuple, TypeVar, cast
 
 from model_check.drive.baseline.signature import Signature
@@ -259,8 +259,7 @@ class Run(Generic[M]):
                 index = min(index, state.log.last_index)
                 return Compact(index) if index > state.log.snapshot_index else None
             case ReadRequest():
-                pending = self.servers.reads(state).pending
-                return ReadRequest(next(filterfalse(pending.__contains__, count(1))))
+                return ReadRequest(self.servers.free_read(state))
             case LeaseExpired(number):
                 reads = self.servers.reads(state)
                 is_running = reads.expired < (number := min(number, reads.round))

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence, Set
 from dataclasses import dataclass, replace
+from itertools import count, filterfalse
 from random import Random
 from typing import Generic, NamedTuple, Protocol, TypeVar
 
@@ -42,7 +43,7 @@ class ServerReads(Protocol):
     """The reads and rounds of a server. They determine which events can happen next."""
 
     @property
-    def pending(self) -> frozenset[int]:
+    def pending(self) -> Set[int]:
         """The reads that it may still answer."""
 
     @property
@@ -171,3 +172,7 @@ class Servers(ABC, Generic[M]):
     @abstractmethod
     def reads(self, state: NodeState) -> ServerReads:
         """The pending reads and the rounds of a server."""
+
+    def free_read(self, state: NodeState) -> int:
+        """The lowest number that no pending read of a server has."""
+        return next(filterfalse(self.reads(state).pending.__contains__, count(1)))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import cached_property, lru_cache
 from itertools import compress, count
 from operator import attrgetter
@@ -60,11 +60,15 @@ class LongLog(Log):
         return log
 
 
-def indexed(log: Log) -> Log:
-    """``log`` itself, or a `LongLog` if that is faster."""
+def indexed(log: Log, configurations: Iterable[Index] | None = None) -> Log:
+    """``log`` itself, or a `LongLog` if that is faster. A caller may know the indexes of its
+    ``configurations``."""
     if type(log) is not Log or len(log.entries) <= LONG:
         return log
-    return LongLog(log.entries, log.snapshot_index, log.snapshot_term, log.snapshot_members)
+    long = LongLog(log.entries, log.snapshot_index, log.snapshot_term, log.snapshot_members)
+    if configurations is not None:
+        vars(long)["_configurations"] = tuple(configurations)
+    return long
 
 
 def _configurations(entries: tuple[Entry, ...], first: Index) -> tuple[Index, ...]:

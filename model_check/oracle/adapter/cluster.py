@@ -235,6 +235,8 @@ class Cluster(AdapterProcess):
             AdapterFailed: if the adapter violates the protocol.
             StepFailed: if the server fails on one of the events, or on the reset.
         """
+        if len(events) == 1 and not from_start and type(events[0]) is not Restart:
+            return self._perform([self._request_for(node, events[0])], [0])
         reset = (node,) if from_start else ()
         return self._perform(*self._requests_for(reset, [(node, each) for each in events]))
 
@@ -341,14 +343,16 @@ class Cluster(AdapterProcess):
         positions = [RESET] * len(reset)
         for position, (node, event) in enumerate(events):
             positions.append(position)
-            if isinstance(event, Arrival):
-                source, payload = event.message.source, event.message.payload
-                requests.append(
-                    DeliverRequest(msg_id=next(ids), node=node, source=source, payload=payload)
-                )
-                continue
             if isinstance(event, Restart):
                 positions.append(position)
                 requests.append(CrashRequest(msg_id=next(ids), node=node))
-            requests.append(EVENT_REQUESTS.part(event, msg_id=next(ids), node=node))
+            requests.append(self._request_for(node, event))
         return requests, positions
+
+    def _request_for(self, node: NodeId, event: ForeignEvent) -> NodeRequest:
+        if isinstance(event, Arrival):
+            source, payload = event.message.source, event.message.payload
+            return DeliverRequest(
+                msg_id=next(self._msg_ids), node=node, source=source, payload=payload
+            )
+        return EVENT_REQUESTS.part(event, msg_id=next(self._msg_ids), node=node)

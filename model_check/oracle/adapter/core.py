@@ -16,7 +16,7 @@ from typing import Any, NamedTuple, cast, get_type_hints
 import msgspec
 
 from model_check.kernel.network import Replayable
-from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT, REPEAT
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import OF_THE_CORE, Bounds
@@ -62,6 +62,8 @@ from spec.observation.observed_step import ShutDown
 COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
 
 _Part = dict[str, Any]
+_LONG_FINGERPRINT = 4096
+"""Characters. A longer one counts as several in the memory of steps."""
 
 
 def configured(
@@ -137,12 +139,19 @@ class _Servers:
             age = ClusterAge(**request["snapshot"]) if "snapshot" in request else None
             self._places[node] = self._initial(node, age)
             return {"messages": [], **self._places[node].shown}
+        if request["type"] == REPEAT:
+            for each in request["events"]:
+                self._take(node, each)
+            return {"messages": [], **self._places[node].shown}
+        return self._take(node, request)
+
+    def _take(self, node: int, request: _Part) -> _Part:
         place, event = self._places[node], _event(request)
         # The core is a function, and a checker repeats histories to return to a state.
         key = node, place.shown["fingerprint"], request.get("payload", event)
         if (known := self._steps.get(key)) is None:
             known = self._step(node, place, event)
-            self._steps.add(key, known, size=1)
+            self._steps.add(key, known, size=1 + len(key[1]) // _LONG_FINGERPRINT)
         self._places[node], reply = known
         return reply
 

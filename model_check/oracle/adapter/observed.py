@@ -6,7 +6,7 @@ run of one is displayed like a run of the other.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Literal, TypeAlias, cast
@@ -34,11 +34,11 @@ from model_check.oracle.adapter.states import (
     ReadProgress,
     ReadsPart,
     StatePart,
-    StoredPart,
 )
+from model_check.oracle.adapter.stored import durable_state, persistent_state
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
-from model_check.oracle.wire.entries import EntryRun, entries_in, entry_in
+from model_check.oracle.wire.entries import entry_in
 from model_check.oracle.wire.messages import (
     ForeignMessage,
     MessagePart,
@@ -47,17 +47,15 @@ from model_check.oracle.wire.messages import (
     understood,
 )
 from model_check.oracle.wire.number_sets import numbers_in
-from model_check.oracle.wire.values import ConfigurationPart, optional_members
+from model_check.oracle.wire.values import optional_members
 from raft_ref import (
     Apply,
     Follower,
     Leader,
-    Log,
     NodeId,
     NodeState,
     NotLeader,
     Output,
-    PersistentState,
     ReadLost,
     ReadReady,
     ReadRequest,
@@ -75,8 +73,8 @@ from spec.describe import servers_text
 from spec.extensions.disk.evidence import ReportedState, disk_of
 from spec.observation.answers import ClientAnswer
 from spec.observation.events import HarmlessMessage, ObservedEvent, UnknownMessage
-from spec.observation.long_log import indexed
 from spec.observation.observed_step import BARE_ROLES, ShutDown
+from spec.observation.records import monitor_record
 
 NO_READS = ReadProgress(pending=frozenset(), round=0)
 
@@ -117,14 +115,14 @@ def allows_sole_voter(state: NodeState) -> bool:
     return disk_of(state) is None or (isinstance(state, ObservedState) and state.sole_voter_waits)
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class Arrival:
     """A foreign message has arrived."""
 
     message: ForeignMessage
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class ForeignSend:
     """A foreign server made a message, or let one leave."""
 
@@ -146,10 +144,10 @@ ForeignReplay: TypeAlias = Replay[ObservedState, ForeignEvent, ForeignOutput, Fo
 # --- states and replies --------------------------------------------------------------------------
 
 
-_STATES: BoundedCache[str, tuple[StatePart, frozenset[str], ObservedState]] = BoundedCache(
-    most=1 << 22
-)
-"""By fingerprint, which is only a hint here: a faulty adapter gives one to several states."""
+_encoded = msgspec.json.Encoder().encode
+# The key of each is the JSON of a part, and what else its translation depends on.
+_STATES: BoundedCache[Hashable, ObservedState] = BoundedCache(most=1 << 23)
+_DISKS: BoundedCache[Hashable, tuple[AsyncDisk, tuple[ForeignMessage, ...]]] = BoundedCache(1 << 22)
 
 
 def observed_state(
@@ -163,33 +161,26 @@ def observed_state(
     Raises:
         AdapterProtocolError: if ``part`` lacks one of them, or has another one.
     """
-    known = _STATES.get(fingerprint)
-    if (
-        known is not None
-        and known[0] == part
-        and (known[1] is provided or known[1] == provided)
-        and known[2].harmless_kinds == harmless_kinds
-    ):
-        return known[2]
-    state = _translated(part, fingerprint, provided, harmless_kinds)
-    size = 500 + len(fingerprint) + len(msgspec.json.encode(part)) + 8 * len(state.log.entries)
-    _STATES.add(fingerprint, (part, provided, state), size)
+    key = _encoded(part), fingerprint, provided, harmless_kinds
+    if (state := _STATES.get(key)) is None:
+        state = _translated(part, fingerprint, provided, harmless_kinds)
+        _STATES.add(key, state, 500 + len(key[0]) + len(fingerprint) + 8 * len(state.log.entries))
     return state
 
 
 def _translated(
     part: StatePart, fingerprint: str, provided: frozenset[str], harmless_kinds: frozenset[str]
 ) -> ObservedState:
-    persistent = _persistent("state", part, provided)
+    persistent = persistent_state("state", part, provided)
     disk, waiting = (None, ()) if isinstance(part.disk, UnsetType) else _disk(part.disk, provided)
     return ObservedState(
         persistent=persistent,
         role=ShutDown() if part.shut_down else _role(part.role, part.in_contact, part.transferee),
-        commit_index=_value_or(part.commit_index, 0),
+        commit_index=part.commit_index or 0,
         fingerprint=fingerprint,
         reads=_reads(part.reads),
         members=optional_members(part.members),
-        backlog=_value_or(part.backlog, 0),
+        backlog=part.backlog or 0,
         skips_pre_vote=part.skips_pre_vote,
         sole_voter_waits=SOLE_VOTER_WAITS in provided,
         harmless_kinds=harmless_kinds,
@@ -201,14 +192,20 @@ def _translated(
 
 def _disk(part: DiskPart, provided: frozenset[str]) -> tuple[AsyncDisk, tuple[ForeignMessage, ...]]:
     """A disk, and the messages that wait for it."""
+    key = _encoded(part), provided
+    if (known := _DISKS.get(key)) is not None:
+        return known
     writes, waiting = [], []
     for number, write in enumerate(part.writes):
-        stored = _persistent(f"state.disk.writes[{number}].durable", write.durable, provided)
+        stored = durable_state(f"state.disk.writes[{number}].durable", write.durable, provided)
         messages = [foreign_message(each, each.source) for each in write.messages]
         writes.append(Write(stored, tuple(filter(None, map(understood, messages)))))
         waiting += messages
-    durable = _persistent("state.disk.durable", part.durable, provided)
-    return AsyncDisk(durable, tuple(writes)), tuple(waiting)
+    durable = durable_state("state.disk.durable", part.durable, provided)
+    disk = AsyncDisk(durable, tuple(writes)), tuple(waiting)
+    latest = writes[-1].persistent if writes else durable
+    _DISKS.add(key, disk, size=300 + len(key[0]) + 8 * len(latest.log.entries))
+    return disk
 
 
 @lru_cache(maxsize=1 << 8)
@@ -230,29 +227,6 @@ def _reads(part: ReadsPart | UnsetType) -> ReadProgress:
     return ReadProgress(pending=numbers_in(part.pending), round=part.round, expired=part.expired)
 
 
-def _persistent(name: str, part: StoredPart, provided: frozenset[str]) -> PersistentState:
-    require_as_declared(name, part, provided)
-    base = part.snapshot_index, part.snapshot_term, part.snapshot_members
-    return _stored(part.current_term, part.voted_for, tuple(part.log or ()), base)
-
-
-_Base: TypeAlias = tuple[int, int, ConfigurationPart | UnsetType]
-
-
-@lru_cache(maxsize=1 << 10)
-def _stored(
-    term: int | UnsetType, vote: NodeId | UnsetType | None, log: tuple[EntryRun, ...], base: _Base
-) -> PersistentState:
-    """Few steps change this part of a state, and identical objects are quick to compare."""
-    return PersistentState(_value_or(term, 0), _value_or(vote, None), _log(log, base))
-
-
-@lru_cache(maxsize=1 << 10)
-def _log(runs: tuple[EntryRun, ...], base: _Base) -> Log:
-    index, term, members = base
-    return indexed(Log(entries_in(runs), index, term, optional_members(members)))
-
-
 def reported_outputs(
     reply: EventReply, provided: frozenset[str]
 ) -> tuple[
@@ -272,6 +246,9 @@ def reported_outputs(
     if isinstance(reply, (ResetOk, RepeatOk)):  # they have only a state
         return (), None, None, (), ()
     require_as_declared("the reply", reply, provided)
+    is_proposal = isinstance(reply, ProposeOk)
+    if not (reply.applied or reply.read_ready or reply.restored or reply.answers or is_proposal):
+        return (), None, None, (), ()
     applied = tuple(map(_applied, reply.applied)) if reply.applied else ()
     redirect = _value_or(reply.redirect, None) if isinstance(reply, ProposeOk) else None
     restored = Restore(reply.restored.index, reply.restored.term) if reply.restored else None
@@ -385,8 +362,9 @@ def observed_event(event: ForeignEvent, state: NodeState | None = None) -> Obser
 
 def leaving(outputs: Iterable[ForeignOutput]) -> tuple[ForeignMessage, ...]:
     """The messages that leave a server in a step with these outputs."""
-    sends = (each for each in outputs if isinstance(each, ForeignSend))
-    return tuple(each.message for each in sends if each.stage != "waiting")
+    return tuple(
+        [it.message for it in outputs if type(it) is ForeignSend and it.stage != "waiting"]
+    )
 
 
 def as_core_output(output: ForeignOutput) -> Output | None:

@@ -38,6 +38,8 @@ STDOUT_IS_FOR_REPLIES = (
 NO_ANSWER = "no answer in"
 
 _CHUNK = 1 << 16
+_BRIEF_POLL = 20
+"""Milliseconds."""
 _LONGEST_POLL = 3600
 """Seconds. The system call takes milliseconds in 32 bits."""
 
@@ -114,6 +116,7 @@ class AdapterProcess:
         self._unread = bytearray()
         self._stderr_tail: deque[bytes] = deque([b""], maxlen=STDERR_LINES)
         self._pipes = select.poll()
+        self._only_output = [(self._stdout, select.POLLIN)]
         for pipe in (self._stdout, self._stderr):
             self._pipes.register(pipe, select.POLLIN)
 
@@ -124,12 +127,13 @@ class AdapterProcess:
             AdapterFailed: if a line is not a valid reply to its request.
             Unanswered: if the process ends or times out first. It cannot be used after that.
         """
-        written = [encode_request(request) for request in requests]
+        written = [*map(encode_request, requests)]
         self._requests, self._exchanged = requests, []
         self._write(b"".join(written))
         replies: list[AnyReply] = []
-        for request, text in zip(requests, written, strict=True):
-            line = self._read_line(len(replies), text)
+        for position, request in enumerate(requests):
+            text = written[position]
+            line = self._read_line(position, text)
             self._exchanged.append((text, line))
             try:
                 if is_too_deep(line, MAX_OPAQUE_NESTING):
@@ -180,6 +184,12 @@ class AdapterProcess:
     def _read_line(self, position: int, request: bytes) -> bytes:
         """The next line of standard output."""
         deadline = time.monotonic() + self._timeout
+        if not self._unread and self._pipes.poll(_BRIEF_POLL) == self._only_output:
+            chunk = os.read(self._stdout, _CHUNK)
+            line, has_ended, rest = chunk.partition(b"\n")
+            if has_ended and not rest:  # nearly always
+                return line.removeprefix(BOM_UTF8)
+            self._unread += chunk
         searched = 0
         while (end := self._unread.find(b"\n", searched)) < 0:
             searched = len(self._unread)

@@ -71,7 +71,7 @@ def _as_state(state: ObservedState) -> dict[str, object]:
     if state.skips_pre_vote:
         volatile["skips_pre_vote"] = True
     volatile["backlog"] = state.backlog
-    volatile["reads"] = state.reads.as_data()
+    volatile["reads"] = _as_data(state.reads.as_data())
     volatile["members"] = _as_data(state.members)
     in_order = dict.fromkeys(get_args(StateField))
     return {**in_order, **_as_stored(state.persistent), **volatile}

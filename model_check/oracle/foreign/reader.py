@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Hashable
+from dataclasses import replace
 from typing import get_args
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
@@ -9,6 +11,9 @@ from model_check.oracle.adapter.configurations import require_initial_voters
 from model_check.oracle.adapter.declarations import OptionalName, StateField
 from model_check.oracle.adapter.observed import (
     NO_READS,
+    Arrival,
+    ForeignEvent,
+    ForeignOutcome,
     ObservedState,
     foreign_message,
     observed_state,
@@ -16,7 +21,8 @@ from model_check.oracle.adapter.observed import (
 )
 from model_check.oracle.adapter.replies import EventReply, InitOk
 from model_check.oracle.describe import describe_log
-from model_check.oracle.foreign.step import ForeignStep
+from model_check.oracle.foreign.step import ForeignStep, monitored_step, outcome_of
+from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
@@ -25,8 +31,13 @@ from raft_ref import (
 )
 from raft_ref.features import MEMBERSHIP, events_of
 from spec.describe import members_text
+from spec.monitor.run import MonitoredStep
 
 _OBSERVABLE = frozenset[str]({*get_args(StateField), *get_args(OptionalName)})
+_TAKEN: BoundedCache[Hashable, tuple[tuple[ForeignOutcome, MonitoredStep], object]] = BoundedCache(
+    most=1 << 20
+)
+"""Translated steps, each with the objects whose `id` is in its key, so that they stay alive."""
 
 
 class StepReader:
@@ -108,6 +119,32 @@ class StepReader:
             return self.read(node, reply)
         except AdapterProtocolError as error:
             raise cluster.failed(str(error), reply) from None
+
+    def taken(
+        self, cluster: Cluster, node: NodeId, before: ObservedState, event: ForeignEvent
+    ) -> tuple[ForeignOutcome, MonitoredStep]:
+        """Cause ``event``: its outcome, and the step for the rules.
+
+        The server always takes the step. Only the translation of a known reply is recalled.
+
+        Raises:
+            AdapterFailed, StepFailed: as `Cluster.perform`, `read_from` and `outcome_of` do.
+        """
+        (reply,) = cluster.perform(node, (event,), from_start=False)
+        # Replies share their parts only if their lines are equal but for the number.
+        cause = id(event.message) if isinstance(event, Arrival) else event
+        key = self, node, id(before), cause, id(reply.state)
+        if (known := _TAKEN.get(key)) is not None:
+            return known[0]
+        learnt = self.read_from(cluster, node, reply)
+        after = learnt.state
+        if after is not before and after.fingerprint == before.fingerprint and after == before:
+            # A search knows an idle step by identity, which must not depend on a cache.
+            learnt = replace(learnt, state=before)
+        outcome = outcome_of(before, event, learnt, self.servers)
+        both = outcome, monitored_step(node, before, event, outcome.state, outcome.outputs)
+        _TAKEN.add(key, (both, (event, reply.state)), size=128 + len(after.log.entries))
+        return both
 
 
 def _describe(state: ObservedState) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from itertools import takewhile
 from typing import TypeVar
 
@@ -44,10 +43,11 @@ from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import Released, disk_of
 from spec.monitor.run import MonitoredStep
 from spec.observation.answers import ClientAnswer
+from spec.observation.records import monitor_record
 from spec.property_forms import Step
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class ForeignStep:
     """The effect of an event on a server."""
 
@@ -122,7 +122,7 @@ def outcome_of(
         lost = lost_reads(before, event, learnt.state, learnt.answers)
     except AdapterProtocolError as error:
         raise AdapterFailed(str(error)) from None
-    carried = tuple(each for each in learnt.messages if each.destination <= servers)
+    carried = tuple([each for each in learnt.messages if each.destination <= servers])
     redirects = () if learnt.redirect is None else (NotLeader(learnt.redirect),)
     waited = () if isinstance(event, Restart) else before.waiting
     outputs: tuple[ForeignOutput, ...] = (

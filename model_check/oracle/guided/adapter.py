@@ -39,7 +39,7 @@ from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.recheck import recheck
-from model_check.oracle.foreign.step import ForeignStep, monitored_step, outcome_of
+from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.guided.process import SharedProcess
 from model_check.oracle.guided.shortcuts import Shortcuts
 from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
@@ -249,22 +249,16 @@ class AdapterServers(Servers[ForeignMessage]):
         self, node: NodeId, state: ObservedState, event: ForeignEvent
     ) -> Stepped[ForeignMessage]:
         try:
-            (reply,) = self._cluster.perform(node, [event], from_start=False)
+            outcome, step = self.reader.taken(self._cluster, node, state, event)
         except StepFailed as failed:
             self.process.failed = failed
             self.outcome = Outcome(state, failure=failed.description)
             self.process.waste += waste_of(failed)
             unchanged: MonitoredStep = Step(node, state, observed_event(event), state, ())
             return Stepped(unchanged, (), failure_label(failed.how))
-        learnt = self.reader.read_from(self._cluster, node, reply)
-        after = learnt.state
-        if after is not state and after.fingerprint == state.fingerprint and after == state:
-            # A search knows an idle step by identity, which must not depend on a cache.
-            learnt = replace(learnt, state=state)
+        self.outcome = outcome
         if self._shortcuts is not None:
-            self._shortcuts.add(node, state.fingerprint, event, learnt.state.fingerprint)
-        self.outcome = outcome = outcome_of(state, event, learnt, len(self.initial))
-        step = monitored_step(node, state, event, outcome.state, outcome.outputs)
+            self._shortcuts.add(node, state.fingerprint, event, outcome.state.fingerprint)
         return Stepped(step, outcome.messages)
 
     def arrival(self, message: ForeignMessage) -> ObservedEvent:
@@ -278,6 +272,9 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def reads(self, state: NodeState) -> ReadProgress:
         return cast(ObservedState, state).reads
+
+    def free_read(self, state: NodeState) -> int:
+        return self.reads(state).free_id()
 
 
 class MemoizedServers(AdapterServers):
@@ -336,7 +333,7 @@ class MemoizedServers(AdapterServers):
         is_near = end == state.fingerprint and len(missed) <= len(way)
         events = missed if is_near else way
         try:
-            *_, reply = self._cluster.perform(node, events, from_start=not is_near)
+            reply = self._cluster.catch_up(() if is_near else (node,), {node: events})[node]
         except StepFailed as failed:
             raise failed.as_adapters_fault() from None
         self._require_state(node, state, reply)

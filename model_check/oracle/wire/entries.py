@@ -67,4 +67,4 @@ def _expanded(run: EntryRun) -> list[Entry]:
         numbers = range(first + len(known), first + run.count)
         known += [_entry(run.term, f"v{each}", None) for each in numbers]
         _RUNS.add((run.term, command), known, size=len(numbers))
-    return known[: run.count]
+    return known if len(known) == run.count else known[: run.count]

@@ -107,10 +107,9 @@ def _with_sorted_keys(text: str) -> bytes | str:
         return text
 
 
-_MESSAGES: BoundedCache[tuple[NodeId, str], tuple[MessagePart, ForeignMessage]] = BoundedCache(
-    most=1 << 22
-)
-"""By destination and payload."""
+_MESSAGES: BoundedCache[bytes, ForeignMessage] = BoundedCache(most=1 << 23)
+"""By their JSON."""
+_encoded = msgspec.json.Encoder().encode
 
 
 def message_in(part: MessagePart) -> ForeignMessage:
@@ -119,18 +118,15 @@ def message_in(part: MessagePart) -> ForeignMessage:
     Raises:
         AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.
     """
-    key = part.destination, part.payload
-    known = _MESSAGES.get(key)
-    if known is not None and known[0] == part:
-        return known[1]
+    key = _encoded(part)
+    if (known := _MESSAGES.get(key)) is not None:
+        return known
     # Normalised, so that equal fields are equal texts, however the adapter writes its JSON.
-    text = msgspec.json.format(msgspec.json.encode(part.fields), indent=-1).decode()
+    text = msgspec.json.format(_encoded(part.fields), indent=-1).decode()
     message = ForeignMessage(part.source, part.destination, part.kind, text, part.payload)
     if understood(message) is None:
         relayed_read(message)
-    # A `Raw` would keep its whole line alive.
-    kept = msgspec.structs.replace(part, fields={k: v.copy() for k, v in part.fields.items()})
-    _MESSAGES.add(key, (kept, message), size=500 + len(text) + len(part.payload))
+    _MESSAGES.add(key, message, size=500 + 2 * len(key))
     return message
 
 

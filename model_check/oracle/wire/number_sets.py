@@ -48,10 +48,6 @@ class BitSet(Set[int]):
             return frozenset(BitSet(self.bits & ~other.bits))
         return frozenset(self).difference(other)
 
-    def issuperset(self, numbers: Iterable[int]) -> bool:
-        """As that of a `frozenset`."""
-        return all(map(self.__contains__, numbers))
-
     @classmethod
     def _from_iterable(cls, items: Iterable[_T]) -> frozenset[_T]:
         return frozenset(items)

@@ -16,7 +16,7 @@ Natural = Annotated[int, Meta(ge=0, le=MOST)]
 NodeNumber = Annotated[int, Meta(ge=1, le=MOST)]
 
 
-class ProtocolPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class ProtocolPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, gc=False):
     """A part of a reply, or of a message."""
 
 
