@@ -184,7 +184,7 @@ def _describing(
     effect = [name for name in ("term", "vote_granted", "success") if name in fields]
     tests = (FieldTest(name, "=", fields[name]) for name in effect)
     has_entries = FieldTest("entries", ">", 0)
-    is_pending = message in mailbox.pending
+    is_pending = mailbox.is_pending(message)
     step = MessageStep(
         "lose" if isinstance(action, Lose) else "deliver" if is_pending else "redeliver",
         0 if mailbox.is_fifo else -1,
