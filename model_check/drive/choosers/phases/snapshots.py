@@ -43,7 +43,7 @@ class SnapshotChooser(PartitionChooser[M]):
         for node in self._nodes:
             if chance.random() < 0.4:
                 yield from self._compact(node)
-        yield from self._repeat(lambda each: isinstance(content(each), InstallSnapshot), 2)
+        yield from self._repeat(_is_snapshot, 2)
         yield from self._repeat(
             lambda each: isinstance(content(each), AppendEntries) and each.link[0] == leader, 2
         )
@@ -91,7 +91,7 @@ class SnapshotChooser(PartitionChooser[M]):
         yield from self._cause(leader, Compact(self._state(leader).commit_index))
         sent = second
         for _ in range(PATIENCE):
-            if not sent or any(isinstance(content(each), InstallSnapshot) for each in sent):
+            if not sent or any(map(_is_snapshot, sent)):
                 break
             yield from self._arrive(sent)  # the leader backs off
             yield from self._arrive(self._sent_to([leader]))
@@ -99,6 +99,8 @@ class SnapshotChooser(PartitionChooser[M]):
         yield from self._cause(
             leader, HeartbeatTimeout()
         )  # some leaders wait for it after a refusal
+        # Any other message could tell the commit index, and so make the snapshot outdated.
+        sent = [*filter(_is_snapshot, (*sent, *self._sent_to(behind)))]
         again = second if self.run.network == "replayable" else []
         yield from self._arrive([*first, *again, *sent])
 
@@ -116,3 +118,7 @@ class SnapshotChooser(PartitionChooser[M]):
             yield from self._cause(node, Compact(state.log.last_index))
         if applied := range(state.log.snapshot_index + 1, state.commit_index + 1):
             yield from self._cause(node, Compact(self._chance.choice(applied)))
+
+
+def _is_snapshot(sending: Sending[M]) -> bool:
+    return isinstance(content(sending), InstallSnapshot)
