@@ -383,6 +383,7 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.play.live_run": "model_check.oracle.play.recording",
     "model_check.oracle.play.catch_up": "model_check.oracle.play.translation",
     "model_check.oracle.play.goals": "model_check.drive.consequences.guides",
+    "model_check.oracle.play.survey": "model_check.ladder.played",
     "model_check.oracle.play.live_servers": "model_check.oracle.foreign.live_servers",
     "model_check.oracle.play.generators": "model_check.drive.choosers.phases",
     "model_check.oracle.play.generators.batches": "model_check.drive.choosers.phases.kinds",

@@ -43,17 +43,20 @@ class GuidedRung(Generic[F, M]):
         self._confirmed: Callable[[Run[M]], RungFault[F]] = confirmed
         self._seed = f"{subject.seed} {rung.name}"
         reserve = min(RESERVE, RESERVED_SHARE * (deadline.seconds or 0))
-        self._before_each = partial(deadline.check, reserve)
+        self.before_each = partial(deadline.check, reserve)
         self._faults: dict[str, RungFault[F]] = {}
         self._deferred: set[str] = set()
 
     def result(self, *, goes_on: bool) -> RungResult[F]:
         """All faults if it ``goes_on``, and otherwise the first."""
-        # Only a survey goes on after a known finding.
-        return self._all(goes_on=goes_on) if goes_on or self._subject.baseline else self._first()
+        if goes_on or self._subject.baseline:  # only a survey goes on after a known finding
+            return self.surveyed(
+                Survey(self._servers, self._seed, self.before_each), goes_on=goes_on
+            )
+        return self._first()
 
     def _first(self) -> RungResult[F]:
-        search = GuidedSearch(self._servers, self._seed, self._before_each, heals=True)
+        search = GuidedSearch(self._servers, self._seed, self.before_each, heals=True)
         try:
             run = search.violating_run(self._rung.steps, self._rung.strata)
         except KeyboardInterrupt as interrupt:
@@ -63,8 +66,8 @@ class GuidedRung(Generic[F, M]):
         self._add([run] if run else [])
         return self._result(search.reach, None)
 
-    def _all(self, *, goes_on: bool) -> RungResult[F]:
-        survey = Survey(self._servers, self._seed, self._before_each)
+    def surveyed(self, survey: Survey[M], *, goes_on: bool) -> RungResult[F]:
+        """The `result` of the runs of ``survey``."""
         try:
             if self._finds_a_departure(survey, goes_on=goes_on):
                 return RungResult(rung=self._rung)

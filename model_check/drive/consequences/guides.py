@@ -16,10 +16,12 @@ from model_check.drive.configurations import voters_at_start
 from model_check.drive.goals import GoalDriver, content
 from model_check.drive.run import Sending
 from model_check.drive.servers import M
-from model_check.kernel.actions import Deliver, Occur
-from model_check.kernel.counterexample import Replay
+from model_check.kernel.actions import Deliver, Lose, Occur
+from model_check.kernel.contracts import attempt
+from model_check.kernel.counterexample import Moment, Replay
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import MUTANTS, known_bugs
+from model_check.raft.mutants.node import MutantNode
 from model_check.raft.runs.replays import run_of_mutant
 from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction
@@ -97,10 +99,12 @@ def _kind(message: object) -> object:
 def guide_of(run: Replay[Any, Any, Any, Any], steps: Iterable[MonitoredStep | None]) -> Guide:
     """``run`` as a guide. It ends with a violation, and has these ``steps``."""
     assert run.violation is not None
-    return Guide(tuple(_cues(run, steps)), shape_of(run.initial), run.violation.property)
+    return Guide(tuple(_cues(run.moments, steps)), shape_of(run.initial), run.violation.property)
 
 
-def _cues(run: Replay[Any, Any, Any, Any], steps: Iterable[MonitoredStep | None]) -> list[Cue]:
+def _cues(
+    moments: Iterable[Moment[Any, Any, Any, Any]], steps: Iterable[MonitoredStep | None]
+) -> list[Cue]:
     cues: list[Cue] = []
     origins: dict[object, int] = {}
     entries: dict[tuple[Index, Term | None], int] = {}
@@ -108,7 +112,7 @@ def _cues(run: Replay[Any, Any, Any, Any], steps: Iterable[MonitoredStep | None]
     def entry(log: Log, index: Index) -> int | None:
         return entries.get((index, log.term_at(index)))
 
-    for moment, step in zip(run.moments, steps, strict=True):
+    for moment, step in zip(moments, steps, strict=True):
         if step is None or moment.outcome is None:
             continue
         before, after, action, place = step.before, step.after, moment.action, len(cues)
@@ -153,9 +157,20 @@ def known_guides(
     return [_known_guide(each.id) for each in bugs if each.breaks in rules]
 
 
-def guide_for(actions: Sequence[RaftAction]) -> Guide:
-    """The guide for one of the `recorded_runs`."""
-    return _known_guide(_bugs_by_run()[tuple(actions)])
+@cache
+def guide_for(actions: tuple[RaftAction, ...]) -> Guide:
+    """The guide for one of the `recorded_runs`, without the cost of a checked replay."""
+    bug = MUTANTS[_bugs_by_run()[actions]]
+    core, moments = MutantNode(bug.bounds, bug), list[Moment[Any, Any, Any, Any]]()
+    states = {node: core.initial(node) for node in range(1, core.count + 1)}
+    for it in (each for each in actions if not isinstance(each, Lose)):
+        node, event = (it.node, it.event) if isinstance(it, Occur) else core.arrival(it.message)
+        (outcome,) = attempt(core, node, states[node], event)
+        moments.append(Moment(it, node, states[node], outcome))
+        states[node] = outcome.state
+    shape = ClusterShape(core.count, len(bug.bounds.initial_voters))
+    is_literal = "contact_lost" in events_of(bug.bounds.features)
+    return Guide(tuple(_cues(moments, core_steps(moments))), shape, min(bug.expected), is_literal)
 
 
 @cache

@@ -34,11 +34,12 @@ class SurveyJudge(Judge):
     """Reports each property and rule once in a run. It checks the rules that ``servers`` ignore,
     too, since they may explain another violation. It adds each new breach to ``signatures``."""
 
-    def __init__(self, servers: Servers[M], signatures: set[Signature]) -> None:
+    def __init__(
+        self, servers: Servers[M], signatures: set[Signature], monitor: type[RunMonitor]
+    ) -> None:
         checks = servers.checks
         checker = replace(checks.checker, ignored=checks.checker.ignored - servers.setup.ignored)
-        # Too few steps of random runs recur for a monitor that remembers its verdicts.
-        super().__init__(replace(checks, checker=checker, monitor=RunMonitor), servers.initial)
+        super().__init__(replace(checks, checker=checker, monitor=monitor), servers.initial)
         self.broken = self.earlier = frozenset[str]()
         """The rules that the run has broken; and those before the last step with a violation."""
         self.names: Sequence[str] = ()
@@ -70,6 +71,9 @@ class SurveyJudge(Judge):
 class Survey(GuidedSearch[M]):
     """Keeps a witness of each violation that ``servers`` do not ignore. Until the first violation,
     its runs are those of a `GuidedSearch` that heals."""
+
+    monitor = RunMonitor
+    """Too few steps of random runs recur for one that remembers its verdicts."""
 
     def __init__(self, servers: Servers[M], seed: str, before_each: Callable[[], None]) -> None:
         super().__init__(servers, seed, before_each, heals=True)
@@ -106,7 +110,7 @@ class Survey(GuidedSearch[M]):
 
     def _begin(self, servers: Servers[M]) -> Run[M]:
         run = Run(servers)
-        run.judge = SurveyJudge(servers, self.reach.variants.signatures)
+        run.judge = SurveyJudge(servers, self.reach.variants.signatures, self.monitor)
         return run
 
     def _goes_on_after(self, run: Run[M]) -> bool:

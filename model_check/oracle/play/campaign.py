@@ -24,6 +24,7 @@ from model_check.oracle.foreign.finding import Finding, first_rule_violation, ve
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ForeignResult
 from model_check.oracle.foreign.servers import ForeignSystem
+from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.learn.escalation import FIRST_LOOK, escalation
 from model_check.oracle.learn.exploration import ForeignExploration
 from model_check.oracle.learn.learner import Learner
@@ -104,7 +105,7 @@ def run_campaign(
     progress = CampaignProgress()
     violating: Finding | None = None
     with deadline.phase("starting the adapter"):
-        first = _player(setup)
+        first = player_for(setup)
     with closing(first) as player:
         setup = setup.declaring(player.reader.init.features)
         plan = replace(plan.for_features(setup.features), voters=setup.adapter.voters)
@@ -219,7 +220,7 @@ def _set_up(setup: ForeignSetup) -> None:
 def _do(job: Job) -> _JobDone | AdapterFailed:
     try:
         if not _PLAYER:
-            _PLAYER.append(_player(_SETUP[0]))
+            _PLAYER.append(player_for(_SETUP[0]))
         return _play(job, _PLAYER[0])
     except AdapterFailed as failed:
         return failed
@@ -238,9 +239,15 @@ def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: No
     return _JobDone(job.kind, played_runs, coverage, violating)
 
 
-def _player(setup: ForeignSetup) -> Player:
+def player_for(setup: ForeignSetup, kind: type[AdapterServers] = AdapterServers) -> Player:
+    """The player of a campaign, on servers of this ``kind``."""
     return Player(
-        setup.adapter, setup.space, setup.profile, asks_for_leader=True, baseline=setup.baseline
+        setup.adapter,
+        setup.space,
+        setup.profile,
+        asks_for_leader=True,
+        baseline=setup.baseline,
+        kind=kind,
     )
 
 

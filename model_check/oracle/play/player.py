@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import lru_cache, partial
 from itertools import filterfalse
-from typing import TypeAlias
+from typing import TypeAlias, cast
 
 from model_check.drive.baseline.signature import Baseline
 from model_check.drive.choosers.phases.kinds import SeededRun
@@ -23,6 +23,7 @@ from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.finding import Finding, finding_in
+from model_check.oracle.foreign.memoized_monitor import MOST_STEPS
 from model_check.oracle.foreign.recheck import Rechecked, recheck
 from model_check.oracle.foreign.step import can_occur
 from model_check.oracle.guided.adapter import AdapterServers
@@ -43,8 +44,11 @@ from raft_ref import (
 from raft_ref.events import ExtensionEvent
 from raft_ref.features import events_of
 from raft_ref.messages import BasicMessage, ReadMessage
+from spec.extensions.disk.evidence import from_durable_state
+from spec.milestones import RaftMilestone
 from spec.monitor.profiles import Profile
-from spec.monitor.run import RuleViolation
+from spec.monitor.run import MonitoredStep, RuleViolation
+from spec.properties import RaftStep
 from spec.rules import RULES_BY_ID
 
 Script: TypeAlias = Callable[[RecordingDriver], None]
@@ -83,6 +87,7 @@ class Player:
         *,
         asks_for_leader: bool = False,
         baseline: Baseline = (),
+        kind: type[AdapterServers] = AdapterServers,
     ) -> None:
         """With ``asks_for_leader``, a client sends a command to each non-leader at the end of a
         run.
@@ -93,16 +98,19 @@ class Player:
         bounds = replace(space.bounds, servers=adapter.servers, voters=adapter.voters)
         space = replace(space, bounds=bounds)
         setup = ForeignSetup(adapter=adapter, space=space, profile=profile, baseline=baseline)
-        self._asks_for_leader = asks_for_leader
-        self._servers: AdapterServers | None = AdapterServers(setup)
+        self._asks_for_leader, self._kind = asks_for_leader, kind
+        self._servers: AdapterServers | None = kind(setup)
         self.reader = self._servers.reader
         self.setup = setup.declaring(self.reader.init.features)
-        self._initial_violation = self._rechecked(()).run.violation
+        milestones = self._servers.checks.milestones
+        self.reached_by = lru_cache(MOST_STEPS)(partial(_reached_by, milestones))
+        """The milestones of a step. Played runs repeat most of their steps."""
+        self.initial_violation = self._rechecked(()).run.violation
 
     @property
     def servers(self) -> AdapterServers:
         """The servers; after `close`, those of a new process."""
-        self._servers = self._servers or AdapterServers(self.setup)
+        self._servers = self._servers or self._kind(self.setup)
         return self._servers
 
     def close(self) -> None:
@@ -133,19 +141,19 @@ class Player:
         run, violated = Run(self.servers).resume(), []
         if not self.setup.space.rules:
             run.judge = PropertyJudge(run.servers.checks, run.servers.initial)
-        run.violated = self._initial_violation.property if self._initial_violation else None
+        run.violated = self.initial_violation.property if self.initial_violation else None
 
         def goes_on(run: Run[ForeignMessage]) -> bool:
             violated.append(run.violated)
             return passes_rules and run.violated in RULES_BY_ID
 
-        driver = RecordingDriver(run, before_each, goes_on)
+        driver = RecordingDriver(run, before_each, goes_on, self.reached_by)
         with suppress(RunEnded):
             script(driver)
         coverage, moments = driver.coverage, tuple(driver.moments)
         coverage.known |= run.judge.known.seen
         if not violated:
-            replay = Replay(self.reader.initial, moments, self._initial_violation, None)
+            replay = Replay(self.reader.initial, moments, self.initial_violation, None)
             return Played(replay, None, coverage)
         replay, breach, more = self._rechecked(moments)
         assert replay.violation or breach or more.known, f"a replay does not violate {violated}"
@@ -245,6 +253,11 @@ class Player:
         return self.drive(script, before_each)
 
 
+def _reached_by(milestones: Iterable[RaftMilestone], step: MonitoredStep) -> list[str]:
+    visible = cast(RaftStep, from_durable_state(step))
+    return [each.name for each in milestones if each.reached_by(visible)]
+
+
 def _slowly(script: Script, driver: RecordingDriver) -> None:
     driver.writes_wait, driver.applies_wait = may_wait, True
     script(driver)
@@ -266,7 +279,7 @@ def _translate(actions: Iterable[RaftAction], driver: RecordingDriver, *, is_lit
 
 
 def _follow(actions: Sequence[RaftAction], driver: RecordingDriver) -> None:
-    guide = guide_for(actions)
+    guide = guide_for(tuple(actions))
     following = Following(driver, driver.others, is_literal=guide.is_literal)
     for cue in guide.cues:
         following.take(cue)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import TypeAlias, cast
 
 from model_check.drive.goals import GoalDriver, RunEnded
@@ -24,9 +24,7 @@ from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from raft_ref import ApplyTurn, NodeId
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import from_durable_state
 from spec.monitor.run import MonitoredStep
-from spec.properties import RaftStep
 
 ForeignMove: TypeAlias = RunMove[ForeignMessage]
 
@@ -37,13 +35,15 @@ _EVENT_NAMES = {kind: name for name, kind in {**EVENT_TYPES, "disk": WriteComple
 
 class RecordingDriver(GoalDriver[ForeignMessage]):
     """Takes moves on a ``run`` of `AdapterServers`. At a violation it raises `RunEnded`, unless
-    the run ``goes_on``. ``before_each`` is called before each move, and may raise an exception."""
+    the run ``goes_on``. ``before_each`` is called before each move, and may raise an exception.
+    ``reached_by`` gives the milestones of a step."""
 
     def __init__(
         self,
         run: Run[ForeignMessage],
         before_each: Callable[[], None],
         goes_on: Callable[[Run[ForeignMessage]], bool],
+        reached_by: Callable[[MonitoredStep], Iterable[str]],
     ) -> None:
         super().__init__(run, self.take, slow=run.nodes)
         self.servers = cast(AdapterServers, run.servers)
@@ -56,7 +56,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         self.unknown: dict[ForeignMessage, int] = {}
         """Messages outside Figure 2 that were not delivered since they were last sent, oldest
         first. Each has the number of the move that sent it."""
-        self._milestones = [*run.servers.checks.milestones]
+        self._reached_by = reached_by
         self._sendings: dict[ForeignMessage, Sending[ForeignMessage]] = {}
 
     def state(self, node: NodeId) -> ObservedState:
@@ -137,10 +137,9 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
             run.violated = None
 
     def _count(self, step: MonitoredStep, outcome: ForeignOutcome) -> None:
-        coverage, visible = self.coverage, cast(RaftStep, from_durable_state(step))
-        for milestone in [each for each in self._milestones if each.reached_by(visible)]:
-            coverage.reached[milestone.name] = self.now
-            self._milestones.remove(milestone)
+        coverage = self.coverage
+        for milestone in self._reached_by(step):
+            coverage.reached.setdefault(milestone, self.now)
         for message in leaving(outcome.outputs) if outcome.outputs else ():
             if message.destination > len(self.run.states):
                 coverage.undelivered[message.destination] += 1
