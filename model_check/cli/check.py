@@ -35,6 +35,7 @@ from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import (
     completed_setup,
+    require_explorable,
     settings_field,
 )
 from model_check.cli.options.usage import given, refuse
@@ -80,7 +81,6 @@ from model_check.raft.own_core import CALLED, never_called
 from raft_ref.features import NEEDS
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, Profile
-from spec.properties import RUN_PROPERTIES
 from spec.rules import RULES_BY_ID
 
 _BY_HAND = (
@@ -242,18 +242,15 @@ def check_command(options: CheckOptions, /) -> int:
     return _check_once(options, setup, budget)
 
 
-def _why_not_explored(name: str) -> str:
-    if any(each.name == name for each in RUN_PROPERTIES):
-        return f"only runs check {name}, not explorations: leave out --property and the bounds"
-    return f"{name} is about a feature that is off: add --snapshots or --reads"
-
-
 def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
     means = completed_means(options.means, options.beam, setup.bounds.servers)
     means = replace(means, checkpoints=options.checkpoints.for_engine(means.engine))
+    require_explorable(setup.properties if given("properties") else ())
     lacking = set(setup.properties) - set(setup.applicable_properties)
     if lacking and given("properties"):
-        raise click.UsageError(_why_not_explored(min(lacking)))
+        raise click.UsageError(
+            f"{min(lacking)} is about a feature that is off: add --snapshots or --reads"
+        )
     if not setup.rules:
         refuse(given("profile"), "is about the rules: add --rules")
     elif options.profile is not None:

@@ -40,6 +40,7 @@ from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import (
     NETWORK,
     completed_setup,
+    require_explorable,
     settings_field,
 )
 from model_check.cli.options.usage import given
@@ -320,6 +321,7 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
     Exit codes: 0 the implementation conforms within the bounds, 1 it violates a property or a rule,
     or failed on a step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
+    require_explorable(options.space.properties)
     means = completed_means(options.means, options.beam, options.bounds.servers)
     prepared = _prepared(options)
     budget = options.budget.for_engine(means.engine)

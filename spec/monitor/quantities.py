@@ -383,8 +383,9 @@ QUANTITIES: Mapping[str, Quantity] = {
     "election.reply_refuses": Quantity(
         "truth", "outputs", lambda step: (not each.vote_granted for each in step.sent(PreVoteReply))
     ),
-    "election.sends_no_ack": Quantity(
-        "truth", "outputs", lambda s: [not any(_acknowledgements(s))]
+    "election.sends_no_ack": Quantity("truth", "outputs", lambda s: [not [*_acknowledgements(s)]]),
+    "election.has_lost_vote": Quantity(
+        "truth", "log", lambda step: [not step.after.members.is_voter(step.after.id)]
     ),
     "election.has_heard_half": Quantity("truth", "", _has_heard_half, evidence="silent_peers"),
     "election.target_is_voter": Quantity("truth", "current_term outputs", _targets_are_voters),

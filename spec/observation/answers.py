@@ -16,8 +16,9 @@ from raft_ref.events import (
     ReadRequest,
     TransferRequest,
 )
-from raft_ref.types import Command, Index, Members, Term
+from raft_ref.types import Command, Index, Members, NodeState, Term
 from spec.describe import members_text
+from spec.extensions.disk.evidence import ReportedState, disk_of
 
 ClientWrite: TypeAlias = Command | Members
 WriteOutcome: TypeAlias = Literal["accepted", "committed", "refused", "unknown"]
@@ -62,6 +63,19 @@ def requested_write(event: object) -> ClientWrite | None:
     if isinstance(event, ClientRequest):
         return event.command
     return event.members if isinstance(event, ChangeRequest) else None
+
+
+def accepts_before_writing(state: NodeState) -> bool:
+    """Whether the acceptance of a write may be observed before its entry is durable."""
+    return disk_of(state) is not None
+
+
+def answers_in(event: object, state: object, outputs: Sequence[object]) -> list[ClientAnswer]:
+    """The answers to writes in a step of any server. The redirect of an adapter is no refusal: its
+    server may have forwarded the command."""
+    if isinstance(state, ReportedState):
+        return [each for each in outputs if isinstance(each, ClientAnswer)]
+    return answers_of_core(event, outputs)
 
 
 def answers_of_core(event: object, outputs: Sequence[object]) -> list[ClientAnswer]:

@@ -3,11 +3,14 @@
 import msgspec
 import pytest
 
+from model_check.cli.main import run as command
 from model_check.drive.healing.healed import Healed, RunHealer
 from model_check.drive.run import NEW_COMMAND, Run, RunMove
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.replies import AnswerPart
 from model_check.oracle.guided.adapter import confirmed
+from model_check.oracle.stateful.machines import step_machine
+from model_check.present.text.story import story
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from raft_ref import (
@@ -80,6 +83,7 @@ def test_a_wrong_answer_is_found_and_confirmed(name, steps, words):
     again = replay(run.servers.setup.system(), [each.action for each in run.moves])
     assert run.violated == again.violation.property == "ClientAnswers"
     assert words in again.violation.explanation
+    assert any("answers that a write is" in each.text for each in story(again, None, {}))
 
 
 @pytest.mark.parametrize(
@@ -102,7 +106,19 @@ def test_an_adapter_reports_answers(adapter):  # noqa: F811
     assert confirmed(setup, run).violation.property == "ClientAnswers"
 
 
-def test_explorations_leave_it_out():
+def test_the_stateful_tests_check_answers():
+    state = step_machine(answering.merges_equal_commands, only=["ClientAnswers"])()
+    state.start(servers=1, spare=0, batch=1, features=())
+    for event in (TIMEOUT, NEW):
+        state.cluster.occur(1, event)
+    with pytest.raises(AssertionError, match="two writes share an entry"):
+        state.cluster.occur(1, ClientRequest("v1"))
+
+
+def test_explorations_leave_it_out(capsys):
+    for words in ("check --max-term 1 {}", "conform explore {} -- true"):
+        assert command(words.format("--property ClientAnswers").split()) == 2
+        assert "an exploration cannot check it" in capsys.readouterr().err
     setup = Setup(bounds=Bounds())
     assert [it.name for it in {*setup.run_properties} - {*setup.chosen_properties}] == [
         "ClientAnswers"

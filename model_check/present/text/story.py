@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from model_check.drive.cost import DAMAGE
+from model_check.drive.cost import ANSWERS, DAMAGE
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.describe import (
     AnyMessage,
@@ -54,6 +54,7 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.files.text import shortened
 from spec.describe import members_text
 from spec.monitor.run import RuleViolation
+from spec.observation.answers import answers_in
 
 NOISE, MINOR, USUAL, MAJOR = 0, 2, 4, 7
 FEW_STEPS = 5
@@ -96,6 +97,8 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
         clauses = _clauses(moment, is_marked=number in marks, is_repeat=number in repeats)
         if move.summary:
             clauses = [_Clause(move.summary, 2 * MAJOR), *_effects(moment)]
+        elif run.violation is not None and run.violation.property == ANSWERS:
+            clauses += _answers_to_writes(moment)
         delivery = next((it for at, it in sent.items() if at in move.numbers), None)
         if isinstance(delivery, Deliver) and (
             not move.summary or delivery.message.source == moment.node
@@ -159,6 +162,14 @@ def _clauses(moment: AnyMoment, *, is_marked: bool, is_repeat: bool) -> list[_Cl
         requests = ElectionTimeout | ClientRequest | ChangeRequest | Compact | WriteCompleted
         is_implied = isinstance(moment.action.event, requests)
     return effects if effects and is_implied and not is_marked else [trigger, *effects]
+
+
+def _answers_to_writes(moment: AnyMoment) -> Iterator[_Clause]:
+    assert moment.outcome is not None
+    event = moment.action.event if isinstance(moment.action, Occur) else None
+    answers = answers_in(event, moment.outcome.state, moment.outcome.outputs)
+    for each in [*dict.fromkeys(answers)][-MOST_LISTED:]:
+        yield _Clause(f"answers that {each}", MAJOR if each.outcome == "accepted" else 2 * MAJOR)
 
 
 def _sending(message: AnyMessage) -> _Clause:

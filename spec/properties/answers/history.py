@@ -17,19 +17,18 @@ from typing import NamedTuple
 from raft_ref.events import Apply, Restart
 from raft_ref.types import Entry, Index, Log, Members, NodeId, Term
 from spec.describe import indexed_entry
-from spec.extensions.disk.evidence import ReportedState, disk_of
-from spec.extensions.snapshots.compaction import before_compaction
 from spec.observation.answers import (
     ClientAnswer,
     ClientWrite,
-    answers_of_core,
+    accepts_before_writing,
+    answers_in,
     requested_write,
     write_text,
 )
 from spec.observation.changed import shallow_copy
 from spec.properties.answers.promises import IndexPromise, carries
 from spec.properties.answers.shared_map import SharedMap
-from spec.properties.figure_3 import RaftStep
+from spec.properties.figure_3 import RaftStep, newly_committed
 
 
 class _WriteRequests(NamedTuple):
@@ -80,7 +79,8 @@ class WriteHistory:
 
     def after(self, step: RaftStep) -> WriteHistory:
         """The history with one more step."""
-        write, answers, commits = requested_write(step.event), _answers(step), self._commits(step)
+        write, commits = requested_write(step.event), self._commits(step)
+        answers = answers_in(step.event, step.after, step.outputs)
         is_restart = isinstance(step.event, Restart)
         if write is None and not (answers or commits or is_restart):
             return self
@@ -94,7 +94,7 @@ class WriteHistory:
             new._commit(index, entry)
         if is_restart:
             old = new._clients[step.node]
-            crashes = old.crashes + (disk_of(step.after) is not None)
+            crashes = old.crashes + accepts_before_writing(step.after)
             new._clients[step.node] = _ServerClients(old.end, old.end, crashes=crashes)
         return new
 
@@ -199,10 +199,7 @@ class WriteHistory:
         """The entries that no server has committed or applied before."""
         after, last, found = step.after, self._last_committed, []
         if after.commit_index > last:
-            log = before_compaction(step.before.log, step.event, after.log, step.outputs)
-            log = log or after.log
-            first = max(last, log.snapshot_index)
-            found = [*enumerate(log.between(first, after.commit_index), start=first + 1)]
+            found = [each for each in newly_committed(step) if each[0] > last]
             last = found[-1][0] if found else last
         applied = (it for it in step.outputs if isinstance(it, Apply) and it.index > last)
         return found + [(each.index, each.entry) for each in applied]
@@ -244,14 +241,6 @@ class WriteHistory:
         if requests.committed is not None and requests.refused >= requests.total:
             where = f"index {requests.committed}"
             self._fail(f"{write_text(write)} was refused, but it is committed at {where}")
-
-
-def _answers(step: RaftStep) -> list[ClientAnswer]:
-    """The redirect of an adapter is no refusal: its server may have forwarded the command."""
-    outputs: tuple[object, ...] = step.outputs
-    if isinstance(step.after, ReportedState):
-        return [each for each in outputs if isinstance(each, ClientAnswer)]
-    return answers_of_core(step.event, outputs)
 
 
 def _take_own(
