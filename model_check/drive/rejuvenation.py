@@ -116,7 +116,9 @@ def _prelude(run: Run[M], old: Run[M]) -> Iterator[RunMove[M]]:
         yield from settled(node, ContactLost())
     yield from settled(1, ElectionTimeout())
     if has_snapshot:
-        yield from settled(1, ClientRequest(f"v{old.last_command + 1}"), HeartbeatTimeout())
+        yield from settled(
+            1, ClientRequest(f"v{old.requests.last_command + 1}"), HeartbeatTimeout()
+        )
     for node in run.nodes:
         if has_snapshot:
             yield from settled(node, Compact(run.states[node - 1].commit_index))
@@ -143,7 +145,7 @@ def _counterparts(
     node, event, wanted, is_loss = move
     if isinstance(event, Compact):
         yield from run.moves_for(node, Compact(event.index + shifts[0]))
-    elif isinstance(event, ReadRequest) and (node, event.id) not in run.unanswered:
+    elif isinstance(event, ReadRequest) and (node, event.id) not in run.requests.unanswered:
         yield move
     elif event is not None:
         yield from run.moves_for(node, event)

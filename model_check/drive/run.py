@@ -13,6 +13,7 @@ from model_check.drive.configurations import is_requestable
 from model_check.drive.judge import Judge, PropertyJudge
 from model_check.drive.links import RunLinks
 from model_check.drive.links import Sending as Sending
+from model_check.drive.request_record import RequestRecord
 from model_check.drive.servers import M, Servers, Stepped
 from model_check.drive.stall import PROGRESS, Stall
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
@@ -24,23 +25,14 @@ from raft_ref import (
     Compact,
     ContactLost,
     ElectionTimeout,
-    InstallSnapshot,
     Leader,
     LeaseExpired,
     NodeId,
-    ReadLost,
-    ReadReady,
     ReadRequest,
-    Receive,
     Restart,
-    Send,
-    Term,
-    TransferRequest,
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from raft_ref.messages import LeaderRequest
-from raft_ref.types import ReadId
 from spec.extensions.disk.evidence import disk_of
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.unique_ids import UniqueIds
@@ -120,16 +112,7 @@ class Run(Generic[M]):
         """Whether the answers to clients are checked even if nothing else is."""
         self.stall: Stall | None = None
         """How a healing phase at its end has failed."""
-        self.snapshots: dict[tuple[NodeId, NodeId], Sending[M]] = {}
-        """By link, the last snapshot that was sent; without any, the last unknown message."""
-        self.rounds_begun: dict[tuple[NodeId, ReadId], Term | None] = {}
-        """For each read, the term in which its leader sent a new round for it, if it did."""
-        self.unanswered: set[tuple[NodeId, ReadId]] = set()
-        """The reads that have been neither answered nor refused, nor ended by a crash."""
-        self.last_command = 0
-        """The highest number among its commands v1, v2, ..."""
-        self.accepted: frozenset[type] = frozenset()
-        """The classes of an operator's requests that have had an effect."""
+        self.requests: RequestRecord[M] = RequestRecord()
         self.network = servers.setup.network
         self._observers: dict[type[RunObserver], Any] = {}
         self._timers = _CLOCKS.initial() if LeaseExpired in servers.events else None
@@ -211,8 +194,7 @@ class Run(Generic[M]):
         other._connect(self.links.copy())
         other.judge = self.judge.copy()
         other._observers = {kind: each.copy() for kind, each in self._observers.items()}
-        other.unanswered = {*self.unanswered}
-        other.snapshots, other.rounds_begun = {**self.snapshots}, {**self.rounds_begun}
+        other.requests = self.requests.copy()
         return other
 
     def resume(self) -> Run[M]:
@@ -230,7 +212,7 @@ class Run(Generic[M]):
         """The moves that come closest to ``event``: none if it cannot occur, and first the expiries
         of leases if bounded clock drift demands them. Take each before asking for the next."""
         if event is NEW_COMMAND:
-            event = ClientRequest(f"v{self.last_command + 1}")
+            event = ClientRequest(f"v{self.requests.last_command + 1}")
         possible = self._nearest(node, event) if type(event) in self.servers.events else None
         if possible is None:
             return
@@ -281,14 +263,6 @@ class Run(Generic[M]):
 
     # --- taking moves --------------------------------------------------------------------------
 
-    def hold_back(self, sending: Sending[M]) -> None:
-        """Take a pending message out of a network that does not keep the order, for later."""
-        self.links.hold_back(sending)
-
-    def release(self, count: int) -> None:
-        """Let the last messages that were held back be under way again."""
-        self.links.release(count)
-
     def take(self, move: RunMove[M]) -> MonitoredStep | None:
         """Take a move that is possible. Returns its step; None for a loss, or if a server fails."""
         node, event, sending, is_loss = move
@@ -317,7 +291,7 @@ class Run(Generic[M]):
             self._timers = _CLOCKS.remember(self._timers, fact)
         if self.servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step))):
             self._removed = _IDS.remember(self._removed, ids)
-        self._note_requests(step)
+        self.requests.note_step(step, self.servers)
         for observer in self._observers.values():
             observer.notice(self, step)
         if self.is_judged:
@@ -326,38 +300,10 @@ class Run(Generic[M]):
             self.violated = self.judge.wrong_answer(step)
         return step
 
-    def _note_requests(self, step: MonitoredStep) -> None:
-        if isinstance(step.event, ReadRequest):
-            self.rounds_begun[step.node, step.event.id] = self._term_of_round(step)
-            self.unanswered |= {(step.node, step.event.id)}
-        elif isinstance(step.event, ClientRequest):
-            if (number := step.event.command[1:20]).isdecimal():
-                self.last_command = max(self.last_command, int(number))
-        elif isinstance(step.event, (ChangeRequest, TransferRequest)) and step.after != step.before:
-            self.accepted |= {type(step.event)}
-        if not self.unanswered:
-            return
-        if isinstance(step.event, Restart):
-            self.unanswered = {each for each in self.unanswered if each[0] != step.node}
-        for each in step.outputs:
-            if isinstance(each, (ReadReady, ReadLost)):
-                self.unanswered -= {(step.node, each.id)}
-
-    def _term_of_round(self, step: MonitoredStep) -> Term | None:
-        earlier = self.servers.reads(step.before).round
-        sent = (each.message for each in step.outputs if isinstance(each, Send))
-        return next(
-            (it.term for it in sent if isinstance(it, LeaderRequest) and it.round > earlier), None
-        )
-
     def _sending(self, message: M) -> Sending[M]:
         link, arrival = (message.source, message.destination), self.servers.arrival(message)
         sending = Sending(message, arrival, link, len(self.moves) - 1)
-        if isinstance(arrival, Receive):
-            if isinstance(arrival.message, InstallSnapshot):
-                self.snapshots[link] = sending
-        elif not isinstance(self.snapshots.get(link, sending).arrival, Receive):
-            self.snapshots[link] = sending
+        self.requests.note_sending(sending)
         return sending
 
     def _is_writing(self, node: NodeId) -> bool:

@@ -134,7 +134,7 @@ def waiting_reads(size):
     yield sized
     sized.cause(1, ReadRequest(0))
     sized.exchange()
-    assert len(sized.run.unanswered) == size
+    assert len(sized.run.requests.unanswered) == size
 
 
 def forwarded_reads(size):

@@ -337,7 +337,7 @@ class Environment(Generic[M]):
         """Hold these messages back; on links that keep the order, lose them if that is allowed."""
         for sending in sendings:
             if self.run.network != "fifo":
-                self.run.hold_back(sending)
+                self.run.links.hold_back(sending)
             elif self.run.servers.setup.loss:
                 yield RunMove(sending.link[1], None, sending, is_loss=True)
 
@@ -388,7 +388,7 @@ class Environment(Generic[M]):
     def _heal(self) -> None:
         self._cut, self._failed_elections = frozenset(), 0
         if self._chance.random() < 0.25:
-            self.run.release(self._chance.choice((2, 6, 12)))
+            self.run.links.release(self._chance.choice((2, 6, 12)))
         leader = self._leader()
         if leader is not None and HeartbeatTimeout in self.run.servers.events:
             self._aimed = leader, "heartbeat"

@@ -52,7 +52,7 @@ class ChangeGoals:
 
     def __init__(self, run: Run[Any]) -> None:
         self._run = run
-        self._has_accepted = ChangeRequest in run.accepted
+        self._has_accepted = ChangeRequest in run.requests.accepted
         self._first = last_members(run.servers.initial[0].log)
         self.asked = AskedChanges()
 

@@ -165,7 +165,7 @@ class Goals(Generic[M]):
             yield Lack(f"{name} does not commit entry {state.commit_index + 1}")
         yield from self._lagging(leader)
         # etcd drops its own proposal during a transfer, and tries again at the next entry.
-        if is_core or TransferRequest not in self._run.accepted:
+        if is_core or TransferRequest not in self._run.requests.accepted:
             yield from self._joint(leader)
 
     def _lagging(self, leader: NodeId) -> Iterator[Lack]:
@@ -205,7 +205,7 @@ class Goals(Generic[M]):
     def _transfers(self, leader: NodeId) -> Iterator[Lack]:
         """A core that has accepted a transfer before must complete another. A library may refuse
         it for reasons that its adapter does not show."""
-        if self._run.servers.is_transparent and TransferRequest in self._run.accepted:
+        if self._run.servers.is_transparent and TransferRequest in self._run.requests.accepted:
             for target in sorted(self.members(leader).voters & self.up - {leader}):
                 yield _no_transfer(leader, target)
 
@@ -253,7 +253,7 @@ class Goals(Generic[M]):
     def _held_up(self, leader: NodeId, node: NodeId) -> str | None:
         """Libraries leave two things to their callers: to report that a snapshot has failed, and
         to take one that names a new member."""
-        state, sending = self._state(leader), self._run.snapshots.get((leader, node))
+        state, sending = self._state(leader), self._run.requests.snapshots.get((leader, node))
         log = self._state(node).log
         if sending is None or log.term_at(state.log.last_index) == state.log.last_term:
             return None

@@ -31,7 +31,7 @@ class Patience:
         self._run, states = run, run.states
         self._last_term = max(each.current_term for each in states)
         self._last_index = max(each.log.last_index for each in states)
-        self._reads = len(run.unanswered)
+        self._reads = len(run.requests.unanswered)
         terms = self._last_term - min(each.current_term for each in states)
         longest = max(len(each.log.entries) for each in states)
         queued = self._reads + len(run.pending) + sum(map(self._queued_at, states))
@@ -63,7 +63,7 @@ class Patience:
         yield "term", node, min(state.current_term, self._last_term)
         yield "stored", node, min(state.log.last_index, last)
         yield "committed", node, min(state.commit_index, last)
-        yield "reads", min(len(self._run.unanswered), self._reads)
+        yield "reads", min(len(self._run.requests.unanswered), self._reads)
         if applied := [each.index for each in step.outputs if isinstance(each, Apply)]:
             yield "applied", node, min(applied[-1], last)
         if sending is None:

@@ -74,9 +74,9 @@ class ReadGoals:
 
     def _unanswered(self, members: set[NodeId], up: frozenset[NodeId]) -> Iterator[Lack]:
         run = self._run
-        for node in sorted(up.intersection(each for each, _ in run.unanswered)):
+        for node in sorted(up.intersection(each for each, _ in run.requests.unanswered)):
             pending = run.servers.reads(run.states[node - 1]).pending
-            for read in sorted(read for each, read in run.unanswered if each == node):
+            for read in sorted(read for each, read in run.requests.unanswered if each == node):
                 if read not in pending:
                     yield Lack(f"S{node} has dropped read {read} without an answer or a refusal")
                 elif node in members:
@@ -87,5 +87,5 @@ class ReadGoals:
         which it has begun a round in its term, as long as it has voters to ask."""
         run, state = self._run, self._run.states[leader - 1]
         for read in sorted(run.servers.reads(state).pending):
-            if run.rounds_begun.get((leader, read)) == state.current_term:
+            if run.requests.rounds_begun.get((leader, read)) == state.current_term:
                 yield Lack(f"S{leader} does not end read {read}")
