@@ -92,11 +92,9 @@ def _later_starts(run: Run[M], age: ClusterAge) -> Iterator[tuple[ClusterAge, Co
     events = [each.event for each in moves_before_healing(run)]
     timeouts = [at for at, each in enumerate(events) if isinstance(each, ElectionTimeout)]
     requests = [at for at, each in enumerate(events) if isinstance(each, ClientRequest)]
-    by_server = [[at for at in timeouts if run.moves[at].node == node] for node in run.nodes]
     for gain in reversed(range(1, distance(age.term))):
         later = replace(age, term=age.term + gain)
-        yield later, timeouts[:gain]
-        yield later, [at for own in by_server for at in own[:gain]]
+        yield from ((later, timeouts[at : at + gain]) for at in range(len(timeouts) - gain + 1))
         yield from ((later, range(end)) for end in (*timeouts[gain : gain + 3], 0))
     for gain in reversed(range(1, distance(age.index))):
         later = replace(age, index=age.index + gain)

@@ -16,6 +16,8 @@ from model_check.drive.run import Run
 from model_check.drive.shorten import shortened
 from model_check.drive.stabilize import stabilizing, take_moves
 from model_check.explorer.address import RunAddress, cluster_of, parse_address
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.schedules import on_core
 from model_check.kernel.counterexample import replay
 from model_check.ladder.core import CoreSubject
 from model_check.oracle.adapter.old_start import AgeRefused
@@ -181,6 +183,13 @@ def test_only_a_refused_age_is_passed_over_without_doubt(mistake, is_in_doubt):
         assert (servers.process.failed_start is not None) == is_in_doubt
         run = after(servers.aged(ClusterAge(term=254)), TIMEOUT)
     assert (run.violated, run.states[2].current_term) == (None, 255)
+
+
+def test_the_explorer_opens_an_old_schedule():
+    schedule = parse_text_schedule(f"age term {HIGH.term} index {HIGH.index}\ntimeout 1\nsettle")
+    cluster, actions = on_core(schedule, None)
+    address = ExplorerPages().address_of(cluster, actions)
+    assert (address.cluster.setup().age, len(address.run)) == (HIGH, 9)
 
 
 @pytest.mark.parametrize("line", ["age 5", "age term 0", "age index 5", f"age term {2**53}"])
