@@ -142,8 +142,8 @@ class ScriptedEnvironment(Environment[M]):
                 return () if leader == node else run.moves_for(leader, TransferRequest(node))
             case "elect":
                 return self._elect_by(node)
-            case "sync" | "spread":
-                return self._replicate(node, is_acknowledged=verb == "sync")
+            case "spread" | "commit" | "sync":
+                return self._replicate(node, verb)
             case "pause" | "resume":
                 self._slow = node if verb == "pause" else 0
                 return ()
@@ -214,24 +214,24 @@ class ScriptedEnvironment(Environment[M]):
                 sides = {"quorum": [first, *helpers], "minority": [first, *helpers[:-1]]}
                 self._split({**sides, "isolate": [node], "connect": []}[verb])
 
-    def _replicate(self, leader: NodeId, *, is_acknowledged: bool) -> ScriptMoves[M]:
-        """Heartbeats, until the servers in reach have the leader's log and commit index; or until
-        the helper has its log, and has not said so."""
-        states = self.run.states
-        nodes = self._reached_by(leader) if is_acknowledged else [self._server("helper")]
+    def _replicate(self, leader: NodeId, goal: str) -> ScriptMoves[M]:
+        """Heartbeats, until the helper has the leader's log (*spread*), the leader has committed
+        it (*commit*), or all servers in reach have (*sync*)."""
+        states, helper = self.run.states, self._server("helper")
+        nodes = {"spread": [helper], "commit": [leader], "sync": self._reached_by(leader)}[goal]
 
-        def is_level() -> bool:
+        def is_reached() -> bool:
             own = states[leader - 1].log
             return all(
                 (each.log.last_index, each.log.last_term) == (own.last_index, own.last_term)
-                and (not is_acknowledged or each.commit_index == own.last_index)
+                and (goal == "spread" or each.commit_index == own.last_index)
                 for each in (states[node - 1] for node in nodes)
             )
 
         for _ in range(2):
             yield from self.run.moves_for(leader, HeartbeatTimeout())
-            yield from self.exchange(until=None if is_acknowledged else is_level)
-            if is_level():
+            yield from self.exchange(until=is_reached)
+            if is_reached():
                 return
 
     def _deliver_held(self, sender: NodeId, which: str) -> ScriptMoves[M]:
