@@ -7,7 +7,7 @@ can violate it. Those of an extension are in its folder of `spec.extensions`.
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Collection, Container
 from itertools import chain
 from operator import attrgetter
 from typing import TypeAlias
@@ -215,6 +215,16 @@ def milestones_of(features: Container[str]) -> tuple[RaftMilestone, ...]:
     if any(name in features for name in MEMBERSHIP):
         added += [(each,) for name, each in membership.WITH_CHANGES.items() if name in features]
     return tuple(dict.fromkeys(chain(MILESTONES, *added)))
+
+
+def reachable_milestones(features: Collection[str], *, has_disk: bool) -> tuple[RaftMilestone, ...]:
+    """The milestones of a Raft with ``features``, and perhaps an asynchronous disk."""
+    of_learners = () if MEMBERSHIP.isdisjoint(features) else (membership.LEARNER_PROMOTED,)
+    return (
+        milestones_of(features)
+        + of_learners
+        + ((OUTSTANDING_WRITE, LOST_WRITE) if has_disk else ())
+    )
 
 
 DESCRIPTIONS = {

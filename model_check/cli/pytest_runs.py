@@ -37,7 +37,7 @@ from model_check.oracle.play.plan import DEFAULT_KINDS, PlannedRun, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.setup import foreign_milestones, judged_vacuously, with_features
+from model_check.oracle.setup import judged_vacuously, with_features
 from model_check.oracle.vectors.reading import NoSuite, read_traces
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.campaign import coverage_rows
@@ -54,6 +54,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
 from raft_ref.files.errors import InputError
+from spec.milestones import reachable_milestones
 from spec.monitor.fallbacks import FallbackChoice, fallbacks_for
 from spec.monitor.profiles import PAPER, ProfileError, profile_named
 
@@ -268,7 +269,7 @@ def summary_of(asked: SummaryRequest) -> Summary:
     space = Setup(bounds=with_features(Bounds(), asked.features), rules=True)
     vacuous = judged_vacuously(space, hidden, coverage.reached)
     reached = reached_rows(
-        coverage.reached, foreign_milestones(asked.features, has_disk="disk" not in hidden)
+        coverage.reached, reachable_milestones(asked.features, has_disk="disk" not in hidden)
     )
     known = read_baseline(Path(asked.baseline)) if asked.baseline else ()
     return Summary(

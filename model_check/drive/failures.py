@@ -12,6 +12,7 @@ RESTART, HANG = 50, 4_000
 """A process that has ended, and one that has hung, count as so many steps."""
 MOST_WASTE = 10_000
 """A rung is given up once its failures count as so many steps."""
+NO_ANSWER = "no answer in"
 TOO_MANY = "servers that hung, or ended their process, too often"
 
 
@@ -23,3 +24,8 @@ def is_failure(label: str) -> bool:
 def is_known(label: str, known: Collection[str]) -> bool:
     """Whether a finding with this label need not be reported after the ``known`` ones."""
     return label in known or (is_failure(label) and sum(map(is_failure, known)) >= MOST_KINDS)
+
+
+def has_hung(label: str) -> bool:
+    """Whether a label is that of a server that did not answer in time."""
+    return label.startswith(f"{TOTALITY}: {NO_ANSWER}")

@@ -19,7 +19,6 @@ from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
-from model_check.oracle.setup import foreign_milestones
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.fallbacks import is_cleared
@@ -30,7 +29,7 @@ from model_check.raft.system import AnyDiskAction
 from raft_ref import Message, disk
 from raft_ref.features import MEMBERSHIP, WAYS_TO_SEND, supported
 from spec.extensions.disk.evidence import disk_of
-from spec.milestones import RaftMilestone
+from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.profiles import ON_APPLY, PAPER, PROFILES, VARIANT_FEATURES, Profile
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
@@ -104,7 +103,7 @@ class CoreSubject(Subject[CheckResult]):
     @property
     def milestones(self) -> Sequence[RaftMilestone]:
         """Those of its features."""
-        return foreign_milestones(self.features, has_disk=ASYNC_DISK in self.features)
+        return reachable_milestones(self.features, has_disk=ASYNC_DISK in self.features)
 
     @property
     def events(self) -> frozenset[type]:

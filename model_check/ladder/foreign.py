@@ -23,7 +23,7 @@ from model_check.ladder.foreign_results import played_result, rung_fault, rung_r
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.large import smaller
 from model_check.ladder.played import PlayedSurvey
-from model_check.ladder.rungs import Rung
+from model_check.ladder.rungs import PlayedRuns, Rung
 from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
 from model_check.oracle.adapter.declarations import REPEAT, SOLE_VOTER_WAITS, WIDE_LIMITS
@@ -42,13 +42,13 @@ from model_check.oracle.play.recalling import RecallingServers
 from model_check.oracle.self_test.checks import SelfTest, self_test
 from model_check.oracle.self_test.recording import RecordedStep
 from model_check.oracle.self_test.visibility import visibility
-from model_check.oracle.setup import ForeignSetup, foreign_milestones, unjudged, with_features
+from model_check.oracle.setup import ForeignSetup, unjudged, with_features
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.age import age_of
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from raft_ref import ClientRequest, ContactLost, Leader, NodeState
 from raft_ref.features import MEMBERSHIP
-from spec.milestones import RaftMilestone
+from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.profiles import Profile
 from spec.properties import PROPERTY_NAMES
 
@@ -81,7 +81,7 @@ class ForeignSubject(Subject[Finding]):
     @property
     def milestones(self) -> Sequence[RaftMilestone]:
         """Those of its features."""
-        return foreign_milestones(self.features, has_disk=self._has_disk)
+        return reachable_milestones(self.features, has_disk=self._has_disk)
 
     @property
     def events(self) -> frozenset[type]:
@@ -264,9 +264,15 @@ class ForeignSubject(Subject[Finding]):
         return replace(result, remark=remark, unjudged={**result.unjudged, **unobserved})
 
     def _play(
-        self, rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, goes_on: bool
+        self,
+        rung: Rung,
+        runs: PlayedRuns,
+        setup: ForeignSetup,
+        deadline: Deadline,
+        *,
+        goes_on: bool,
     ) -> RungResult[Finding]:
-        plan = replace(plan, workers=1, seed=plan.seed + self.seed)
+        plan = Plan(kinds=runs.kinds, walks=runs.walks, workers=1, seed=runs.seed + self.seed)
         if not goes_on:
             return played_result(rung, run_campaign(setup, plan, deadline=deadline))
         survey = partial(self._surveyed, rung, plan, setup, deadline)

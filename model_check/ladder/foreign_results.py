@@ -6,10 +6,10 @@ from dataclasses import replace
 
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import RungFault, RungResult
-from model_check.oracle.coverage import NO_COMMIT
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.learn.exploration import Conformance
 from model_check.oracle.play.campaign import Campaign
+from model_check.raft.vacuity import NO_COMMIT
 
 
 def played_result(rung: Rung, played: Campaign) -> RungResult[Finding]:

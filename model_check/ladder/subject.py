@@ -7,10 +7,10 @@ from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any, Generic, NamedTuple, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Self, TypeVar
 
 from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE
-from model_check.drive.baseline.signature import Baseline, Signature, covering
+from model_check.drive.baseline.signature import Baseline, RunSignatures, Signature, covering
 from model_check.drive.consequences.guides import ClusterShape
 from model_check.drive.cost import ANSWERS, SPOILS_ANSWERS, Cost, risks_no_data
 from model_check.drive.failures import is_known
@@ -23,8 +23,6 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.claims import FindingClaims
 from model_check.ladder.rungs import Rung, SubjectKind
-from model_check.oracle.foreign.signatures import RunSignatures
-from model_check.oracle.play.campaign import Campaign
 from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
@@ -34,6 +32,9 @@ from spec.monitor.checker import RuleChecker
 from spec.monitor.fallbacks import FALLBACKS, Accusation, Fallbacks, clearing
 from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.run import MonitoredStep, rule_violations
+
+if TYPE_CHECKING:
+    from model_check.oracle.play.campaign import Campaign
 
 F = TypeVar("F")
 """A finding, with its run."""

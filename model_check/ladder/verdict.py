@@ -16,11 +16,11 @@ from model_check.ladder.detection import Detection, detection
 from model_check.ladder.plan import cost, ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
-from model_check.oracle.adapter.declarations import EVENT_TYPES
-from model_check.oracle.coverage import NO_COMMIT, NO_LEADER
 from model_check.raft.bounds import ASYNC_DISK
+from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
 from raft_ref import Compact
 from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import FEATURES
 from spec.milestones import DESCRIPTIONS
 
@@ -198,7 +198,8 @@ class Climb(Generic[F]):
         effective = {kind for each in self.results if each.reach for kind in each.reach.effective}
         if "compaction" in self.reached:  # a server that compacts unasked may leave nothing to do
             effective.add(Compact)
-        for name, kind in {**EVENT_TYPES, "persist": WriteCompleted}.items():
+        kinds: dict[str, type] = {name: each.type for name, each in EVENT_KINDS.items()}
+        for name, kind in {**kinds, "persist": WriteCompleted}.items():
             if kind in self.subject.events - effective:
                 yield f"no {name} had any effect"
         for name, milestone in EFFECTS.items():

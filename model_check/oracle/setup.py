@@ -18,11 +18,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS, settings_for
 from model_check.raft.vacuity import unexercised
-from raft_ref.features import MEMBERSHIP
 from spec.describe import DISCARDED
-from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
-from spec.extensions.membership.milestones import LEARNER_PROMOTED
-from spec.milestones import RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
 from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
@@ -133,16 +129,6 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
         finding="" if violation is None else f"{violation.property}: {violation.explanation}",
         actions=tuple(moment.action for moment in run.moments[: stall.begins if stall else None]),
         heal=HealPart(without=tuple(sorted(stall.down))) if stall else None,
-    )
-
-
-def foreign_milestones(features: Collection[str], *, has_disk: bool) -> tuple[RaftMilestone, ...]:
-    """The milestones of an implementation, whose adapter may report an asynchronous disk."""
-    of_learners = () if MEMBERSHIP.isdisjoint(features) else (LEARNER_PROMOTED,)
-    return (
-        milestones_of(features)
-        + of_learners
-        + ((OUTSTANDING_WRITE, LOST_WRITE) if has_disk else ())
     )
 
 

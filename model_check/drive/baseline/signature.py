@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from itertools import chain
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from model_check.drive.baseline.conditions import (
     CHANGE,
@@ -20,6 +20,7 @@ from model_check.drive.baseline.conditions import (
     without_variations,
 )
 from model_check.kernel.monitor import TOTALITY
+from spec.monitor.run import RuleViolation
 
 ENOUGH = 12
 """A kind of step counts as a condition once violations with this many histories all had it."""
@@ -147,3 +148,11 @@ def without_numbers(text: str) -> str:
     'the index that S# has acknowledged in term #'
     """
     return re.sub(r"-?\d+", "#", text)
+
+
+class RunSignatures(NamedTuple):
+    """The signatures in the run of a finding."""
+
+    own: tuple[Signature, ...] = ()
+    """The finding is known if a baseline covers all of these."""
+    breaches: tuple[tuple[RuleViolation, Signature], ...] = ()

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from msgspec import UNSET, structs
 
+from model_check.drive.failures import NO_ANSWER
 from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS
 from model_check.oracle.adapter.observed import (
     Arrival,
@@ -21,7 +22,7 @@ from model_check.oracle.adapter.observed import (
     reported_outputs,
 )
 from model_check.oracle.adapter.old_start import AgeRefused, starts_at, wrong_start
-from model_check.oracle.adapter.process import NO_ANSWER, AdapterFailed, AdapterProcess, Unanswered
+from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Unanswered
 from model_check.oracle.adapter.replies import (
     AnyReply,
     ErrorReply,

@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import IO
 
+from model_check.drive.failures import NO_ANSWER
 from model_check.kernel.node import ExternalFailure
 from model_check.oracle.adapter.replies import AdapterReply, AnyReply, looks_like_reply
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
@@ -35,7 +36,6 @@ STDOUT_IS_FOR_REPLIES = (
     "output, to standard error"
 )
 
-NO_ANSWER = "no answer in"
 
 _CHUNK = 1 << 16
 _BRIEF_POLL = 20

@@ -13,7 +13,6 @@ import re
 from model_check.drive.failures import HANG, RESTART
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.cluster import StepFailed
-from model_check.oracle.adapter.process import NO_ANSWER
 from model_check.oracle.foreign.step import kind_of_failure
 
 WORDS = 12
@@ -24,11 +23,6 @@ def failure_label(description: str) -> str:
     """The first words of a failure, without directories and words that have digits."""
     words = re.findall(r"\b[^\W\d]+\b", _DIRECTORY.sub("", kind_of_failure(description)))
     return f"{TOTALITY}: {' '.join(words[:WORDS])}"
-
-
-def has_hung(label: str) -> bool:
-    """Whether a label is that of a server that did not answer in time."""
-    return label.startswith(f"{TOTALITY}: {NO_ANSWER}")
 
 
 def waste_of(failed: StepFailed) -> int:

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
-
 from model_check.drive.baseline.monitor import BaselineMonitor
-from model_check.drive.baseline.signature import Signature
+from model_check.drive.baseline.signature import RunSignatures, Signature
 from model_check.drive.consequences.causes import earlier_harm
 from model_check.drive.stall import Stall
 from model_check.kernel.monitor import TOTALITY, Violation
@@ -17,14 +15,6 @@ from model_check.oracle.foreign.step import in_core_terms
 from model_check.raft.monitored import step_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation, RunMonitor
-
-
-class RunSignatures(NamedTuple):
-    """The signatures in the run of a finding."""
-
-    own: tuple[Signature, ...] = ()
-    """The finding is known if a baseline covers all of these."""
-    breaches: tuple[tuple[RuleViolation, Signature], ...] = ()
 
 
 def signatures_at_end(monitor: BaselineMonitor, violation: Violation) -> list[Signature]:

@@ -42,7 +42,7 @@ from model_check.oracle.foreign.recheck import recheck
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.guided.process import SharedProcess
 from model_check.oracle.guided.shortcuts import Shortcuts
-from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
+from model_check.oracle.setup import ForeignSetup, judgeable
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.oracle.wire.parts import MOST
 from model_check.raft.age import ClusterAge
@@ -50,6 +50,7 @@ from raft_ref import NodeId, NodeState
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.milestones import reachable_milestones
 from spec.monitor.profiles import ProfileError
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
@@ -135,7 +136,7 @@ class AdapterServers(Servers[ForeignMessage]):
         self.checks = Checks(
             checker=checker,
             properties=judgeable(setup.space.run_properties, reader.hidden)[0],
-            milestones=foreign_milestones(setup.features, has_disk="disk" not in reader.hidden),
+            milestones=reachable_milestones(setup.features, has_disk="disk" not in reader.hidden),
             baseline=setup.baseline,
             monitor=MemoizedMonitor,
         )
