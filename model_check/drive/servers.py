@@ -110,8 +110,6 @@ class Servers(ABC, Generic[M]):
     """Whether a server that was removed must never be added again."""
     is_transparent = False
     """Whether its states show everything, and it leaves nothing to a caller, as with a core."""
-    largest_burst = 1 << 13
-    """The most requests in a row that it takes at a tolerable cost."""
 
     @property
     def waste(self) -> int:

@@ -80,12 +80,13 @@ class Survey(GuidedSearch[M]):
         self.witnesses: dict[str, Run[M]] = {}
         """By label, in the order of their discovery."""
         self._merits: dict[str, tuple[int, bool, int]] = {}
+        self._is_large = False
         self.is_given_up = False
         """Whether failures have wasted too much time."""
 
     def discoveries(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[list[str]]:
         """Take so many steps. After each run, gives the labels that it has added."""
-        count = 0
+        count, self._is_large = 0, bool(strata)
         for run in self._runs(steps, strata):
             self._note_end(run)
             if self._healer is not None and self._healer.finding is not None:
@@ -140,7 +141,9 @@ class Survey(GuidedSearch[M]):
 
     def _note(self, run: Run[M], earlier: frozenset[str]) -> None:
         label = run.label
-        self.reach.precursors.add(label, earlier)
+        # A healing phase checks no rule, and may be the first to deliver a burst.
+        if run.is_judged or not self._is_large:
+            self.reach.precursors.add(label, earlier)
         if is_known(label, self._servers.setup.ignored.union(self.witnesses.keys() - {label})):
             return
         is_old = run.servers.setup.age is not None
