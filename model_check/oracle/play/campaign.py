@@ -14,28 +14,21 @@ from contextlib import ExitStack, closing
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from model_check.kernel.deadline import REPLAY_GRACE, Deadline
-from model_check.kernel.explore import Budget
-from model_check.kernel.means import Means, explore_system
+from model_check.kernel.deadline import Deadline
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
-from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
+from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ForeignResult
-from model_check.oracle.foreign.servers import ForeignSystem
 from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.learn.escalation import FIRST_LOOK, escalation
-from model_check.oracle.learn.exploration import ForeignExploration
-from model_check.oracle.learn.learner import Learner
+from model_check.oracle.learn.escalation import escalation
 from model_check.oracle.play.plan import Job, Plan, ScheduleKind, jobs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.setup import (
     ConformanceVerdict,
     ForeignSetup,
-    foreign_checker,
-    judgeable,
     judged_vacuously,
     unjudged,
 )
@@ -122,7 +115,7 @@ def run_campaign(
                     pass
         except KeyboardInterrupt as interrupt:
             deadline.interrupted(interrupt)
-        findings = () if violating is None else _findings(setup, plan, player, violating, deadline)
+        findings = () if violating is None else _findings(setup, player, violating, deadline)
     return replace(
         campaign_of(setup, plan, player.reader, progress),
         findings=findings,
@@ -256,7 +249,6 @@ def player_for(setup: ForeignSetup, kind: type[AdapterServers] = AdapterServers)
 
 def _findings(
     setup: ForeignSetup,
-    plan: Plan,
     player: Player,
     violating: Finding,
     deadline: Deadline,
@@ -267,31 +259,8 @@ def _findings(
         finding = confirmed_finding(player, violating, deadline)
         if finding.violation.property not in RULES_BY_ID or not setup.escalates:
             return (finding,)
-        return (*_escalations(setup, plan, finding, deadline), finding)
+        harm = escalation(RULES_BY_ID[finding.label], finding.run, setup, deadline)
+        return (finding,) if harm is None else (harm, finding)
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)
         return () if finding is None else (finding,)
-
-
-def _escalations(
-    setup: ForeignSetup, plan: Plan, finding: Finding, deadline: Deadline
-) -> Iterator[Finding]:
-    """A run in which breaking the same rule violates a property, if a short search finds one."""
-    assert finding.breach is not None
-    deadline.check()
-    with Learner(setup.adapter, plan.workers, deadline=deadline) as learner:
-        hidden = learner.table.hidden
-        checker = foreign_checker(replace(setup.space, ignored=frozenset()), setup.profile, hidden)
-        properties, _ = judgeable(setup.space.chosen_properties, hidden)
-
-        def explore(system: ForeignSystem, max_states: int | None = None) -> ForeignExploration:
-            budget = Budget(max_states=max_states or FIRST_LOOK, deadline=deadline)
-            eager = setup.space.network == "replayable"
-            return explore_system(system, budget, Means(workers=plan.workers, eager=eager))
-
-        rule = finding.breach.rule
-        run = escalation(rule, learner, setup.space, properties, checker, explore, deadline)
-        if run is not None:
-            with deadline.finishing(REPLAY_GRACE):
-                learner.confirm(run, deadline.check)
-            yield Finding(run, first_rule_violation(run, checker))

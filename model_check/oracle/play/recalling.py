@@ -23,12 +23,12 @@ from raft_ref.event_kinds import EnvironmentEvent
 
 
 @dataclass(eq=False, slots=True)
-class _Past:
+class _EventTree:
     """The events at one server, and the steps that have followed them."""
 
     events: tuple[ForeignEvent, ...] = ()
-    steps: dict[ForeignEvent, tuple[_Past, Stepped[ForeignMessage], ForeignOutcome | None]] = field(
-        default_factory=dict
+    steps: dict[ForeignEvent, tuple[_EventTree, Stepped[ForeignMessage], ForeignOutcome | None]] = (
+        field(default_factory=dict)
     )
 
 
@@ -38,9 +38,9 @@ class RecallingServers(AdapterServers):
 
     def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
         super()._begin(reader, shortcuts=shortcuts)
-        self._starts = {node: _Past() for node in range(1, reader.servers + 1)}
+        self._starts = {node: _EventTree() for node in range(1, reader.servers + 1)}
         self._pasts = {**self._starts}
-        self._in_process: dict[NodeId, _Past] = {}
+        self._in_process: dict[NodeId, _EventTree] = {}
 
     def restore(
         self,
@@ -62,7 +62,7 @@ class RecallingServers(AdapterServers):
             if others.get(node) is not past:
                 self.process.resetting(self._age, partial(self._catch_up, node, state))
             stepped = super()._step(node, state, event)
-            known = past.steps[event] = _Past((*past.events, event)), stepped, self.outcome
+            known = past.steps[event] = _EventTree((*past.events, event)), stepped, self.outcome
             if stepped.failure is None:
                 self._in_process = others if cluster is self._cluster else {}
                 self._in_process[node] = known[0]
