@@ -26,7 +26,7 @@ from model_check.ladder.played import PlayedSurvey
 from model_check.ladder.rungs import PlayedRuns, Rung
 from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
-from model_check.oracle.adapter.declarations import REPEAT, SOLE_VOTER_WAITS, WIDE_LIMITS
+from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS, WIDE_LIMITS
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
@@ -244,7 +244,7 @@ class ForeignSubject(Subject[Finding]):
         usual, remark = self._setup_for(self.given.space.bounds, ignored), None
         is_wide = bool(rung.strata) and WIDE_LIMITS in self.init.provided
         setup, usual = setup.widened(is_wide), usual.widened(is_wide)
-        own = rung if REPEAT in self.init.provided else smaller(rung)
+        own = rung if WIDE_LIMITS in self.init.provided else smaller(rung)
         needs_two = self._has_disk and SOLE_VOTER_WAITS not in self.init.provided
         if needs_two and len(setup.adapter.initial_voters) == 1:
             setup = usual  # one voter alone may commit in memory

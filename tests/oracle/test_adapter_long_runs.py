@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
+from contextlib import closing
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from model_check.oracle.adapter.cluster import Adapter, StepFailed
+from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.adapter.declarations import BASIC_NAMES
-from model_check.oracle.adapter.observed import ObservedState, lost_reads, observed_state
+from model_check.oracle.adapter.observed import Arrival, ObservedState, lost_reads, observed_state
+from model_check.oracle.adapter.replies import RepeatOk
+from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.oracle.wire.number_sets import lowest_absent, numbers_in
-from raft_ref import ElectionTimeout, Entry, ReadLost, ReadReady, ReadRequest
+from raft_ref import ElectionTimeout, Entry, ReadLost, ReadReady, ReadRequest, Restart
 from tests.oracle.test_adapter_protocol import REPLY, STATE, VALIDATOR, decoded
 
 
@@ -73,3 +80,20 @@ def test_each_of_many_reads_is_accounted_for() -> None:
         lost_reads(before, ElectionTimeout(), after, [])
     with pytest.raises(AdapterProtocolError, match="read 5 "):
         lost_reads(before, ElectionTimeout(), before, [ReadReady(5, 0)])
+
+
+def test_a_long_history_is_repeated_and_a_known_step_is_still_taken() -> None:
+    adapter = Adapter(command=COMMAND, servers=2, step_timeout=60)
+    with closing(adapter.start()) as cluster:
+        history = [(1, ElectionTimeout()), *[(1, Restart())] * 255, (1, ElectionTimeout())]
+        last = cluster.repeat(2, history)
+        assert isinstance(last[1], RepeatOk)
+        assert [each.state.current_term for each in last.values()] == [2, 0]
+
+        reader = StepReader.of(adapter, cluster)
+        steps = [reader.taken(cluster, 2, reader.initial[1], ElectionTimeout()) for _ in range(2)]
+        assert [outcome.state.current_term for outcome, _ in steps] == [1, 2]
+
+        with pytest.raises(StepFailed) as failed:
+            cluster.repeat(2, [(1, Arrival(ForeignMessage(2, 1, "k", "{}", "no payload")))])
+        assert "failed on an event of its history" in str(failed.value.as_adapters_fault())

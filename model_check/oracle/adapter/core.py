@@ -110,7 +110,7 @@ class _Servers:
         self._node = with_disks(core, Replayable[Message]())
         self._configs = {node: bounds.config(node) for node in range(1, count + 1)}
         reports = {"applied", "redirect", "answers", "in_contact", "transferee", INITIAL_SNAPSHOT}
-        reports |= {*all_events_of(bounds.features)}
+        reports |= {REPEAT, *all_events_of(bounds.features)}
         reports |= {"disk"} if bounds.disk == "async" else set()
         reports |= {"members"} if bounds.membership != "none" else set()
         declared = {*mutant.declares} if mutant else set()
