@@ -126,7 +126,10 @@ class _Shortener(Generic[M]):
         shortening, retaking = self._shortening, self._retaking
         self._laps()
         self._irrelevant_moves()
-        if self._is_large:  # the moves after a burst are the cheap ones
+        if self._is_large:
+            # Few attempts are left. A fallback may need the members to be fixed, which is tried
+            # first; and the moves after a burst are the cheap ones.
+            shortening.accept(retaking.with_a_feature_less(self._run))
             self._pieces(1)
             self._laps()
         self._elections()

@@ -137,6 +137,7 @@ class CoreSubject(Subject[CheckResult]):
                 each.weakened.issuperset(fault.names)
                 and {*each.departures} <= {*self.fallbacks}
                 and not each.covers(features)
+                and is_cleared(fault.finding, replace(each, membership=None))
                 for each in PROFILES.values()
             ):
                 why = f"no time to find out whether a departure from {fault.names[0]} is harmless"

@@ -5,14 +5,15 @@ from random import Random
 
 import pytest
 
+from model_check.drive import shorten
 from model_check.drive.choosers import loads
 from model_check.drive.choosers.sizes import draw_size
 from model_check.drive.core import CoreServers, Swarm
 from model_check.drive.guided.large import Stratum
 from model_check.drive.guided.search import GuidedSearch
-from model_check.drive.shorten import shortened
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
+from model_check.kernel.deadline import Deadline
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.plan import ladder
@@ -80,7 +81,7 @@ def test_a_burst_is_bisected_and_shown_as_one_move(monkeypatch):
     merge = replication.merge
     monkeypatch.setattr(replication, "merge", lambda log, at, new: merge(log, at, new[:24]))
     found, _ = searched(loads.ENTRIES, 70, 200)
-    finding = CoreSubject().confirmed(shortened(found)).finding
+    finding = CoreSubject().confirmed(shorten.shortened(found)).finding
     run = finding.counterexample
     assert [each.move.place for each in rows_of(run)] == ["1", "2", "3", "4-28", "29"]
     assert any("gets 25 commands (v2 to v26)" in each.text for each in story(run, None, {}))
@@ -95,6 +96,16 @@ def test_a_burst_is_bisected_and_shown_as_one_move(monkeypatch):
         scope["test_ack_confirmed"]()
     monkeypatch.undo()
     scope["test_ack_confirmed"]()
+
+
+def test_a_finding_stands_if_it_is_too_large_to_be_shortened(monkeypatch):
+    merge = replication.merge
+    monkeypatch.setattr(replication, "merge", lambda log, at, new: merge(log, at, new[:100]))
+    monkeypatch.setattr(shorten, "LARGE", 0)
+    monkeypatch.setattr(shorten, "FOR_LARGE", 0)
+    rung = next(each for each in ladder("core", "quick", ALL_FEATURES) if each.strata)
+    (fault,) = CoreSubject().run(rung, frozenset(), Deadline()).faults
+    assert (fault.names, fault.is_shortened) == (("ACK-CONFIRMED",), False)
 
 
 def test_a_lap_of_several_actions_is_shown_once():
