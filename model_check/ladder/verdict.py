@@ -19,7 +19,6 @@ from model_check.ladder.subject import F, RungFault, RungResult, Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
 from raft_ref import Compact
-from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import FEATURES
 from spec.milestones import DESCRIPTIONS
@@ -198,9 +197,8 @@ class Climb(Generic[F]):
         effective = {kind for each in self.results if each.reach for kind in each.reach.effective}
         if "compaction" in self.reached:  # a server that compacts unasked may leave nothing to do
             effective.add(Compact)
-        kinds: dict[str, type] = {name: each.type for name, each in EVENT_KINDS.items()}
-        for name, kind in {**kinds, "persist": WriteCompleted}.items():
-            if kind in self.subject.events - effective:
+        for name, kind in EVENT_KINDS.items():
+            if kind.type in self.subject.events - effective:
                 yield f"no {name} had any effect"
         for name, milestone in EFFECTS.items():
             if name in self.subject.promised and milestone not in self.reached:

@@ -14,13 +14,13 @@ from model_check.proof.core.replay import MonitoredServerRun, RuleBreach
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
 from raft_ref import LeaseExpired, Message, NodeId, NodeState, Receive
-from raft_ref.disk import ServerEvent, WriteCompleted
+from raft_ref.disk import ServerEvent
 from raft_ref.event_kinds import EVENT_KINDS
 from spec.extensions.disk.evidence import ReportedState
 from spec.monitor.run import MonitoredStep
 from spec.property_forms import Step
 
-_EVENTS = frozenset[type]({WriteCompleted, *(each.type for each in EVENT_KINDS.values())})
+_EVENTS = frozenset[type](each.type for each in EVENT_KINDS.values())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
