@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import islice
 
 import pytest
 
 from model_check.drive.core import CoreServers, Swarm
 from model_check.drive.healing import patience
 from model_check.drive.healing.phase import STILL_CATCHING_UP, heal
+from model_check.drive.stabilize import deliveries
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from raft_ref import ElectionTimeout
@@ -35,6 +37,16 @@ def test_a_new_leader_may_go_back_and_forward_by_single_entries(mutant):
     healing = heal(behind(70, mutant, (2, ElectionTimeout(), (1, 2))))
     assert (healing.run.violated, healing.undecided) == (None, None)
     assert healing.run.states[2].commit_index > 70
+
+
+def test_a_rejected_request_is_headway_only_at_a_new_index():
+    run = behind(9, None, (2, ElectionTimeout(), (1, 2)))
+    waiting, headway = patience.Patience(run), []
+    for move in islice(deliveries(run, (2, 3)), 12):
+        step = run.take(move)
+        if move.node == 3:
+            headway.append([waiting.is_headway(step, move.sending) for _ in range(2)])
+    assert (run.states[2].log.last_index, headway) == (0, [[True, False]] * 6)
 
 
 def test_the_cost_of_a_stall_does_not_grow_with_the_log():
