@@ -148,7 +148,7 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
     recording = FindingRecord(
         name,
         setup.profile.name,
-        sorted(hidden),
+        sorted(hidden - {"answers"}),  # the explorer does not check them
         msgspec.Raw(write_schedule(schedule_of(setup, run)).strip()),
         [recorded(ForeignStep(state)) for state in run.initial],
         [

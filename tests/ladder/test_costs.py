@@ -202,7 +202,8 @@ def test_workers_take_over_the_fruitless_searches_and_change_no_cost(steps, monk
     monkeypatch.syspath_prepend(tmp_path)
     rung = replace(rung_named("core", "random-1"), steps=400)
     found, pool = climb(CoreSubject(core="two_faults:step"), [rung], Deadline()), AtOnce()
-    last = sorted(found.faults, key=lambda each: "TERM-ADOPT" in each.names)
+    of_rules = (each for each in found.faults if each.names[0].isupper())  # these need a search
+    last = sorted(of_rules, key=lambda each: "TERM-ADOPT" in each.names)
     found = replace(found, results=(replace(found.results[0], faults=tuple(last)),))
     alone = with_costs(found, Deadline()).costs
     assert with_costs(found, Deadline(), workers=Workers(pool, 2)).costs == alone
