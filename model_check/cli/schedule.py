@@ -26,7 +26,7 @@ from model_check.oracle.adapter.schedule import Schedule, parse_schedule
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.saved import at_last_breach, up_to_finding
-from model_check.oracle.guided.replay import replay_healed_schedule
+from model_check.oracle.schedules.healing import replay_healed_schedule
 from model_check.oracle.schedules.interpreter import PlayedSchedule, play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule

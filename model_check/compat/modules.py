@@ -445,7 +445,10 @@ MOVED: dict[str, Homes] = {
         "model_check.drive.configurations: last_members is_requestable change_towards"
     ),
     "model_check.oracle.guided.situations": "model_check.drive.situations",
-    "model_check.oracle.guided.replay": "model_check.drive.healing.replay: replay_healed",
+    "model_check.oracle.guided.replay": (
+        "model_check.oracle.schedules.healing",
+        "model_check.drive.healing.replay: replay_healed",
+    ),
     "model_check.oracle.foreign.failures": (
         "model_check.drive.failures: MOST_KINDS MOST_WASTE TOO_MANY is_failure is_known"
     ),

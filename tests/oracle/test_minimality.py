@@ -18,9 +18,9 @@ from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.shortening import in_sweeps, omitting, shorten
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
-from model_check.oracle.guided.replay import replay_healed_schedule
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.shortening import confirmed_finding
+from model_check.oracle.schedules.healing import replay_healed_schedule
 from model_check.oracle.setup import schedule_of
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref import ContactLost, ElectionTimeout, LeaseExpired, Restart

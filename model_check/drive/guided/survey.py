@@ -72,7 +72,7 @@ class Survey(GuidedSearch[M]):
     """Keeps a witness of each violation that ``servers`` do not ignore. Until the first violation,
     its runs are those of a `GuidedSearch` that heals."""
 
-    monitor = RunMonitor
+    monitor: type[RunMonitor] = RunMonitor
     """Too few steps of random runs recur for one that remembers its verdicts."""
 
     def __init__(self, servers: Servers[M], seed: str, before_each: Callable[[], None]) -> None:

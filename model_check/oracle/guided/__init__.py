@@ -1,4 +1,4 @@
 """The servers behind an `adapter`, for the runs of `model_check.drive`.
 
-`shortcuts` return them to an earlier state, and `replay` repeats a run with a healing phase.
+`shortcuts` return them to an earlier state.
 """

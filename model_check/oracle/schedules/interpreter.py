@@ -20,10 +20,10 @@ from model_check.oracle.describe import describe_message
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.step import can_occur
-from model_check.oracle.guided.replay import foreign_healing
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.recording import RecordingDriver
 from model_check.oracle.play.translation import MOST_UNKNOWN
+from model_check.oracle.schedules.healing import foreign_healing
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
     APPLIES,
