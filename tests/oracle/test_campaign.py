@@ -107,7 +107,7 @@ def test_walks_are_the_same_for_the_same_seed() -> None:
     walks = random_runs("random", Bounds(), 2, seed=7)
     assert walks == random_runs("random", Bounds(), 3, seed=7)[:2]
     assert walks[1] != walks[0] != random_runs("random", Bounds(), 1, seed=8)[0]
-    assert [len(walk) for walk in walks] == [WalkChooser.phases] * 2
+    assert min(map(len, walks)) >= WalkChooser.phases
     assert {type(action) for walk in walks for action in walk} == {Occur, Deliver}
 
 

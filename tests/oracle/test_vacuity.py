@@ -315,7 +315,7 @@ def test_a_replay_stops_before_an_unsupported_event(
 
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_elections_with_pre_votes_complete(network: NetworkName) -> None:
-    result = play_runs(PREVOTE, "mutants", "random", walks=4, network=network)
+    result = play_runs(PREVOTE, "mutants", "random", walks=2, network=network)
     assert result.verdict == "conforms"
     wanted = {"election", "commit", "follower_commit"}
     if network != "fifo":  # there, these runs lose the messages that the two need

@@ -14,6 +14,8 @@ from raft_ref import ElectionTimeout, HeartbeatTimeout, Restart
 
 CHOICES = 4
 """The number of moves drawn at random; the one with the rarest situation is taken."""
+CONTESTED = 0.25
+"""The share of the timeouts that get a rival. With pre-votes, single steps hardly ever give one."""
 
 
 class WalkChooser(PartitionChooser[M]):
@@ -42,6 +44,9 @@ class WalkChooser(PartitionChooser[M]):
         if isinstance(move.event, ElectionTimeout):
             yield from self._end_contacts([it for it in self._nodes if chance.random() < 0.5])
         yield from [move] if move.event is None else self._cause(move.node, move.event)
+        if isinstance(move.event, ElectionTimeout) and chance.random() < CONTESTED:
+            yield from self._cause(chance.choice(self._nodes), ElectionTimeout())
+            yield from self._deliver(self._nodes, 4 * len(self._nodes))
 
     def _situation(self, move: RunMove[M]) -> Situation:
         state, event = self._state(move.node), move.sending.arrival if move.sending else move.event
