@@ -97,8 +97,8 @@ def smaller(rung: Rung) -> Rung:
 
 
 def _for_adapters(strata: Sequence[Stratum]) -> list[Stratum]:
-    """Their features cannot be turned off, and each exchange takes more steps. The large strata have
-    steps to spare."""
+    """Their features cannot be turned off, and each exchange takes more steps. The large strata
+    have steps to spare."""
     return [
         each._replace(steps=each.steps + min(MOST_ADDED, (each.steps - each.size) // 2))
         if each.size <= SMALLER_SIZE and each.load not in (loads.ENTRIES, loads.QUORUMS)

@@ -36,7 +36,7 @@ def searched(load, size, steps, servers=3, network="replayable", features=frozen
 
 
 def test_drawn_sizes_cover_each_magnitude_and_both_sides_of_round_ones():
-    chance = Random(0)
+    chance = Random(0)  # noqa: S311
     sizes = [draw_size(chance, 2_100) for _ in range(1_000)]
     assert {7, 8, 9, 63, 64, 65, 999, 1_000, 1_001, 2_049} <= {*sizes} <= {*range(7, 2_101)}
     assert 400 < sum(each < 130 for each in sizes) < 700
