@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Container
 
-from spec.properties.answers import ClientAnswers
 from spec.properties.auxiliary import (
     ClientRedirection,
     CommitStability,
@@ -34,9 +33,7 @@ __all__ = [
     "FIGURE_3",
     "PROPERTIES",
     "PROPERTY_NAMES",
-    "RUN_PROPERTIES",
     "WITHOUT_REDIRECTS",
-    "ClientAnswers",
     "ClientRedirection",
     "CommitStability",
     "ElectionSafety",
@@ -74,10 +71,7 @@ _OF_FEATURES: dict[Property, tuple[str, ...]] = {
     LinearizableReads(): ("read_index", "lease_reads"),
 }
 
-RUN_PROPERTIES: tuple[Property, ...] = (ClientAnswers(),)
-"""The properties that only single runs check: their memory would make a state space infinite."""
-
-ALL_PROPERTIES = (*PROPERTIES, *_OF_FEATURES, *RUN_PROPERTIES)
+ALL_PROPERTIES = (*PROPERTIES, *_OF_FEATURES)
 
 
 def properties_of(features: Container[str]) -> tuple[Property, ...]:
@@ -90,7 +84,7 @@ def properties_of(features: Container[str]) -> tuple[Property, ...]:
 
 PROPERTY_NAMES = tuple(item.name for item in ALL_PROPERTIES)
 WITHOUT_REDIRECTS = tuple(
-    item.name for item in ALL_PROPERTIES if not isinstance(item, ClientRedirection | ClientAnswers)
+    item.name for item in ALL_PROPERTIES if not isinstance(item, ClientRedirection)
 )
 """The properties that do not depend on how a non-leader answers a client."""
 FIGURE_3 = PROPERTY_NAMES[:5]

@@ -163,12 +163,13 @@ class ClientRedirection(HistoryProperty[NodeState, Event, Output, Redirections, 
     def fact(self, step: RaftStep) -> Redirections | None:
         term = step.after.current_term
         led = {(term, step.node)} if becomes_leader(step.before, step.after) else ()
-        named = [
+        named = (
             (term, output.leader)
             for output in step.outputs
             if isinstance(output, NotLeader) and output.leader is not None
-        ]
-        return Redirections(frozenset(led), frozenset(named)) if led or named else None
+        )
+        fact = Redirections(frozenset(led), frozenset(named))
+        return None if fact == Redirections() else fact
 
     def remember(self, memory: Redirections, fact: Redirections) -> Redirections:
         led = memory.led | fact.led

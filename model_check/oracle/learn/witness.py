@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TypeAlias, cast
+from typing import Protocol, cast
 
 from model_check.kernel.counterexample import replay, replayed
 from model_check.kernel.deadline import Deadline
@@ -27,8 +26,14 @@ from spec.monitor.checker import RuleChecker
 from spec.properties import RaftStep
 from spec.property_forms import StepProperty
 
-Explore: TypeAlias = Callable[[ForeignSystem], Exploration[ForeignEvent, ForeignMessage]]
-"""Explores a system within the budget of the check."""
+
+class Explore(Protocol):
+    """Explores a system within the budget of the check."""
+
+    def __call__(
+        self, system: ForeignSystem, max_states: int | None = None
+    ) -> Exploration[ForeignEvent, ForeignMessage]:
+        """Explore ``system``, at most ``max_states`` of its states if that is given."""
 
 
 @dataclass(frozen=True)

@@ -17,12 +17,10 @@ use fingerprint::{digest, Activity, History, Visible};
 use host::SharedHost;
 use messages::{Payload, Request};
 use openraft::ServerState;
-use protocol::{
-    About, Disk, Effects, Event, Id, Init, PendingWrite, Position, Role, Server, State,
-};
+use protocol::{About, Disk, Effects, Event, Id, Init, PendingWrite, Role, Server, State};
 use runtime::Executor;
 use settings::Settings;
-use std::{io, mem, sync::Arc};
+use std::{io, mem, rc::Rc, sync::Arc};
 use types::{index, members, Raft, RaftState};
 
 fn main() -> io::Result<()> {
@@ -42,15 +40,15 @@ struct Node {
 }
 
 impl Server for Node {
-    type Settings = Settings;
+    type Settings = Rc<Settings>;
 
-    fn configure(init: &mut Init) -> Result<(About, Settings), String> {
+    fn configure(init: &mut Init) -> Result<(About, Rc<Settings>), String> {
         let settings = Settings::read(init)?;
-        Ok((settings.about(), settings))
+        Ok((settings.about(), Rc::new(settings)))
     }
 
-    fn new(id: Id, settings: &Settings, snapshot: Position) -> Self {
-        let mut node = Self::start(SharedHost::new(id, settings.clone(), snapshot));
+    fn new(id: Id, settings: &Rc<Settings>) -> Self {
+        let mut node = Self::start(SharedHost::new(id, settings.clone()));
         node.finish_event();
         node
     }
@@ -206,8 +204,7 @@ impl Node {
         host.complete_fast_writes();
         let messages = mem::take(&mut host.disk.released);
         let core = (self.core_digest, self.refuses_votes(), self.matching());
-        let clients = (host.writers, &host.reads.pending, host.reads.round);
-        let server = digest((core, host.disk.digest(), clients));
+        let server = digest((core, host.disk.digest(), &host.reads.pending, host.reads.round));
         self.visible = Visible { server, calls: host.calls.digest() };
         Effects { messages, ..mem::take(&mut host.effects) }
     }

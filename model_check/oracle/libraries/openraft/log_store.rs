@@ -13,7 +13,7 @@ impl RaftLogReader<Types> for SharedHost {
         &mut self,
         range: R,
     ) -> StorageResult<Vec<Entry>> {
-        Ok(self.get().disk.cached.log.range(range).map(|(_, entry)| Entry::clone(entry)).collect())
+        Ok(self.get().disk.cached.log.range(range).map(|(_, entry)| entry.clone()).collect())
     }
 }
 
@@ -26,7 +26,8 @@ impl RaftLogStorage<Types> for SharedHost {
 
     async fn get_log_state(&mut self) -> StorageResult<LogState<Types>> {
         let stored = &self.get().disk.cached;
-        Ok(LogState { last_purged_log_id: stored.purged, last_log_id: stored.last_log_id() })
+        let last_log_id = stored.log.values().last().map(|entry| entry.log_id).or(stored.purged);
+        Ok(LogState { last_purged_log_id: stored.purged, last_log_id })
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> StorageResult {
@@ -58,9 +59,7 @@ impl RaftLogStorage<Types> for SharedHost {
         I: IntoIterator<Item = Entry>,
     {
         let host = self.clone();
-        for entry in entries {
-            host.get().disk.cached.append(entry);
-        }
+        host.get().disk.cached.log.extend(entries.into_iter().map(|it| (it.log_id.index, it)));
         drop(SteppedRuntime::spawn(async move {
             idle().await;
             host.get().flush();
@@ -84,7 +83,7 @@ impl RaftLogStorage<Types> for SharedHost {
             let in_snapshots = snapshots
                 .filter(|meta| meta.last_log_id == Some(upto))
                 .map(|meta| meta.last_membership.membership());
-            let in_log = purged.values().filter_map(|entry| entry.get_membership());
+            let in_log = purged.values().filter_map(Entry::get_membership);
             if let Some(latest) = in_log.chain(in_snapshots).next_back() {
                 stored.base_members = members(latest);
             }

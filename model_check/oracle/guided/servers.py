@@ -1,0 +1,115 @@
+"""The servers on which runs are taken, whatever implements them."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from random import Random
+from typing import Generic, NamedTuple, TypeVar
+
+from model_check.kernel.actions import Action
+from model_check.oracle.adapter.states import ReadProgress
+from model_check.oracle.baseline.signature import Baseline
+from model_check.oracle.wire.messages import ForeignMessage
+from model_check.raft.check import Setup
+from raft_ref import Message, NodeId, NodeState
+from raft_ref.event_kinds import EnvironmentEvent
+from spec.milestones import RaftMilestone
+from spec.monitor.checker import RuleChecker
+from spec.monitor.run import MonitoredStep, RunMonitor
+from spec.observation.events import ObservedEvent
+from spec.property_forms import Property
+from spec.rules import RULES_BY_ID
+
+M = TypeVar("M", bound=Message | ForeignMessage)
+
+
+class Stepped(NamedTuple, Generic[M]):
+    """The result of a step."""
+
+    step: MonitoredStep
+    messages: tuple[M, ...]
+    """Those that leave the server."""
+    failure: str | None = None
+    """If the server has failed, the label of that; see `model_check.oracle.foreign.failures`."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Checks:
+    """The rules and properties that each step must obey, and the milestones that it may reach."""
+
+    checker: RuleChecker
+    properties: tuple[Property, ...]
+    milestones: tuple[RaftMilestone, ...]
+    baseline: Baseline = ()
+    monitor: type[RunMonitor] = RunMonitor
+
+    def only(self, name: str) -> Checks:
+        """The checks of one property or rule alone."""
+        return replace(
+            self,
+            checker=replace(self.checker, ignored=frozenset(RULES_BY_ID) - {name}),
+            properties=tuple(each for each in self.properties if each.name == name),
+        )
+
+
+class Servers(ABC, Generic[M]):
+    """A cluster with fixed features."""
+
+    setup: Setup
+    """Its features and its network. The bounds on runs do not apply."""
+    checks: Checks
+    initial: tuple[NodeState, ...]
+    events: frozenset[type]
+    """The classes of the events that it takes."""
+    takes_any_event = False
+    """Whether it also takes those that the adapter protocol rules out."""
+    has_unique_ids = False
+    """Whether a server that was removed must never be added again."""
+    is_transparent = False
+    """Whether its states show everything, and it leaves nothing to a caller, as with a core."""
+    waste = 0
+    """The time that failures have taken so far, in steps."""
+
+    def drawn(self, chance: Random) -> Servers[M]:
+        """The servers for a new run; with other features, if these can be chosen."""
+        return self
+
+    def simpler(self) -> Sequence[Servers[M]]:
+        """The same servers with one feature less, if that can be chosen."""
+        return ()
+
+    def memoized(self) -> Servers[M] | None:
+        """The same servers, but faster on steps that they have taken before, and wrong if their
+        states omit something. None if no such are faster. They end with these."""
+        return None
+
+    def backlog(self, state: NodeState) -> int:
+        """The number of items that wait for the thread of a server that applies."""
+        return 0
+
+    def close(self) -> None:
+        """End the servers."""
+
+    @abstractmethod
+    def restore(
+        self, actions: Iterable[Action[EnvironmentEvent, M]], states: Sequence[NodeState]
+    ) -> None:
+        """Prepare for steps from ``states``, to which ``actions`` lead from the initial states."""
+
+    @abstractmethod
+    def occur(self, node: NodeId, state: NodeState, event: EnvironmentEvent) -> Stepped[M]:
+        """Cause an event at a server."""
+
+    @abstractmethod
+    def deliver(self, state: NodeState, message: M) -> Stepped[M]:
+        """Deliver a message to its receiver."""
+
+    @abstractmethod
+    def arrival(self, message: M) -> ObservedEvent:
+        """The arrival of a message, as the rules see it."""
+
+    @abstractmethod
+    def reads(self, state: NodeState) -> ReadProgress:
+        """The pending reads and the rounds of a server."""
