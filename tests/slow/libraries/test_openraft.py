@@ -28,6 +28,7 @@ def test_the_adapter_passes_its_self_test(off: tuple[str, ...]) -> None:
         ("joint-left-both-ways", "violates: LeaderCompleteness"),
         ("purge-before-snapshot", "Raft::new fails"),
         ("purge-loses-the-members", "violates: MEMBERS-LATEST"),
+        ("purge-and-old-entries", "appends entry 2 where entry 4 is due"),
         ("read-after-restart", "violates: LinearizableReads"),
         ("removed-leader-restarts", "violates: Progress"),
     ],

@@ -8,7 +8,7 @@
 use crate::fingerprint::digest;
 use crate::protocol::{Body, Members, Message};
 use crate::types::{members, Entry, LogId, Membership, SnapshotMeta, Terms, Vote};
-use openraft::EntryPayload;
+use openraft::{EntryPayload, LogIdOptionExt};
 use std::collections::{BTreeMap, VecDeque};
 
 #[derive(Clone, Default)]
@@ -23,6 +23,17 @@ pub struct Contents {
 }
 
 impl Contents {
+    pub fn last_log_id(&self) -> Option<LogId> {
+        self.log.values().next_back().map(|entry| entry.log_id).or(self.purged)
+    }
+
+    /// `RaftLogStorage` demands consecutive entries, and no other log can be reported.
+    pub fn append(&mut self, entry: Entry) {
+        let (index, next) = (entry.log_id.index, self.last_log_id().next_index());
+        assert!(index == next, "openraft appends entry {index} where entry {next} is due");
+        self.log.insert(index, entry);
+    }
+
     /// A digest without the entries, which the reported state has.
     fn digest(&self) -> u64 {
         let Vote { leader_id, committed } = self.vote;

@@ -26,8 +26,7 @@ impl RaftLogStorage<Types> for SharedHost {
 
     async fn get_log_state(&mut self) -> StorageResult<LogState<Types>> {
         let stored = &self.get().disk.cached;
-        let last_log_id = stored.log.values().last().map(|entry| entry.log_id).or(stored.purged);
-        Ok(LogState { last_purged_log_id: stored.purged, last_log_id })
+        Ok(LogState { last_purged_log_id: stored.purged, last_log_id: stored.last_log_id() })
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> StorageResult {
@@ -59,7 +58,9 @@ impl RaftLogStorage<Types> for SharedHost {
         I: IntoIterator<Item = Entry>,
     {
         let host = self.clone();
-        host.get().disk.cached.log.extend(entries.into_iter().map(|it| (it.log_id.index, it)));
+        for entry in entries {
+            host.get().disk.cached.append(entry);
+        }
         drop(SteppedRuntime::spawn(async move {
             idle().await;
             host.get().flush();
