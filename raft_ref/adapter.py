@@ -159,6 +159,12 @@ class AdapterServer(ABC):
         """Begin with only these voters. Called on each new instance, unless all servers vote."""
         raise Unsupported("only some servers are voters, but the adapter has no method bootstrap")
 
+    def initial_snapshot(self, index: int, term: int) -> None:
+        """Begin in ``term``, with a durable snapshot that ends at ``index`` in that term. Called on
+        a new instance, after `bootstrap`. Without the feature ``snapshots``, ``index`` is 0, and
+        only the term changes. Raise `Unsupported` near the limit of the server's integers."""
+        raise Unsupported("the adapter has no method initial_snapshot")
+
     def applied(self) -> list[Json]:
         """The entries applied since the last call, each as in ``log``, and with its ``index``."""
         raise Unsupported("the adapter has no method applied")
@@ -171,6 +177,12 @@ class AdapterServer(ABC):
     def redirect(self) -> int | None:
         """The leader that the server named to the client of the last `propose`."""
         raise Unsupported("the adapter has no method redirect")
+
+    def write_answers(self) -> list[Json]:
+        """What clients were told since the last call, each with its ``command`` or ``members``,
+        and an ``outcome``: ``accepted`` with ``index`` and ``term``, ``committed`` with ``index``,
+        ``refused`` if it is never applied, or ``unknown``."""
+        raise Unsupported("the adapter has no method write_answers")
 
     def close(self) -> None:  # noqa: B027 - most servers have nothing to release
         """Release resources other than memory. Called before a reset replaces this instance."""
@@ -244,13 +256,14 @@ class _AdapterHost:
         server, state = self._servers[nodes[0]], states[0]["state"]
         of_features = _marked_events(type(server))
         self._events = frozenset({*_BASIC_EVENTS, "persist", *of_features})
-        optional = ("applied", "redirect", *of_features)
+        optional = ("applied", "redirect", "initial_snapshot", *of_features)
         return {
             "name": self._name,
             "unobservable": [field for field in _STATE_FIELDS if field not in state],
             "unsupported": [name for name in _BASIC_EVENTS if not server.provides(name)],
             "reports": [
                 *(name for name in optional if _reports(server, name)),
+                *(["answers"] if _reports(server, "write_answers") else []),
                 *(field for field in _OPTIONAL_FIELDS if field in state),
                 *(["sole_voter_waits"] if server.sole_voter_waits() else []),
             ],
@@ -275,6 +288,8 @@ class _AdapterHost:
             case "reset":
                 server.close()
                 self._servers[node] = self._new(node)
+                if snapshot := request.get("snapshot"):
+                    self._servers[node].initial_snapshot(snapshot["index"], snapshot["term"])
                 return {"messages": []}
             case "deliver":
                 messages = server.deliver(request["from"], request["payload"])
@@ -313,6 +328,8 @@ def _outputs(server: AdapterServer, kind: str) -> Json:
         outputs["restored"] = server.restored()
     if _reports(server, "read"):
         outputs["read_ready"] = server.read_ready()
+    if _reports(server, "write_answers"):
+        outputs["answers"] = server.write_answers()
     return outputs
 
 

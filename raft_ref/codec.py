@@ -22,6 +22,7 @@ import json
 import re
 from collections import Counter
 from collections.abc import Callable, Mapping
+from dataclasses import fields
 from typing import Any, NoReturn, TypeAlias, TypeVar, assert_never, cast, get_args
 
 from raft_ref.config import Config, Window
@@ -180,6 +181,8 @@ def _encode(value: object) -> JSON:
     if isinstance(value, IndexMap):
         return {str(server): index for server, index in value.pairs}
     value_type = type(value)
+    if isinstance(value, Log) and fields(value) == fields(Log):  # a subclass may only be faster
+        value_type = Log
     if value_type not in _FIELDS:
         raise TypeError(f"{value_type.__name__} is not a public value of the core: {value!r}")
     tag: dict[str, JSON] = {"type": value_type.__name__} if value_type in _TAGGED.values() else {}

@@ -44,6 +44,10 @@ class Write:
     messages: tuple[Message, ...] = ()
     """The messages that wait for it, each once. A crash before it is completed loses them."""
 
+    def __hash__(self) -> int:
+        """As for `Log`, in constant time."""
+        return hash((self.persistent, len(self.messages), self.messages[-8:]))
+
 
 @dataclass(frozen=True, slots=True)
 class AsyncDisk:
@@ -53,6 +57,10 @@ class AsyncDisk:
     """The state that a crash keeps."""
     writes: tuple[Write, ...] = ()
     """The outstanding writes, the oldest first. They are completed in this order."""
+
+    def __hash__(self) -> int:
+        """As for `Log`, in constant time."""
+        return hash((self.durable, len(self.writes), self.writes[-4:]))
 
 
 def submit(
@@ -66,7 +74,7 @@ def submit(
     """
     if persistent != (disk.writes[-1].persistent if disk.writes else disk.durable):
         return replace(disk, writes=(*disk.writes, Write(persistent, messages))), ()
-    if not disk.writes:
+    if not disk.writes or not messages:
         return disk, messages
     *earlier, newest = disk.writes
     waiting = tuple(dict.fromkeys(newest.messages + messages))

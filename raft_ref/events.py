@@ -7,7 +7,7 @@ the order given.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TypeAlias
 
 from raft_ref.messages import Message
@@ -235,7 +235,7 @@ class Transition:
 
     def then(self, *outputs: Output) -> Transition:
         """The same transition with ``outputs`` appended."""
-        return replace(self, outputs=self.outputs + outputs)
+        return Transition(self.state, self.outputs + outputs)
 
     def followed_by(self, later: Transition) -> Transition:
         """This transition and a ``later`` one from its state, as one."""

@@ -70,6 +70,10 @@ class Forwarding:
     times 2**32."""
     waiting: tuple[ForwardedRead, ...] = ()
 
+    def __hash__(self) -> int:
+        """As for `Log`, in constant time."""
+        return hash((self.last_request, len(self.waiting), self.waiting[-8:]))
+
 
 @dataclass(frozen=True, slots=True)
 class Reads:
@@ -98,3 +102,8 @@ class Reads:
     """The requests of followers that wait; see `extensions.follower_reads`."""
     served: IndexMap = field(default=IndexMap(), metadata=EXTENSION)
     """For some followers, the last request to which it has replied."""
+
+    def __hash__(self) -> int:
+        """As for `Log`, in constant time."""
+        rounds = self.round, self.confirmed, self.expired, self.answered.pairs, self.served.pairs
+        return hash((rounds, self.waiting[-8:], self.asked[-8:]))

@@ -66,6 +66,12 @@ class AppendEntries:
     round: Round = field(default=0, metadata=EXTENSION)
     """The round of heartbeats to which it belongs; see `extensions.reads`."""
 
+    def __hash__(self) -> int:
+        """As for `Log`, in constant time."""
+        header = self.source, self.destination, self.term, self.leader_commit, self.round
+        entries = self.prev_log_index, self.prev_log_term, len(self.entries), self.entries[-8:]
+        return hash((header, entries))
+
 
 @dataclass(frozen=True, slots=True)
 class ConflictHint:
@@ -194,9 +200,9 @@ def proposes_term(message: Message) -> bool:
 
 def claim_in(message: Message) -> CommitClaim | None:
     """The entry that a vote or pre-vote message calls committed, if it does."""
-    if isinstance(message, PreVote | PreVoteReply):
+    if isinstance(message, (PreVote, PreVoteReply)):
         return message.committed
-    return message.committed if isinstance(message, RequestVote | RequestVoteReply) else None
+    return message.committed if isinstance(message, (RequestVote, RequestVoteReply)) else None
 
 
 def as_append_entries(request: LeaderRequest) -> AppendEntries:

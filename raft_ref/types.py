@@ -109,6 +109,11 @@ class Log:
     snapshot_members: Members | None = field(default=None, metadata=EXTENSION)
     """The members as of the base, so at first the initial ones; None if all servers vote."""
 
+    def __hash__(self) -> int:
+        """Of a tuple that may be long, only the length and the end are hashed."""
+        last = self.last_index
+        return hash((last, self.snapshot_index, self.snapshot_term, self.between(last - 8, last)))
+
     def __lt__(self, other: Log) -> bool:
         """An arbitrary order, so that reports are deterministic."""
         return (self.entries, self.base) < (other.entries, other.base)
@@ -140,7 +145,7 @@ class Log:
 
     def entry_at(self, index: Index) -> Entry | None:
         """The entry at ``index``, or None if the log does not hold it."""
-        if self.snapshot_index < index <= self.last_index:
+        if self.snapshot_index < index <= self.snapshot_index + len(self.entries):
             return self.entries[index - self.snapshot_index - 1]
         return None
 

@@ -106,6 +106,13 @@ def _configurations_in(message: Message) -> list[Members | None]:
 
 def _check_append_entries(message: AppendEntries) -> None:
     _check_position("prev_log", message.prev_log_index, message.prev_log_term, message.term)
+    if message.entries:
+        _check_terms_of_entries(message)
+    _require(message.leader_commit >= 0, "leader_commit", "at least 0", message.leader_commit)
+    _require(message.round >= 0, "round", "at least 0", message.round)
+
+
+def _check_terms_of_entries(message: AppendEntries) -> None:
     terms = [max(message.prev_log_term, 1), *(entry.term for entry in message.entries)]
     _require(
         all(low <= high for low, high in pairwise(terms)) and terms[-1] <= message.term,
@@ -113,8 +120,6 @@ def _check_append_entries(message: AppendEntries) -> None:
         f"in terms that never decrease, from {terms[0]} to {message.term}",
         terms[1:],
     )
-    _require(message.leader_commit >= 0, "leader_commit", "at least 0", message.leader_commit)
-    _require(message.round >= 0, "round", "at least 0", message.round)
 
 
 def _check_append_entries_reply(message: AppendEntriesReply) -> None:

@@ -7,8 +7,9 @@ can violate it. Those of an extension are in its folder of `spec.extensions`.
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Collection, Container
 from itertools import chain
+from operator import attrgetter
 from typing import TypeAlias
 
 from raft_ref.events import (
@@ -33,6 +34,9 @@ from spec.extensions.reads import milestones as reads
 from spec.extensions.replication import milestones as replication
 from spec.extensions.snapshots import milestones as snapshots
 from spec.observation.observed_step import becomes_leader
+from spec.observation.sequences import (
+    common_length,
+)
 from spec.observation.shared_log import differences
 from spec.properties import RaftStep
 from spec.property_forms import Milestone
@@ -91,10 +95,14 @@ def _append(step: RaftStep) -> bool:
 
 
 def _replication(step: RaftStep) -> bool:
-    held = step.before.log.entries
-    return isinstance(step.after.role, Follower) and any(
-        entry not in held for entry in step.after.log.entries
-    )
+    before, after = step.before.log, step.after.log
+    if not isinstance(step.after.role, Follower) or before is after:
+        return False
+    held, entries = before.entries, after.entries
+    kept = held[max(after.snapshot_index - before.snapshot_index, 0) :]
+    content = attrgetter("term", "payload", "members")
+    new = entries[common_length(kept, entries) :]
+    return any(content(entry) not in map(content, held) for entry in new)
 
 
 def _rejection(step: RaftStep) -> bool:
@@ -207,6 +215,16 @@ def milestones_of(features: Container[str]) -> tuple[RaftMilestone, ...]:
     if any(name in features for name in MEMBERSHIP):
         added += [(each,) for name, each in membership.WITH_CHANGES.items() if name in features]
     return tuple(dict.fromkeys(chain(MILESTONES, *added)))
+
+
+def reachable_milestones(features: Collection[str], *, has_disk: bool) -> tuple[RaftMilestone, ...]:
+    """The milestones of a Raft with ``features``, and perhaps an asynchronous disk."""
+    of_learners = () if MEMBERSHIP.isdisjoint(features) else (membership.LEARNER_PROMOTED,)
+    return (
+        milestones_of(features)
+        + of_learners
+        + ((OUTSTANDING_WRITE, LOST_WRITE) if has_disk else ())
+    )
 
 
 DESCRIPTIONS = {

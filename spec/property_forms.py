@@ -58,6 +58,14 @@ class Step(Generic[S, E, O]):
     after: S
     outputs: tuple[O, ...]
 
+    def __init__(
+        self, node: NodeNumber, before: S, event: E, after: S, outputs: tuple[O, ...]
+    ) -> None:
+        # Twice as fast as the constructor of a frozen dataclass.
+        own = self.__dict__
+        own["node"], own["before"], own["event"] = node, before, event
+        own["after"], own["outputs"] = after, outputs
+
 
 class Property:
     """Something that must always hold. The class's docstring is its statement."""

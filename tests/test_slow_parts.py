@@ -43,10 +43,26 @@ def test_every_package_with_a_mutation_score_is_in_one_part():
     assert sorted(name for names in named for name in names) == sorted(PACKAGES)
 
 
-def test_a_change_touches_the_parts_of_its_folder_and_no_others():
-    assert touched_by("raft_ref/cluster/io/sqlite.py") == {"cluster", "attack"}
+def test_a_change_touches_the_parts_that_use_it_and_no_others():
+    assert touched_by("raft_ref/cluster/io/sqlite.py") == {
+        "cluster",
+        "attack",
+        "clients",
+        "endurance",
+    }
     assert {"mutation", "mutants"} <= touched_by("raft_ref/election.py")
     assert touched_by("LICENSE") == set()
+
+
+def test_a_change_touches_the_parts_whose_tests_or_commands_import_it():
+    assert {"ladder", "prover"} <= touched_by("raft_ref/election.py")
+    assert "soundness" in touched_by("model_check/drive/guided/search.py")
+    assert "ladder" in touched_by("model_check/drive/consequences/tactics.py")
+
+
+def test_imports_are_not_followed_through_the_command_line():
+    assert SLOW["_imports_of"]("model_check/cli/check.py") == set()
+    assert touched_by("model_check/symbolic/machine.py") == {"proofs", "prover"}
 
 
 def test_a_change_of_a_test_touches_the_parts_that_use_it():

@@ -1,7 +1,7 @@
 """How fast ``raft-ref conform`` judges steps and finds bugs, beside another installation.
 
 Each installation is run as its user runs it, and on the same adapter: that of this installation's
-core. Only its reports are read.
+core. It also checks its own core in process, and perhaps a library. Only its reports are read.
 """
 
 from __future__ import annotations
@@ -10,14 +10,15 @@ import inspect
 import os
 import time
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 
 import msgspec
 
-from model_check.bench.installations import BenchFailed, timed
+from model_check.bench.adapter import COMMON_COMMAND
+from model_check.bench.installations import BenchFailed, TimedProcess, timed
 from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.own_core import CORE_FUNCTIONS
 
@@ -75,6 +76,11 @@ class OracleSpeed:
     processor_seconds: Sequence[float]
     """The same in processor time, with the adapter's."""
     found: Sequence[bool]
+    core_steps_per_second: float | None = None
+    """The steps of ``check --depth quick`` in a processor second, with one worker."""
+    subject_steps_per_second: float | None = None
+    """The same for ``conform --depth quick`` on ``--subject``, with the time of its adapter."""
+    subject: Sequence[str] = ()
 
     @property
     def median_seconds(self) -> float | None:
@@ -102,53 +108,88 @@ def measure_oracles(
     slips: Sequence[Slip],
     budget: float,
     on_progress: Callable[[str], None],
+    subjects: Sequence[Sequence[str]] = (),
 ) -> list[OracleSpeed]:
     """The figures of each installation; no run may take more than ``budget`` seconds.
 
     The installations take turns, so that a change in the machine's speed affects all alike.
+    ``subjects`` is empty, or has for each the arguments of ``conform`` that name an adapter.
 
     Raises:
         BenchFailed: if one of them gives no report, or takes no step.
     """
+    adapter = ["--", *(COMMON_COMMAND if commands[1:] else COMMAND)]
+    on_progress("the unchanged core")
+    of_all = [_steps_per_second(each, budget, adapter) for each in commands]
+    of_one = [_steps_per_second(each, budget, ["--workers=1", *adapter]) for each in commands]
+    tries = []
     with TemporaryDirectory(prefix="raft-ref-") as directory:
-        on_progress("the unchanged core")
-        of_all = [_steps_per_second(each, budget, []) for each in commands]
-        of_one = [_steps_per_second(each, budget, ["--workers=1"]) for each in commands]
-        tries = []
         for slip in slips:
             on_progress(f"a bug in {slip.function}")
-            option = f"--option=mutant={slip.written(Path(directory))}"
-            tries.append([_first_finding(each, budget, option) for each in commands])
-    return [
-        OracleSpeed(command, of_all[place], of_one[place], *map(list, zip(*own, strict=True)))
-        for place, (command, *own) in enumerate(zip(commands, *tries, strict=True))
-    ]
+            options = [f"--option=mutant={slip.written(Path(directory))}", *adapter]
+            tries.append([_first_finding(each, budget, options) for each in commands])
+    on_progress("the core in process")
+    of_core = [_steps_per_processor_second(each, "check", budget, []) for each in commands]
+    speeds = []
+    for place, (command, *own) in enumerate(zip(commands, *tries, strict=True)):
+        seconds, spent, found = map(list, zip(*own, strict=True))
+        speed = OracleSpeed(
+            command, of_all[place], of_one[place], seconds, spent, found, of_core[place]
+        )
+        if subjects:
+            on_progress("the subject")
+            steps = _steps_per_processor_second(command, "conform", budget, subjects[place])
+            speed = replace(speed, subject=subjects[place], subject_steps_per_second=steps)
+        speeds.append(speed)
+    return speeds
+
+
+def _steps_per_processor_second(
+    command: Sequence[str], verb: str, budget: float, arguments: Sequence[str]
+) -> float:
+    """Only the time of the rungs that take runs counts: no search for consequences."""
+    report, done = _ladder(command, verb, budget, ["--depth=quick", "--workers=1", *arguments])
+    runs = _runs_in(report, command, budget)
+    seconds = sum(each.seconds for each in runs) * done.processor_seconds / done.seconds
+    return sum(each.size for each in runs) / seconds
+
+
+def _runs_in(report: _Report, command: Sequence[str], budget: float) -> list[_Rung]:
+    runs = [each for each in report.rungs if each.bounds is None and each.size]
+    if not runs:
+        raise BenchFailed(f"{' '.join(command)} finished no runs in {budget:g} s; give more")
+    return runs
 
 
 def _steps_per_second(command: Sequence[str], budget: float, options: Iterable[str]) -> float:
     started = time.monotonic()
     report = _conform(command, budget, options)
     elapsed = time.monotonic() - started
-    runs = [each for each in report.rungs if each.bounds is None and each.size]
-    if not runs:
-        raise BenchFailed(f"{' '.join(command)} finished no runs in {budget:g} s; give more")
+    runs = _runs_in(report, command, budget)
     # Rungs may run side by side, so their seconds only say how the elapsed time was shared.
     share = sum(each.seconds for each in runs) / sum(each.seconds for each in report.rungs)
     return sum(each.size for each in runs) / (share * elapsed)
 
 
-def _first_finding(command: Sequence[str], budget: float, option: str) -> tuple[float, float, bool]:
+def _first_finding(
+    command: Sequence[str], budget: float, options: Iterable[str]
+) -> tuple[float, float, bool]:
     started, spent = time.monotonic(), sum(os.times()[2:4])
-    verdict = _conform(command, budget, ["--stop-at-first", option]).verdict
+    verdict = _conform(command, budget, ["--stop-at-first", *options]).verdict
     return time.monotonic() - started, sum(os.times()[2:4]) - spent, verdict == "violates"
 
 
 def _conform(command: Sequence[str], budget: float, options: Iterable[str]) -> _Report:
-    words = [*command, "conform", f"--budget={budget}s", "--json=-", *options]
-    words += [*(f"--option={each}" for each in OPTIONS), "--", *COMMAND]
-    done = timed(words)
+    arguments = [*(f"--option={each}" for each in OPTIONS), *options]
+    return _ladder(command, "conform", budget, arguments)[0]
+
+
+def _ladder(
+    command: Sequence[str], verb: str, budget: float, arguments: Iterable[str]
+) -> tuple[_Report, TimedProcess]:
+    done = timed([*command, verb, f"--budget={budget}s", "--json=-", *arguments])
     try:
-        return msgspec.json.decode(done.output, type=_Report)
+        return msgspec.json.decode(done.output, type=_Report), done
     except msgspec.DecodeError:
         raise BenchFailed(
             f"{' '.join(command)} gave no report of a ladder (exit code {done.exit_code}: "

@@ -163,26 +163,53 @@ def cluster_command(
     help="Try so many of the bugs.",
 )
 @click.option("--seconds", type=POSITIVE, default=30.0, help="The budget of each run of conform.")
+@click.option(
+    "--subject",
+    metavar="ARGUMENTS",
+    multiple=True,
+    help="Also measure conform with these arguments, such as '--library raft-rs'. Give it a second "
+    "time if the other installation needs other ones.",
+)
 @json_option
 def conform_command(
-    *, against: str | None, bugs: int, seconds: float, json_path: Path | None
+    *,
+    against: str | None,
+    bugs: int,
+    seconds: float,
+    subject: tuple[str, ...],
+    json_path: Path | None,
 ) -> int:
     """Measure how fast conform judges steps, and how soon it finds a bug.
 
-    The subject is the core behind its adapter, with the features of a library in production:
-    unchanged, and then with each of a few bugs of one line.
+    It runs on the core behind its adapter, with the features of a library in production:
+    unchanged, and then with each of a few bugs of one line. Then check runs on the core in process.
 
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
     require("adapters")
     require_writable(json_path)
     with _measuring() as on_progress:
-        speeds = measure_oracles(_installations(against), SLIPS[:bugs], seconds, on_progress)
+        commands = _installations(against)
+        subjects = _subjects(subject, len(commands))
+        speeds = measure_oracles(commands, SLIPS[:bugs], seconds, on_progress, subjects)
     names = [each.function for each in SLIPS[:bugs]]
     report = ConformBenchReport(budget=seconds, bugs=names, installations=speeds)
     if write_json(report, json_path):
         show_table(conform_table(speeds))
     return 0
+
+
+def _subjects(given: Sequence[str], count: int) -> list[list[str]]:
+    """The arguments for each of so many installations."""
+    try:
+        subjects = [*map(shlex.split, given)]
+    except ValueError as error:
+        raise click.BadParameter(str(error), param_hint="--subject") from None
+    if len(subjects) > count or not all(subjects):
+        raise click.BadParameter(
+            "give arguments of conform, at most once for each installation", param_hint="--subject"
+        )
+    return (subjects * count)[:count]
 
 
 @bench_command.command("trace")

@@ -35,6 +35,7 @@ from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import (
     completed_setup,
+    require_explorable,
     settings_field,
 )
 from model_check.cli.options.usage import given, refuse
@@ -244,6 +245,7 @@ def check_command(options: CheckOptions, /) -> int:
 def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
     means = completed_means(options.means, options.beam, setup.bounds.servers)
     means = replace(means, checkpoints=options.checkpoints.for_engine(means.engine))
+    require_explorable(setup.properties if given("properties") else ())
     lacking = set(setup.properties) - set(setup.applicable_properties)
     if lacking and given("properties"):
         raise click.UsageError(

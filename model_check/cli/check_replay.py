@@ -15,8 +15,8 @@ from model_check.cli.output import (
     write_json,
 )
 from model_check.cli.verbose import verbose_option
+from model_check.drive.healing.replay import replay_healed
 from model_check.kernel.counterexample import replay
-from model_check.oracle.guided.replay import replay_healed
 from model_check.present.json.check import parse_report, replay_report
 from model_check.present.json.healing import StallPart
 from model_check.present.pytest_file import as_pytest

@@ -40,6 +40,7 @@ from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import (
     NETWORK,
     completed_setup,
+    require_explorable,
     settings_field,
 )
 from model_check.cli.options.usage import given
@@ -47,6 +48,7 @@ from model_check.cli.output import STARTING, live_progress, live_status, require
 from model_check.cli.saving import prepare_saving, save_findings
 from model_check.cli.sinks import Sinks
 from model_check.cli.verbose import verbose_option
+from model_check.drive.baseline.signature import Baseline
 from model_check.kernel.deadline import enforced
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
@@ -57,7 +59,6 @@ from model_check.ladder.report import foreign_ladder_report
 from model_check.ladder.text import text_of_foreign_ladder
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.learn.exploration import Conformance, conform
@@ -320,6 +321,7 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
     Exit codes: 0 the implementation conforms within the bounds, 1 it violates a property or a rule,
     or failed on a step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
+    require_explorable(options.space.properties)
     means = completed_means(options.means, options.beam, options.bounds.servers)
     prepared = _prepared(options)
     budget = options.budget.for_engine(means.engine)

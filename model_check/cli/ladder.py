@@ -24,6 +24,7 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import described_bar, prepare_explorer, require_writable, usable
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose
+from model_check.drive.cost import FailOn
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.machine import cores
@@ -45,7 +46,6 @@ from model_check.ladder.text import (
 )
 from model_check.ladder.variants import with_further_causes
 from model_check.ladder.verdict import Climb
-from model_check.oracle.cost import FailOn
 from model_check.oracle.play.plan import Plan
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require

@@ -29,15 +29,15 @@ from model_check.cli.options.groups import (
 )
 from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.baseline.file import read_baseline
+from model_check.oracle.baseline_file import read_baseline
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.foreign.fallbacks import accusation_in
 from model_check.oracle.libraries.catalogue import arguments_of, libraries
-from model_check.oracle.play.campaign import confirmed_finding
-from model_check.oracle.play.plan import DEFAULT_KINDS, named_runs
+from model_check.oracle.play.plan import DEFAULT_KINDS, PlannedRun, named_runs
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.setup import foreign_milestones, judged_vacuously, with_features
+from model_check.oracle.setup import judged_vacuously, with_features
 from model_check.oracle.vectors.reading import NoSuite, read_traces
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.campaign import coverage_rows
@@ -54,6 +54,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
 from raft_ref.files.errors import InputError
+from spec.milestones import reachable_milestones
 from spec.monitor.fallbacks import FallbackChoice, fallbacks_for
 from spec.monitor.profiles import PAPER, ProfileError, profile_named
 
@@ -234,7 +235,7 @@ class _PlayedRuns:
         except Exception:  # a defect of raft-ref, which must not look like a finding
             return RunResult(verdict="internal-error", text=traceback.format_exc())
 
-    def _played(self, run: Sequence[RaftAction], *, is_known: bool) -> RunResult:
+    def _played(self, run: PlannedRun, *, is_known: bool) -> RunResult:
         setup, player = self._setup, self._started()
         played = player.play(run, is_known=is_known)
         if played.finding is None:
@@ -250,7 +251,7 @@ class _PlayedRuns:
             self.close()
             self._setup, self._player = replace(setup, profile=self._choice.profile), None
             return self._played(run, is_known=is_known)
-        finding = confirmed_finding(player, run, is_known=is_known)
+        finding = confirmed_finding(player, played.finding)
         return RunResult(
             verdict="failed-step" if finding.is_failure else "violates",
             text=f"{describe_finding(finding)}\n\n{as_mermaid(finding.run)}",
@@ -268,7 +269,7 @@ def summary_of(asked: SummaryRequest) -> Summary:
     space = Setup(bounds=with_features(Bounds(), asked.features), rules=True)
     vacuous = judged_vacuously(space, hidden, coverage.reached)
     reached = reached_rows(
-        coverage.reached, foreign_milestones(asked.features, has_disk="disk" not in hidden)
+        coverage.reached, reachable_milestones(asked.features, has_disk="disk" not in hidden)
     )
     known = read_baseline(Path(asked.baseline)) if asked.baseline else ()
     return Summary(
@@ -305,7 +306,7 @@ def _parsed(options: PluginOptions) -> tuple[PlayOptions, str | None]:
 
 def _named_runs(
     chosen: PlayOptions, vectors: str | None, features: frozenset[str]
-) -> Iterator[tuple[str, Sequence[RaftAction]]]:
+) -> Iterator[tuple[str, PlannedRun]]:
     if vectors is not None:
         yield from _traces(Path(vectors), chosen.bounds.servers)
     if chosen.schedules or vectors is None:

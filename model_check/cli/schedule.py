@@ -26,7 +26,7 @@ from model_check.oracle.adapter.schedule import Schedule, parse_schedule
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.saved import at_last_breach, up_to_finding
-from model_check.oracle.guided.replay import replay_healed_schedule
+from model_check.oracle.schedules.healing import replay_healed_schedule
 from model_check.oracle.schedules.interpreter import PlayedSchedule, play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
@@ -47,7 +47,7 @@ from model_check.raft.bounds import Bounds
 from raft_ref.files.documents import read_json_or_text, require_json
 from raft_ref.files.sources import InputFile
 from spec.monitor.fallbacks import fallbacks_for
-from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS
+from spec.properties import PROPERTY_NAMES
 
 _R = TypeVar("_R")
 
@@ -112,7 +112,7 @@ def _play(judged: JudgeOptions, schedule: Schedule | TextSchedule, named: Foreig
     sinks, saved = judged.sinks, schedule.finding.partition(":")[0]
     sinks.require_usable()
     setup = scheduled_setup(schedule, named)
-    if saved in PROPERTY_NAMES and saved not in WITHOUT_REDIRECTS and not given("properties"):
+    if saved == "ClientRedirection" and not given("properties"):
         setup = replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
 
     def result_of(play: Callable[[ForeignSetup], _R], replayed: Callable[[_R], ReplayResult]) -> _R:
@@ -176,6 +176,7 @@ def scheduled_setup(schedule: Schedule | TextSchedule, named: ForeignSetup) -> F
         space=replace(
             named.space,
             bounds=Bounds(servers=schedule.servers, voters=schedule.voters),
+            age=schedule.age,
             network=network.name,
             max_in_flight=network.max_in_flight,
             loss=network.loss,

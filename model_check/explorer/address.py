@@ -12,7 +12,8 @@ from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, urlencode
 
 from model_check.explorer.moves import AddressError, Move, Moves, parse_moves, write_moves
-from model_check.kernel.option import options_of
+from model_check.kernel.option import Option, options_of
+from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
@@ -23,8 +24,8 @@ MOST_SERVERS, MOST_MOVES, MOST_BRANCHES = 9, 1000, 12
 """Limits, so that no address keeps the program busy."""
 
 UNBOUNDED = Bounds(
-    max_term=10**9,
-    max_log=10**9,
+    max_term=10**20,
+    max_log=10**20,
     values=99,
     max_writes=10**9,
     max_rounds=10**9,
@@ -34,8 +35,14 @@ UNBOUNDED = Bounds(
 _OF_SERVERS = (*OF_THE_CORE, "voters")
 _OF_BOUNDS = ("servers", "max_term", "max_log", *_OF_SERVERS, "clocks")
 _OF_NETWORK = ("network", "max_in_flight", "loss")
-OPTIONS = {name: options_of(Bounds)[name] for name in _OF_BOUNDS} | {
-    name: options_of(Setup)[name] for name in _OF_NETWORK
+_OF_AGE = {
+    "initial_term": Option(least=1, help="The term in which all servers begin."),
+    "initial_index": Option(least=0, help="All servers begin with a snapshot up to this index."),
+}
+OPTIONS = {
+    **{name: options_of(Bounds)[name] for name in _OF_BOUNDS},
+    **{name: options_of(Setup)[name] for name in _OF_NETWORK},
+    **_OF_AGE,
 }
 """The options that an address may set."""
 SWITCH = {"on": True, "off": False}
@@ -82,6 +89,8 @@ class ClusterAddress:
         if (servers := given.get("servers", 0)) > MOST_SERVERS:
             raise AddressError(f"servers must be at most {MOST_SERVERS}, not {servers}")
         network = {name: given.pop(name) for name in _OF_NETWORK if name in given}
+        term, index = (given.pop(name, 0) for name in _OF_AGE)
+        age = ClusterAge(term=term or 1, index=index) if term or index else None
         if self.mutant:
             needed = ALL_MUTANTS[self.mutant].bounds
             given = {name: getattr(needed, name) for name in ("servers", *_OF_SERVERS)} | given
@@ -91,7 +100,9 @@ class ClusterAddress:
         try:
             bounds, mutant = replace(UNBOUNDED, **given), self.mutant or None
             bounds.config(1)  # which refuses extensions that do not go together
-            return Setup(bounds=bounds, properties=PROPERTY_NAMES, mutant=mutant, **network)
+            return Setup(
+                bounds=bounds, properties=PROPERTY_NAMES, mutant=mutant, age=age, **network
+            )
         except ValueError as error:
             raise AddressError(str(error)) from None
 
@@ -103,6 +114,8 @@ def cluster_of(setup: Setup) -> ClusterAddress:
         for name in ("servers", *_OF_SERVERS, "clocks", *_OF_NETWORK):
             value = getattr(of if name in _OF_NETWORK else of.bounds, name)
             yield name, "on" if value is True else str(value or "off")
+        if of.age is not None:
+            yield from zip(_OF_AGE, map(str, (of.age.term, of.age.index)), strict=True)
 
     plain = ClusterAddress(mutant=setup.mutant or "")
     default = set(written(plain.setup()))
@@ -229,7 +242,7 @@ def parse_number(name: str, text: str) -> int:
     Raises:
         AddressError: if ``text`` is none.
     """
-    if not text.isdecimal() or len(text) > 9:
+    if not text.isdecimal() or len(text) > (20 if name in _OF_AGE else 9):
         raise AddressError(f"{name} must be a number, not {text!r}")
     return int(text)
 

@@ -148,7 +148,7 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
     recording = FindingRecord(
         name,
         setup.profile.name,
-        sorted(hidden),
+        sorted(hidden - {"answers"}),  # the explorer does not check them
         msgspec.Raw(write_schedule(schedule_of(setup, run)).strip()),
         [recorded(ForeignStep(state)) for state in run.initial],
         [
@@ -170,6 +170,7 @@ def setup_for(
     adapter = Adapter(command=command, servers=servers, options=options, step_timeout=STEP_TIMEOUT)
     space = Setup(
         bounds=replace(UNBOUNDED, servers=servers, voters=schedule.voters, learners=True),
+        age=schedule.age,
         network=network.name,
         max_in_flight=network.max_in_flight,
         loss=network.loss,

@@ -7,6 +7,7 @@ from dataclasses import replace
 from itertools import filterfalse
 from typing import Any
 
+from model_check.drive.stall import Stall
 from model_check.explorer.address import UNBOUNDED, ClusterAddress, cluster_of
 from model_check.explorer.moves import AddressError
 from model_check.explorer.recordings import setup_for
@@ -18,7 +19,6 @@ from model_check.oracle.adapter.schedule import Schedule
 from model_check.oracle.schedules.interpreter import play_once
 from model_check.oracle.schedules.steps import EventStep, TextSchedule
 from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.stall import Stall
 from model_check.oracle.wire.messages import understood
 from raft_ref import ClientRequest, ContactLost, TransferTimeout
 from spec.monitor.profiles import PAPER

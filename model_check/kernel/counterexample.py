@@ -7,18 +7,19 @@ node's own step function and the properties, without numbers, tables or caches.
 from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Iterable
+from copy import copy
 from dataclasses import dataclass
-from typing import Generic
+from typing import Any, Generic
 
-from model_check.kernel.actions import Action, Lose
+from model_check.kernel.actions import Action, Deliver, Lose
 from model_check.kernel.contracts import attempt
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import Memory, Violation
-from model_check.kernel.network import Q
+from model_check.kernel.network import Addressed, Messages, Once, Q, Replayable
 from model_check.kernel.node import M, Outcome
 from model_check.kernel.shortening import omitting, one_by_one, shorten
-from model_check.kernel.system import State, System
+from model_check.kernel.system import State, StepTarget, System
 from spec.property_forms import E, H, NodeNumber, O, S
 
 
@@ -62,15 +63,45 @@ def replay(system: System[S, E, O, M, Q, H], actions: Iterable[Action[E, M]]) ->
     initial = state.nodes
     violation = system.initial_violation()
     moments: list[Moment[S, E, O, M]] = []
+    is_a_set = type(system.network) in (Replayable, Once)
+    take = _SetInFlight(system).take if is_a_set else system.take
     for action in actions:
         if violation is not None:
             break
-        taken = system.take(state, action)
+        taken = take(state, action)
         if taken is None:
             return Replay(initial, tuple(moments), None, action)
         moments.append(_moment(system, state, action))
         state, violation, _ = taken
     return Replay(initial, tuple(moments), violation, None)
+
+
+class _Unsorted(Once[M]):
+    def send(self, in_flight: Messages[M], messages: tuple[Addressed[M], ...]) -> Messages[M]:
+        return (*in_flight, *(message for _, message in messages))
+
+
+class _SetInFlight(Generic[S, E, O, M, H]):
+    """Takes the actions of one run, with the messages in flight in a set beside the state. A state
+    keeps them sorted, which only an exploration needs, and which takes minutes after a burst."""
+
+    def __init__(self, system: System[S, E, O, M, Any, H]) -> None:
+        self._system, self._keeps_delivered = copy(system), system.network.keeps_delivered
+        self._system.network = _Unsorted()
+        self._in_flight: set[tuple[NodeNumber, M]] = set()
+
+    def take(self, state: State[S, Any, H], action: Action[E, M]) -> StepTarget[S, Any, H] | None:
+        nodes, sent, memory = state
+        self._in_flight.update((node, it) for node, own in enumerate(sent, start=1) for it in own)
+        offered: list[Messages[M]] = [()] * len(nodes)
+        if isinstance(action, Deliver):
+            sender = self._system.node.sender(action.message)
+            if (sender, action.message) not in self._in_flight:
+                return None
+            if not self._keeps_delivered:
+                self._in_flight.remove((sender, action.message))
+            offered[sender - 1] = (action.message,)
+        return self._system.take(State(nodes, tuple(offered), memory), action)
 
 
 def minimal_replay(

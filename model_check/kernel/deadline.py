@@ -70,6 +70,7 @@ class Deadline:
         self._phases: list[str] = []
         self._extra: list[float] = []
         """The seconds after the deadline that each enclosing `finishing` allows."""
+        self._spare = 0.0
         self.ended: str | None = None
         """Why some of the work was ended early, as in "stopped by ..."; None if none was."""
 
@@ -86,13 +87,13 @@ class Deadline:
         Raises:
             OutOfTime: otherwise, unless the current work must be finished (`finishing`).
         """
-        extra = max(self._extra, default=None)
+        extra = max(self._extra) if self._extra else None
         if extra is None and self.ended is not None:
             raise OutOfTime(self.ended)
         if self.seconds is None:
             return
         over = self._clock() - self._started - self.seconds
-        if over >= (-spare if extra is None else extra):
+        if over >= (-max(spare, self._spare) if extra is None else extra):
             phase = f", while {': '.join(self._phases)}" if self._phases else ""
             raise OutOfTime(f"the budget of {self.seconds:g} seconds{phase}")
 
@@ -118,6 +119,15 @@ class Deadline:
             yield
         finally:
             self._phases.pop()
+
+    @contextmanager
+    def sparing(self, seconds: float) -> Iterator[None]:
+        """Work that ends so many seconds before the deadline, which later work needs."""
+        before, self._spare = self._spare, seconds
+        try:
+            yield
+        finally:
+            self._spare = before
 
     @contextmanager
     def finishing(self, extra: float = inf) -> Iterator[None]:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 
+from model_check.drive.baseline.signature import Baseline, Signature, covering, widest
+from model_check.drive.cost import Cost
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.variants import other_variants
 from model_check.ladder.verdict import Climb
-from model_check.oracle.baseline.file import NewEntry
-from model_check.oracle.baseline.signature import Baseline, Signature, covering, widest
-from model_check.oracle.consequences.causes import signatures_of
-from model_check.oracle.cost import Cost
+from model_check.oracle.baseline_file import NewEntry
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult
+from model_check.oracle.foreign.signatures import signatures_of
 from spec.rules import RULES_BY_ID
 
 
@@ -20,10 +20,8 @@ def entries_of_ladder(result: Climb[Finding], deadline: Deadline) -> list[NewEnt
     """The entries for the findings of a ladder, and for their variants."""
     faults = *result.findings, *other_variants(result, deadline)
     found = [_entry(it, each.finding, each.cost) for each in faults for it in each.signatures.own]
-    observed = [
-        it for each in result.results if each.reach for it in each.reach.variants.signatures
-    ]
-    return _new(found, observed, result.subject.baseline)
+    searches = [each.reach.variants.signatures for each in result.results if each.reach]
+    return _new(found, searches, result.subject.baseline)
 
 
 def entries_of_runs(result: ForeignResult) -> list[NewEntry]:
@@ -47,11 +45,11 @@ def _entry(signature: Signature, finding: Finding, cost: Cost | None = None) -> 
 
 
 def _new(
-    found: Iterable[NewEntry], observed: Collection[Signature], old: Baseline
+    found: Iterable[NewEntry], searches: Collection[Collection[Signature]], old: Baseline
 ) -> list[NewEntry]:
     new = [each for each in found if not covering(old, each.signature)]
-    observed = [*observed, *old, *(each.signature for each in new)]
+    others = [*old, *(each.signature for each in new)]
     comments: dict[Signature, tuple[str, ...]] = {}
     for each in new:
-        comments.setdefault(each.signature.generalized(observed), each.comments)
+        comments.setdefault(each.signature.generalized(*searches, others=others), each.comments)
     return [NewEntry(each, comments[each]) for each in widest(comments)]

@@ -20,6 +20,7 @@ from tempfile import TemporaryDirectory
 from threading import Thread
 from typing import Any, Generic
 
+from model_check.drive.failures import is_known
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline, OutOfTime, enforced
 from model_check.kernel.explore import COMPILING
 from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interrupts_to_the_parent
@@ -28,10 +29,11 @@ from model_check.ladder.reference import missed_situations
 from model_check.ladder.rungs import Depth, Rung
 from model_check.ladder.subject import F, RungResult, Subject
 from model_check.ladder.verdict import Climb
-from model_check.oracle.foreign.failures import is_known
 
 POLL = 0.2
 """Seconds between two looks at the compiler."""
+AFTER_SAFE = 3
+"""A finding that risks no data ends a search for the first one only after so many guided rungs."""
 FOR_COSTS = 0.3
 """Once there is a finding, no rung begins in this last share of a budget that is too small."""
 
@@ -80,7 +82,7 @@ def climb(
                     queue.begin(others)
                 so_far = _with_result(so_far, result)
                 on_rung(so_far)
-                if stop_at_first and so_far.faults:
+                if stop_at_first and _has_first_finding(so_far):
                     break
                 if _must_leave_time(so_far, deadline):
                     budget = f"the budget of {deadline.seconds:g} seconds"
@@ -92,6 +94,12 @@ def climb(
         for result in queue.results_at_hand(f"stopped by {deadline.interrupted(interrupt)}"):
             so_far = _with_result(so_far, result)
     return replace(so_far, stopped_by=deadline.ended if so_far.left else None)
+
+
+def _has_first_finding(so_far: Climb[F]) -> bool:
+    since = itertools.dropwhile(lambda each: not each.faults, so_far.results)
+    is_searched = sum(bool(each.rung.steps) for each in since) >= AFTER_SAFE
+    return is_searched or not all(each.is_safe for each in so_far.faults)
 
 
 def _must_leave_time(so_far: Climb[F], deadline: Deadline) -> bool:

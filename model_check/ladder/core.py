@@ -6,6 +6,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Self, cast
 
+from model_check.drive.consequences.guides import ClusterShape
+from model_check.drive.core import CoreServers, Swarm, bounds_with, events_with
+from model_check.drive.run import Run
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
@@ -16,10 +19,6 @@ from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
-from model_check.oracle.consequences.guides import ClusterShape
-from model_check.oracle.guided.core import CoreServers, Swarm, bounds_with, events_with
-from model_check.oracle.guided.run import Run
-from model_check.oracle.setup import foreign_milestones
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.fallbacks import is_cleared
@@ -30,7 +29,7 @@ from model_check.raft.system import AnyDiskAction
 from raft_ref import Message, disk
 from raft_ref.features import MEMBERSHIP, WAYS_TO_SEND, supported
 from spec.extensions.disk.evidence import disk_of
-from spec.milestones import RaftMilestone
+from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.profiles import ON_APPLY, PAPER, PROFILES, VARIANT_FEATURES, Profile
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
@@ -104,7 +103,7 @@ class CoreSubject(Subject[CheckResult]):
     @property
     def milestones(self) -> Sequence[RaftMilestone]:
         """Those of its features."""
-        return foreign_milestones(self.features, has_disk=ASYNC_DISK in self.features)
+        return reachable_milestones(self.features, has_disk=ASYNC_DISK in self.features)
 
     @property
     def events(self) -> frozenset[type]:
@@ -138,6 +137,7 @@ class CoreSubject(Subject[CheckResult]):
                 each.weakened.issuperset(fault.names)
                 and {*each.departures} <= {*self.fallbacks}
                 and not each.covers(features)
+                and is_cleared(fault.finding, replace(each, membership=None))
                 for each in PROFILES.values()
             ):
                 why = f"no time to find out whether a departure from {fault.names[0]} is harmless"
@@ -204,14 +204,16 @@ class CoreSubject(Subject[CheckResult]):
         return ObservedRun(run, [*core_steps(run.moments)], replace(checker, profile=self.profile))
 
     def servers_like(self, finding: CheckResult, shape: ClusterShape) -> CoreServers:
-        """With the features of the finding, and its sizes of messages and windows."""
+        """With the features and the age of the finding, and its sizes of messages and windows."""
         own, features = finding.setup.bounds, features_in(finding.setup.bounds)
         sizes = Bounds(max_entries=own.max_entries, window=own.window, max_size=own.max_size)
         bounds = bounds_with(sizes, features)
         has_spares = shape.voters < shape.servers and not features.isdisjoint(MEMBERSHIP)
         bounds = replace(bounds, servers=shape.servers, voters=shape.voters if has_spares else None)
         swarm = Swarm(features=features, required=features)
-        return CoreServers(self._setup_for(bounds, frozenset()), swarm)
+        return CoreServers(
+            replace(self._setup_for(bounds, frozenset()), age=finding.setup.age), swarm
+        )
 
     def confirmed(self, run: Run[Message]) -> RungFault[CheckResult]:
         """By the kernel."""

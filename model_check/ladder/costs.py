@@ -12,16 +12,8 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Any, Generic
 
-from model_check.kernel.deadline import Deadline, enforced
-from model_check.kernel.monitor import TOTALITY
-from model_check.ladder.climb import Workers
-from model_check.ladder.rungs import Depth
-from model_check.ladder.searches import PlannedSearch, Scouts
-from model_check.ladder.subject import F, RungFault, Subject
-from model_check.ladder.verdict import Climb
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.baseline.signature import covering
-from model_check.oracle.consequences.causes import (
+from model_check.drive.baseline.signature import covering
+from model_check.drive.consequences.causes import (
     Blame,
     SharedCause,
     all_causes,
@@ -33,15 +25,23 @@ from model_check.oracle.consequences.causes import (
     serve_liveness,
     single_causes,
 )
-from model_check.oracle.consequences.culprits import Culprits, violated_by
-from model_check.oracle.consequences.guides import ClusterShape, Guide, guide_of
-from model_check.oracle.consequences.search import ConsequenceSearch
-from model_check.oracle.cost import CONSEQUENCES, DAMAGE, SAFETY, SURVIVED, Cost, FailOn, rank
-from model_check.oracle.foreign.failures import has_hung, is_failure
-from model_check.oracle.guided.precursors import Precursors
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.shortening import shortened_within
-from model_check.oracle.stall import PROGRESS
+from model_check.drive.consequences.culprits import Culprits, violated_by
+from model_check.drive.consequences.guides import ClusterShape, Guide, guide_of
+from model_check.drive.consequences.search import ConsequenceSearch
+from model_check.drive.cost import CONSEQUENCES, DAMAGE, SAFETY, SURVIVED, Cost, FailOn, rank
+from model_check.drive.failures import has_hung, is_failure
+from model_check.drive.guided.precursors import Precursors
+from model_check.drive.run import Run
+from model_check.drive.shorten import shortened_within
+from model_check.drive.stall import PROGRESS
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.monitor import TOTALITY
+from model_check.kernel.node import ExternalFailure
+from model_check.ladder.climb import Workers
+from model_check.ladder.rungs import Depth
+from model_check.ladder.searches import PlannedSearch, Scouts
+from model_check.ladder.subject import F, RungFault, Subject
+from model_check.ladder.verdict import Climb
 from raft_ref.files.text import printable
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.rules import RULES_BY_ID
@@ -84,13 +84,13 @@ def with_costs(
             costs.search_all(on_search)
     except KeyboardInterrupt as interrupt:
         costs.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
-    except AdapterFailed as failed:
+    except ExternalFailure as failed:
         costs.stopped_by = _because_of(failed)
     return replace(result, costed=costs.findings(fail_on))
 
 
-def _because_of(failed: AdapterFailed) -> str:
-    return f"the adapter has failed: {printable(failed.reason)}"
+def _because_of(failed: ExternalFailure) -> str:
+    return f"the adapter has failed: {printable(str(failed))}"
 
 
 @dataclass(frozen=True, eq=False)
@@ -313,7 +313,7 @@ class _Costs(Generic[F]):
         with planned.started(self._subject, self._before_move) as search:
             try:
                 self._take_runs(search, own, planned.steps)
-            except AdapterFailed as failed:
+            except ExternalFailure as failed:
                 self._failed |= dict.fromkeys(own, _because_of(failed))
             finally:
                 self._taken.append((own, search.steps))

@@ -14,9 +14,9 @@ from typing import get_args
 
 import msgspec
 
+from model_check.drive.situations import Situation
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.rungs import SubjectKind
-from model_check.oracle.situations import Situation
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
 from spec.rules import RULES_BY_ID

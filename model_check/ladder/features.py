@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from itertools import combinations
 
-from model_check.oracle.guided.core import bounds_with
+from model_check.drive.core import bounds_with
 from model_check.raft.bounds import ASYNC_DISK, Bounds, following
 from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of, supported
 

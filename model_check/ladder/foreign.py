@@ -9,43 +9,46 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Self
+from typing import Self, cast
 
+from model_check.drive.baseline.signature import Signature, covering
+from model_check.drive.consequences.guides import ClusterShape, shape_of
+from model_check.drive.guided.variants import VariantRun
+from model_check.drive.run import Run
+from model_check.drive.shorten import shortened_within
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
+from model_check.ladder.foreign_results import played_result, rung_fault, rung_result
 from model_check.ladder.guided import GuidedRung
-from model_check.ladder.rungs import Rung
+from model_check.ladder.large import smaller
+from model_check.ladder.played import PlayedSurvey
+from model_check.ladder.rungs import PlayedRuns, Rung
 from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
-from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS
+from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS, WIDE_LIMITS
+from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
-from model_check.oracle.baseline.signature import Signature, covering
-from model_check.oracle.consequences.causes import signatures_of
-from model_check.oracle.consequences.guides import ClusterShape, shape_of
-from model_check.oracle.coverage import NO_COMMIT, shortfalls
 from model_check.oracle.foreign.fallbacks import first_breach, is_cleared
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, monitored_steps
 from model_check.oracle.foreign.reader import StepReader
+from model_check.oracle.foreign.signatures import signatures_of
 from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.shortening import shortened_within
-from model_check.oracle.guided.variants import VariantRun
-from model_check.oracle.learn.exploration import NEEDED, Conformance, conform
-from model_check.oracle.play.campaign import Campaign, run_campaign
+from model_check.oracle.learn.exploration import NEEDED, conform
+from model_check.oracle.play.campaign import player_for, run_campaign
 from model_check.oracle.play.plan import Plan
-from model_check.oracle.play.survey import survey_campaign
-from model_check.oracle.schedules.episodes import play_random_schedules
+from model_check.oracle.play.recalling import RecallingServers
 from model_check.oracle.self_test.checks import SelfTest, self_test
 from model_check.oracle.self_test.recording import RecordedStep
 from model_check.oracle.self_test.visibility import visibility
-from model_check.oracle.setup import ForeignSetup, foreign_milestones, unjudged, with_features
+from model_check.oracle.setup import ForeignSetup, unjudged, with_features
 from model_check.oracle.wire.messages import ForeignMessage
+from model_check.raft.age import age_of
 from model_check.raft.bounds import ASYNC_DISK, Bounds
-from raft_ref import ClientRequest, ContactLost, Leader
+from raft_ref import ClientRequest, ContactLost, Leader, NodeState
 from raft_ref.features import MEMBERSHIP
-from spec.milestones import RaftMilestone
+from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.profiles import Profile
 from spec.properties import PROPERTY_NAMES
 
@@ -78,7 +81,7 @@ class ForeignSubject(Subject[Finding]):
     @property
     def milestones(self) -> Sequence[RaftMilestone]:
         """Those of its features."""
-        return foreign_milestones(self.features, has_disk=self._has_disk)
+        return reachable_milestones(self.features, has_disk=self._has_disk)
 
     @property
     def events(self) -> frozenset[type]:
@@ -114,14 +117,14 @@ class ForeignSubject(Subject[Finding]):
     def uncleared(self, fault: RungFault[Finding]) -> RungFault[Finding] | None:
         """A run may violate a property long after a harmless departure, which is no diagnosis."""
         finding = fault.finding
-        while (first := first_breach(finding)) and self.clears(_fault(first)):
+        while (first := first_breach(finding)) and self.clears(rung_fault(first)):
             checker = self.setup.checker(self.tested.hidden)
             if finding.violation.property in self.profile.weakened:
                 return None
             finding = Finding(finding.run, first_rule_violation(finding.run, checker))
         if finding is fault.finding:
             return fault
-        return replace(fault, names=_fault(finding).names, finding=finding)
+        return replace(fault, names=rung_fault(finding).names, finding=finding)
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
@@ -168,21 +171,21 @@ class ForeignSubject(Subject[Finding]):
         if self.baseline and fault.finding.breach is not None:
             new = (it for it, own in signatures.breaches if not covering(self.baseline, own))
             finding = replace(fault.finding, breach=next(new, None))
-            fault = _fault(finding, is_shortened=fault.is_shortened)
+            fault = rung_fault(finding, is_shortened=fault.is_shortened)
         return replace(fault, signatures=signatures)
 
     def fault_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
     ) -> RungFault[Finding] | None:
         """None also if a departure tolerates it."""
-        setup = self._setup_of(shape_of(variant.initial))
+        setup = self._setup_of(shape_of(variant.initial), variant.initial)
         setup = replace(setup, baseline=(*self.baseline, *known))
         try:
             with closing(AdapterServers(setup)) as servers:
                 if (run := variant.taken_on(servers)) is None:
                     return None
                 shortest, is_minimal = shortened_within(run, deadline)
-            fault = self.signed(_fault(confirmed(setup, shortest), is_shortened=is_minimal))
+            fault = self.signed(rung_fault(confirmed(setup, shortest), is_shortened=is_minimal))
         except AdapterFailed as failed:
             self.failure = self.failure or failed
             return None
@@ -190,9 +193,9 @@ class ForeignSubject(Subject[Finding]):
         return None if is_known or self.clears(fault) else fault
 
     def servers_like(self, finding: Finding, shape: ClusterShape) -> AdapterServers | None:
-        """Those of a new process."""
+        """Those of a new process, at the age of the finding."""
         try:
-            return AdapterServers(self._setup_of(shape))
+            return AdapterServers(self._setup_of(shape, finding.run.initial))
         except AdapterFailed:
             if shape.servers == len(finding.run.initial):
                 raise
@@ -200,12 +203,15 @@ class ForeignSubject(Subject[Finding]):
 
     def confirmed(self, run: Run[ForeignMessage]) -> RungFault[Finding]:
         """On new processes."""
-        return _fault(confirmed(self._setup_of(shape_of(run.servers.initial)), run))
+        initial = run.servers.initial
+        return rung_fault(confirmed(self._setup_of(shape_of(initial), initial), run))
 
-    def _setup_of(self, shape: ClusterShape) -> ForeignSetup:
-        """With the property of redirections, for which the rungs have only a rule."""
+    def _setup_of(self, shape: ClusterShape, like: Sequence[NodeState]) -> ForeignSetup:
+        """With the age and the limits of the initial states ``like``; and with the property of
+        redirections, for which the rungs have only a rule."""
         voters = shape.voters if shape.voters < shape.servers else None
         setup = self._setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
+        setup = setup.widened(cast(ObservedState, like[0]).has_wide_limits).aged(age_of(like))
         return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
 
     def _setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> ForeignSetup:
@@ -236,6 +242,9 @@ class ForeignSubject(Subject[Finding]):
         voters = rung.bounds.voters if self.features & MEMBERSHIP else None
         setup = self._setup_for(replace(rung.bounds, voters=voters), ignored)
         usual, remark = self._setup_for(self.given.space.bounds, ignored), None
+        is_wide = bool(rung.strata) and WIDE_LIMITS in self.init.provided
+        setup, usual = setup.widened(is_wide), usual.widened(is_wide)
+        own = rung if WIDE_LIMITS in self.init.provided else smaller(rung)
         needs_two = self._has_disk and SOLE_VOTER_WAITS not in self.init.provided
         if needs_two and len(setup.adapter.initial_voters) == 1:
             setup = usual  # one voter alone may commit in memory
@@ -246,39 +255,54 @@ class ForeignSubject(Subject[Finding]):
             servers = AdapterServers(setup := usual, shortcuts=shortcuts)
 
         def fault_of(run: Run[ForeignMessage]) -> RungFault[Finding]:
-            return _fault(confirmed(setup, run))
+            return rung_fault(confirmed(setup, run))
 
         with closing(servers):
-            result = GuidedRung(self, rung, servers, fault_of, deadline).result(goes_on=goes_on)
+            result = GuidedRung(self, own, servers, fault_of, deadline).result(goes_on=goes_on)
+        result = replace(result, rung=rung, doubt=result.doubt or servers.process.failed_start)
         unobserved = unjudged(setup.space, self.tested.hidden)
         return replace(result, remark=remark, unjudged={**result.unjudged, **unobserved})
 
     def _play(
-        self, rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, goes_on: bool
+        self,
+        rung: Rung,
+        runs: PlayedRuns,
+        setup: ForeignSetup,
+        deadline: Deadline,
+        *,
+        goes_on: bool,
     ) -> RungResult[Finding]:
-        if not plan.kinds:
-            cover, finding = play_random_schedules(setup, plan.walks, deadline)
-            if finding is None and (lacking := shortfalls(cover, self.tested.hidden)):
-                return RungResult.skipped(rung, "; ".join(map(str, lacking)))
-            return RungResult(
-                rung=rung,
-                faults=() if finding is None else (_fault(finding),),
-                size=cover.steps,
-                reached=cover.reached,
-                unjudged=cover.undecided | unjudged(setup.space, self.tested.hidden),
-            )
-        plan = replace(plan, workers=1, seed=plan.seed + self.seed)
-        if goes_on:
-            played = survey_campaign(setup, plan, deadline, self._needs_fallback)
-        else:
-            played = run_campaign(setup, plan, deadline=deadline)
-        result, progress = _result(rung, played, played.stopped_by), played.progress
-        result = replace(result, size=progress.steps, reached=progress.reached, source=played)
-        return replace(result, has_gone_on=goes_on, known=frozenset(progress.known))
+        plan = Plan(kinds=runs.kinds, walks=runs.walks, workers=1, seed=runs.seed + self.seed)
+        if not goes_on:
+            return played_result(rung, run_campaign(setup, plan, deadline=deadline))
+        survey = partial(self._surveyed, rung, plan, setup, deadline)
+        recalls = plan.kinds == ("mutants",) and self.tested.failure is None
+        return with_shortcuts(survey) if recalls else survey(shortcuts=False)
 
-    def _needs_fallback(self, finding: Finding) -> bool:
-        fault = _fault(finding, is_shortened=False)
-        return self.may_clear(finding.label) and self.takes_fallback(fault)
+    def _surveyed(
+        self, rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, shortcuts: bool
+    ) -> RungResult[Finding]:
+        def fault_of(run: Run[ForeignMessage]) -> RungFault[Finding]:
+            return rung_fault(confirmed(setup, run))
+
+        with closing(
+            player_for(setup, RecallingServers if shortcuts else AdapterServers)
+        ) as player:
+            if player.initial_violation:  # a survey checks only steps
+                return played_result(rung, run_campaign(setup, plan, deadline=deadline))
+            runs = GuidedRung(self, rung, player.servers, fault_of, deadline)
+            survey = PlayedSurvey(player, plan, deadline, runs.before_each)
+            found = runs.surveyed(survey, goes_on=True)
+        result = played_result(rung, survey.campaign())
+        if survey.witnesses or found.incomplete:  # then no shortfall counts
+            result = replace(result, incomplete=found.incomplete, is_skipped=False)
+        return replace(
+            result,
+            faults=found.faults,
+            deferred=found.deferred,
+            known=found.known,
+            has_gone_on=True,
+        )
 
     def _explore(self, rung: Rung, setup: ForeignSetup, deadline: Deadline) -> RungResult[Finding]:
         if hidden := sorted(self.tested.hidden.intersection(NEEDED)):
@@ -290,7 +314,7 @@ class ForeignSubject(Subject[Finding]):
         explored = conform(setup, budget, means, table)
         found = explored.exploration
         is_cut = found.stopped_by == f"the budget of {rung.max_states} states"
-        result = _result(rung, explored, deadline.ended if is_cut else found.stopped_by)
+        result = rung_result(rung, explored, deadline.ended if is_cut else found.stopped_by)
         if is_cut:
             result = replace(result, remark=f"only the first {rung.max_states:,} states")
         open_rules = [each.potential_violation.rule.id for each in explored.unresolved]
@@ -326,34 +350,6 @@ def _has_no_op(step: RecordedStep) -> bool:
     was_asked = any(isinstance(each, ClientRequest) for each in step.history)
     has_entry = isinstance(state.role, Leader) and state.log.last_term == state.current_term
     return has_entry and not was_asked
-
-
-def _result(
-    rung: Rung, judged: Campaign | Conformance, stopped_by: str | None
-) -> RungResult[Finding]:
-    seen = judged.unconfirmed
-    # In the known runs of five servers, only a server with the bug commits anything.
-    needs_commit = rung.plan is None or rung.plan.kinds != ("mutants",) or rung.bounds.servers == 3
-    lacking = "; ".join(
-        str(each) for each in judged.shortfalls if needs_commit or each.lack != NO_COMMIT
-    )
-    skipped = f"skipped: {lacking}" if lacking else None
-    return RungResult(
-        rung=rung,
-        faults=tuple(_fault(each, is_shortened=not stopped_by) for each in judged.findings),
-        incomplete=f"stopped by {stopped_by}" if stopped_by else skipped,
-        is_skipped=bool(lacking) and not stopped_by,
-        doubt=None
-        if seen is None
-        else f"no time to confirm a violation of {seen.violation.property}",
-        unjudged=judged.unjudged,
-    )
-
-
-def _fault(finding: Finding, *, is_shortened: bool = True) -> RungFault[Finding]:
-    label, *rules = finding.labels
-    names, failure = (finding.violation.property, *rules), label if finding.is_failure else None
-    return RungFault(names, len(finding.run.moments), finding, is_shortened, failure=failure)
 
 
 @contextmanager

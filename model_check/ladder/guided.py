@@ -7,16 +7,16 @@ from dataclasses import replace
 from functools import partial
 from typing import Generic
 
+from model_check.drive.failures import TOO_MANY, is_known
+from model_check.drive.guided.search import GuidedSearch, Reach
+from model_check.drive.guided.survey import Survey
+from model_check.drive.run import Run
+from model_check.drive.servers import M, Servers
+from model_check.drive.shorten import shortened_within
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
-from model_check.oracle.foreign.failures import TOO_MANY, is_known
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.search import GuidedSearch, Reach
-from model_check.oracle.guided.servers import M, Servers
-from model_check.oracle.guided.shortening import shortened_within
-from model_check.oracle.guided.survey import Survey
 from spec.rules import RULES_BY_ID
 
 RESERVE, RESERVED_SHARE = 5.0, 0.1
@@ -43,19 +43,22 @@ class GuidedRung(Generic[F, M]):
         self._confirmed: Callable[[Run[M]], RungFault[F]] = confirmed
         self._seed = f"{subject.seed} {rung.name}"
         reserve = min(RESERVE, RESERVED_SHARE * (deadline.seconds or 0))
-        self._before_each = partial(deadline.check, reserve)
+        self.before_each = partial(deadline.check, reserve)
         self._faults: dict[str, RungFault[F]] = {}
         self._deferred: set[str] = set()
 
     def result(self, *, goes_on: bool) -> RungResult[F]:
         """All faults if it ``goes_on``, and otherwise the first."""
-        # Only a survey goes on after a known finding.
-        return self._all(goes_on=goes_on) if goes_on or self._subject.baseline else self._first()
+        if goes_on or self._subject.baseline:  # only a survey goes on after a known finding
+            return self.surveyed(
+                Survey(self._servers, self._seed, self.before_each), goes_on=goes_on
+            )
+        return self._first()
 
     def _first(self) -> RungResult[F]:
-        search = GuidedSearch(self._servers, self._seed, self._before_each, heals=True)
+        search = GuidedSearch(self._servers, self._seed, self.before_each, heals=True)
         try:
-            run = search.violating_run(self._rung.steps)
+            run = search.violating_run(self._rung.steps, self._rung.strata)
         except KeyboardInterrupt as interrupt:
             return self._result(search.reach, f"stopped by {self._deadline.interrupted(interrupt)}")
         if run is not None and is_known(run.label, self._servers.setup.ignored):
@@ -63,8 +66,8 @@ class GuidedRung(Generic[F, M]):
         self._add([run] if run else [])
         return self._result(search.reach, None)
 
-    def _all(self, *, goes_on: bool) -> RungResult[F]:
-        survey = Survey(self._servers, self._seed, self._before_each)
+    def surveyed(self, survey: Survey[M], *, goes_on: bool) -> RungResult[F]:
+        """The `result` of the runs of ``survey``."""
         try:
             if self._finds_a_departure(survey, goes_on=goes_on):
                 return RungResult(rung=self._rung)
@@ -79,7 +82,7 @@ class GuidedRung(Generic[F, M]):
     def _finds_a_departure(self, survey: Survey[M], *, goes_on: bool) -> bool:
         """Take the runs, unless one needs a fallback: that changes the rules for all of them."""
         subject, deadline = self._subject, self._deadline
-        for labels in survey.discoveries(self._rung.steps):
+        for labels in survey.discoveries(self._rung.steps, self._rung.strata):
             for run in (survey.witnesses[each] for each in labels if subject.may_clear(each)):
                 # A departure may be for fewer features than a run of a core has drawn.
                 fault = self._fault(run, shortens=subject.kind == "core")

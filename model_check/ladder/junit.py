@@ -6,10 +6,10 @@ import re
 from collections.abc import Callable, Sequence
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
+from model_check.drive.cost import Cost
 from model_check.ladder.subject import F, RungFault
 from model_check.ladder.text import notes_on_profile
 from model_check.ladder.verdict import Climb
-from model_check.oracle.cost import Cost
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.summary import as_rows
 

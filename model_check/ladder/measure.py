@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, TypeAlias
 
+from model_check.drive.situations import Situation, situation_of, stance_of
 from model_check.kernel.deadline import INTERRUPT, Deadline
 from model_check.kernel.explore import ignore
 from model_check.ladder.core import CoreSubject
@@ -20,7 +21,6 @@ from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.situations import Situation, situation_of, stance_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS

@@ -15,6 +15,7 @@ from model_check.ladder.explorations import (
     OF_THE_CORE,
     covering,
 )
+from model_check.ladder.large import large
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, Stage, SubjectKind
 from model_check.ladder.runs import PLAYS, guided
 
@@ -60,13 +61,14 @@ _MOST_STATES: Mapping[Depth, int] = {"standard": 5_000, "deep": 200_000}
 
 
 RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
-    "core": _ordered(*_FOR_CORES, *guided("core"), *covering(_FOR_CORES)),
+    "core": _ordered(*_FOR_CORES, *guided("core"), *large("core"), *covering(_FOR_CORES)),
     "adapter": _ordered(
         *(
             replace(each, max_states=_MOST_STATES[each.depth]) if each.is_exploration else each
             for each in _FOR_ADAPTERS
         ),
         *guided("adapter"),
+        *large("adapter"),
     ),
 }
 """In the order in which they are run."""

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from model_check.drive.core import CoreServers, Swarm
+from model_check.drive.guided.search import GuidedSearch
+from model_check.drive.situations import Situation
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.subject import F
 from model_check.ladder.verdict import Climb
-from model_check.oracle.guided.core import CoreServers, Swarm
-from model_check.oracle.guided.search import GuidedSearch
-from model_check.oracle.situations import Situation
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from spec.rules import RULES_BY_ID

@@ -9,13 +9,14 @@ from typing import Literal, TypeVar
 
 import msgspec
 
+from model_check.drive.cost import Cost, CostKind
+from model_check.drive.guided.extent import RunExtent
 from model_check.kernel.explore import Exploration, Verdict
 from model_check.ladder.detection import Detection
 from model_check.ladder.rungs import Depth
 from model_check.ladder.subject import F, RungResult
 from model_check.ladder.text import CORE_VERDICTS, milestone_names, notes_on_ladder
 from model_check.ladder.verdict import Climb
-from model_check.oracle.cost import Cost, CostKind
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.play.campaign import Campaign
@@ -102,6 +103,7 @@ class CoveragePart(ReportPart, frozen=True, kw_only=True):
     """The healing phases that have reached all their goals."""
     undecided_healing: Mapping[str, Count] = {}
     """By reason, those in which a correct Raft need not reach them."""
+    sizes: RunExtent = msgspec.field(default_factory=RunExtent)
 
 
 class CausePart(ReportPart, frozen=True, kw_only=True):
@@ -293,6 +295,7 @@ def _common(result: Climb[F]) -> dict[str, object]:
             missed_situations=[*map(str, result.missed_situations)],
             healed=result.healed.phases,
             undecided_healing=dict(result.healed.undecided),
+            sizes=result.extent,
         ),
         "detection": result.detection,
         "profile": result.subject.profile.name,

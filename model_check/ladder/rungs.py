@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Literal, TypeAlias, get_args
+from typing import TYPE_CHECKING, Literal, TypeAlias, get_args
 
+from model_check.drive.guided.large import Stratum
 from model_check.ladder.features import features_in
-from model_check.oracle.play.plan import Plan
 from model_check.raft.bounds import Bounds
+
+if TYPE_CHECKING:
+    from model_check.oracle.play.plan import ScheduleKind
 
 SubjectKind: TypeAlias = Literal["core", "adapter"]
 Stage: TypeAlias = Literal["play", "plain", "guided", "compiled"]
@@ -18,6 +21,16 @@ Depth: TypeAlias = Literal["quick", "standard", "deep"]
 DEPTHS: tuple[Depth, ...] = get_args(Depth)
 
 
+@dataclass(frozen=True, kw_only=True)
+class PlayedRuns:
+    """The runs that a rung plays on an adapter."""
+
+    kinds: tuple[ScheduleKind, ...]
+    walks: int = 1
+    """The number of runs of each random kind."""
+    seed: int = 0
+
+
 @dataclass(frozen=True)
 class Rung:
     """One search of a ladder."""
@@ -26,15 +39,16 @@ class Rung:
     looks_for: str
     stage: Stage
     bounds: Bounds
-    plan: Plan | None = None
-    """The runs to play, with the servers of ``bounds``. A plan without kinds stands for the random
-    schedules of `model_check.oracle.schedules.episodes`."""
+    plan: PlayedRuns | None = None
+    """The runs to play, with the servers of ``bounds``."""
     steps: int = 0
     """The steps of guided runs to take, with the servers and initial voters of ``bounds``."""
     depth: Depth = "deep"
     """The least depth that has it."""
     max_states: int | None = None
     """An exploration is done after so many states, even if there are more."""
+    strata: tuple[Stratum, ...] = ()
+    """With these, its guided runs are large ones."""
 
     @property
     def is_exploration(self) -> bool:

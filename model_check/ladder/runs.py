@@ -5,60 +5,54 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from itertools import cycle
 
-from model_check.ladder.rungs import Depth, Rung, SubjectKind
-from model_check.oracle.play.plan import Plan
+from model_check.ladder.rungs import Depth, PlayedRuns, Rung, SubjectKind
 from model_check.raft.bounds import Bounds
 
 PLAYS = (
-    Rung(
-        "episodes",
-        "leaders that are cut off, whatever their messages",
-        "play",
-        Bounds(),
-        Plan(kinds=(), walks=60),
-    ),
     Rung(
         "partitions",
         "logs that diverge over several terms",
         "play",
         Bounds(),
-        Plan(kinds=("partitions",), walks=200),
+        PlayedRuns(kinds=("partitions",), walks=200),
     ),
     Rung(
         "partitions-of-five",
         "majorities that hardly overlap",
         "play",
         Bounds(servers=5),
-        Plan(kinds=("partitions",), walks=100),
+        PlayedRuns(kinds=("partitions",), walks=100),
     ),
-    Rung("known-runs", "the bugs of the catalogue", "play", Bounds(), Plan(kinds=("mutants",))),
+    Rung(
+        "known-runs", "the bugs of the catalogue", "play", Bounds(), PlayedRuns(kinds=("mutants",))
+    ),
     Rung(
         "known-runs-of-five",
         "known bugs that need five servers",
         "play",
         Bounds(servers=5),
-        Plan(kinds=("mutants",)),
+        PlayedRuns(kinds=("mutants",)),
     ),
     Rung(
         "known-changes-of-four",
         "the bug of 2015, and others that need four voters",
         "play",
         Bounds(servers=4, membership="single"),
-        Plan(kinds=("mutants",)),
+        PlayedRuns(kinds=("mutants",)),
     ),
     Rung(
         "walks",
         "rare orders of events",
         "play",
         Bounds(),
-        Plan(kinds=("random",), walks=100),
+        PlayedRuns(kinds=("random",), walks=100),
     ),
     Rung(
         "more-walks",
         "anything in many random runs",
         "play",
         Bounds(),
-        Plan(kinds=("cover", "random", "partitions"), walks=5000, seed=1),
+        PlayedRuns(kinds=("cover", "random", "partitions"), walks=5000, seed=1),
     ),
 )
 

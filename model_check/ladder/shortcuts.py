@@ -13,7 +13,7 @@ from model_check.oracle.foreign.finding import Finding
 def repeats_whole_runs(rung: Rung) -> bool:
     """Shortcuts undo whatever fingerprints omit, such as a count of stale messages. So some rungs
     take none."""
-    return rung.depth != "quick" and rung.bounds.servers == 3
+    return bool(rung.strata) or (rung.depth != "quick" and rung.bounds.servers == 3)
 
 
 def with_shortcuts(guided: Callable[..., RungResult[Finding]]) -> RungResult[Finding]:

@@ -7,24 +7,22 @@ from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any, Generic, NamedTuple, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Self, TypeVar
 
+from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE
+from model_check.drive.baseline.signature import Baseline, RunSignatures, Signature, covering
+from model_check.drive.consequences.guides import ClusterShape
+from model_check.drive.cost import ANSWERS, SPOILS_ANSWERS, Cost, risks_no_data
+from model_check.drive.failures import is_known
+from model_check.drive.guided.search import Reach
+from model_check.drive.guided.variants import VariantRun
+from model_check.drive.run import Run
+from model_check.drive.servers import Servers
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.claims import FindingClaims
 from model_check.ladder.rungs import Rung, SubjectKind
-from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE
-from model_check.oracle.baseline.signature import Baseline, Signature, covering
-from model_check.oracle.consequences.guides import ClusterShape
-from model_check.oracle.cost import Cost
-from model_check.oracle.foreign.failures import is_known
-from model_check.oracle.foreign.signatures import RunSignatures
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.search import Reach
-from model_check.oracle.guided.servers import Servers
-from model_check.oracle.guided.variants import VariantRun
-from model_check.oracle.play.campaign import Campaign
 from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
@@ -34,6 +32,9 @@ from spec.monitor.checker import RuleChecker
 from spec.monitor.fallbacks import FALLBACKS, Accusation, Fallbacks, clearing
 from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.run import MonitoredStep, rule_violations
+
+if TYPE_CHECKING:
+    from model_check.oracle.play.campaign import Campaign
 
 F = TypeVar("F")
 """A finding, with its run."""
@@ -59,6 +60,11 @@ class RungFault(Generic[F]):
     def labels(self) -> tuple[str, ...]:
         """Its `names`, with the kind of a failure."""
         return self.failure or self.names[0], *self.names[1:]
+
+    @property
+    def is_safe(self) -> bool:
+        """Whether it breaks only rules that risk no data. A worse bug may first show this way."""
+        return all(map(risks_no_data, self.names))
 
     def is_new(self, known: Collection[str]) -> bool:
         """Whether it adds something to the findings with the ``known`` labels."""
@@ -247,6 +253,7 @@ class Subject(ABC, Generic[F]):
     ) -> RungResult[F]:
         """`search`, without the faults that fallbacks clear. These are in force from now on, and if
         there are no other faults, the search is repeated."""
+        ignored = ignored if ignored.isdisjoint(SPOILS_ANSWERS) else ignored | {ANSWERS}
         while True:
             profile, result = self.profile, self.search(rung, ignored, deadline, goes_on=goes_on)
             faults = tuple(filter(None, map(self.uncleared, result.faults)))
@@ -280,7 +287,8 @@ class Subject(ABC, Generic[F]):
             self._start, self.profile, self.tolerated = start, found, faults
         name = fault.names[0]
         is_unexplained = found is None and self.tolerated and name not in dict(self.uncombined)
-        if is_unexplained and (alone := clearing(start, self.fallbacks, accusations[-1:])):
+        alone = clearing(start, self.fallbacks, accusations[-1:]) if is_unexplained else None
+        if alone is not None and alone != start:  # or else it breaks only a fallback's promise
             self.uncombined += ((name, alone),)
         return found is not None
 
@@ -299,7 +307,8 @@ class Subject(ABC, Generic[F]):
                     new = [self.signed(each) for each in last.faults if each.is_new(known)]
                     faults += new
                     known = known.union(*(each.labels for each in last.faults))
-                    is_found = stop_at_first and not all(map(self.accepting, new))
+                    unsafe = (each for each in new if not each.is_safe)
+                    is_found = stop_at_first and not all(map(self.accepting, unsafe))
                     if is_found or last.has_gone_on or not new:
                         break
                     deadline.check()

@@ -10,6 +10,8 @@ from operator import attrgetter
 
 from rich.table import Table
 
+from model_check.drive.baseline.conditions import essential
+from model_check.drive.cost import Cost
 from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.detection import KNOWN_BUGS, detection
@@ -19,8 +21,7 @@ from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, RungResult, Subject
 from model_check.ladder.verdict import Climb, duration_text
-from model_check.oracle.baseline.conditions import essential
-from model_check.oracle.cost import Cost
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
 from model_check.oracle.setup import judged_vacuously
@@ -89,6 +90,7 @@ def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
     runs = sum(each.reach.runs for each in result.results if each.reach)
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
+    yield "sizes", _sizes(result)[0] if runs else ""
     healed = result.healed
     phases = (
         f"progress in {healed.phases:,} bounded healing phases of {healed.steps:,} steps in all"
@@ -110,6 +112,23 @@ def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
     yield "detection", "" if result.faults else str(result.detection)
 
 
+def _sizes(result: Climb[F]) -> tuple[str, str]:
+    """How large the guided runs have become: in full, and in brief."""
+    most = result.extent
+    voters, term, index = count(most.voters, "voter"), most.highest_term, most.highest_index
+    reads = f"{count(most.waiting_reads, 'waiting read')}, " * bool(most.waiting_reads)
+    ages = f"term {_magnitude(term)}, index {_magnitude(index)}"
+    return (
+        f"up to {count(most.longest_log, 'entry', 'entries')} in a log, {most.largest_batch:,} in "
+        f"a batch, {reads}{voters}, {ages}",
+        f"up to log {most.longest_log:,}, batch {most.largest_batch:,}, {voters}, {ages}",
+    )
+
+
+def _magnitude(number: int) -> str:
+    return f"{number:,}" if number < 10**6 else f"{number:.1e}".replace("+0", "").replace("+", "")
+
+
 def _name_of_cause(result: Climb[F], cost: Cost) -> str:
     """Its rules, or the text of its failure; and the conditions that tell it from other causes."""
     worst = next(each for each in result.costed if each.cost == cost)
@@ -123,9 +142,10 @@ def _name_of_cause(result: Climb[F], cost: Cost) -> str:
 def _names(rungs: Iterable[Rung]) -> str:
     """The names of ``rungs``; of many guided ones without a gap, only the first and the last."""
 
-    def series(placed: tuple[int, Rung]) -> int | None:
+    def series(placed: tuple[int, Rung]) -> tuple[str, int] | None:
         place, rung = placed
-        return int(rung.name.rpartition("-")[2]) - place if rung.steps else None
+        kind, _, number = rung.name.rpartition("-")
+        return (kind, int(number) - place) if rung.steps else None
 
     parts: list[str] = []
     for offset, group in groupby(enumerate(rungs), series):
@@ -213,6 +233,8 @@ def _limits(result: Climb[F]) -> Iterator[Caveat]:
         found, missed = len(result.detection.found), len(result.detection.missed)
         power = f"finds {found} of {found + missed} known bugs"
         yield "limits", f"no proof: such a search {power}", f"no proof: {power}"
+        if result.steps:
+            yield "limits", *_sizes(result)
     elif result.left:
         why = result.stopped_by or "a finding"
         left = f"{len(result.left)} of {len(result.planned)}"
@@ -313,6 +335,8 @@ def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> V
 
 def _notes(result: Climb[Finding], subject: ForeignSubject) -> Iterator[str]:
     yield from (f"warning: {each}" for each in subject.tested.warnings)
+    if not result.faults and INITIAL_SNAPSHOT not in subject.init.provided:
+        yield f"note: no run had high terms or indexes: the adapter lacks {INITIAL_SNAPSHOT}"
     yield from notes_on_ladder(result)
     if subject.failure is not None:
         yield f"warning: the adapter has failed, too: {subject.failure.reason}"
@@ -343,7 +367,8 @@ def _within(kind: SubjectKind, rung: Rung) -> str:
     servers = count(rung.bounds.servers, "server")
     if rung.steps:
         voters = f", {count(rung.bounds.voters, 'voter')} at first" if rung.bounds.voters else ""
-        return f"{servers}{voters}, {rung.steps:,} steps"
+        sizes = f", sizes up to {max(it.size for it in rung.strata):,}" if rung.strata else ""
+        return f"{servers}{voters}{sizes}, {rung.steps:,} steps"
     if rung.plan is not None:
         return f"{servers}, playing {' and '.join(rung.plan.kinds) or 'random schedules'}"
     bounds = describe_bounds(Setup(bounds=rung.bounds), of_our_core=kind == "core")

@@ -10,14 +10,14 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
 
+from model_check.drive.baseline.conditions import unusual
+from model_check.drive.baseline.signature import covering
+from model_check.drive.consequences.causes import serve_liveness
+from model_check.drive.guided.variants import VariantRun
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.subject import F, RungFault
 from model_check.ladder.verdict import Climb
-from model_check.oracle.baseline.conditions import unusual
-from model_check.oracle.baseline.signature import covering
-from model_check.oracle.consequences.causes import serve_liveness
-from model_check.oracle.guided.variants import VariantRun
 
 MOST_CAUSES, MOST_ENTRIES = 3, 8
 """The variants of one rule that are shortened for a report, and for a baseline."""

@@ -8,18 +8,18 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Generic, Literal
 
+from model_check.drive.cost import Cost
+from model_check.drive.guided.extent import RunExtent, greatest
+from model_check.drive.healing.healed import Healed
+from model_check.drive.situations import Situation
 from model_check.ladder.detection import Detection, detection
 from model_check.ladder.plan import cost, ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
-from model_check.oracle.adapter.declarations import EVENT_TYPES
-from model_check.oracle.cost import Cost
-from model_check.oracle.coverage import NO_COMMIT, NO_LEADER
-from model_check.oracle.guided.healed import Healed
-from model_check.oracle.situations import Situation
 from model_check.raft.bounds import ASYNC_DISK
+from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
 from raft_ref import Compact
-from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import FEATURES
 from spec.milestones import DESCRIPTIONS
 
@@ -107,6 +107,11 @@ class Climb(Generic[F]):
         return sum(each.reach.steps for each in self.results if each.reach)
 
     @property
+    def extent(self) -> RunExtent:
+        """How large the guided runs have become."""
+        return greatest(each.reach.extent for each in self.results if each.reach)
+
+    @property
     def healed(self) -> Healed:
         """The healing phases of the guided runs."""
         parts = [each.reach.healed for each in self.results if each.reach]
@@ -192,8 +197,8 @@ class Climb(Generic[F]):
         effective = {kind for each in self.results if each.reach for kind in each.reach.effective}
         if "compaction" in self.reached:  # a server that compacts unasked may leave nothing to do
             effective.add(Compact)
-        for name, kind in {**EVENT_TYPES, "persist": WriteCompleted}.items():
-            if kind in self.subject.events - effective:
+        for name, kind in EVENT_KINDS.items():
+            if kind.type in self.subject.events - effective:
                 yield f"no {name} had any effect"
         for name, milestone in EFFECTS.items():
             if name in self.subject.promised and milestone not in self.reached:

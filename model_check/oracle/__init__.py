@@ -27,18 +27,16 @@ combination. A step that breaks a rule there is a *potential violation*. It is r
 only if a run of the cluster breaks the rule. A search looks for such a run, the *witness*: it tries
 a shortest run to that step first, then all others.
 
-**A broken rule is escalated.** It may break no property within the bounds. So the implementation is
-explored again, beyond the bounds, with the timeouts, requests and restarts of a known run in which
-breaking the same rule violates a property.
+**A broken rule is escalated.** It may break no property within the bounds. So a search beyond the
+bounds follows the known runs in which breaking the same rule violates a property.
 
-**Without exhaustive exploration**, `play` takes runs of the core on the implementation, and
-`guided` takes random runs that follow what the implementation does. Both check every step. So does
-`stateful`, in which hypothesis chooses the runs. `consequences` leads such runs on from a broken
-rule to a violated property, and `cost` says what that means to a user. A `baseline` recognizes
-known findings. `libraries` builds the adapters that are shipped for real libraries, and `skeletons`
+**Without exhaustive exploration**, `play` takes known and random runs on the implementation, and
+`guided` lets the searches of `model_check.drive` run on it. Both check every step. So does
+`stateful`, in which hypothesis chooses the runs. A `baseline_file` lists known findings.
+`libraries` builds the adapters that are shipped for real libraries, and `skeletons`
 has those from which users start.
 
 Read `setup`, then the packages `adapter`, `foreign`, `learn` and `play`, whose docstrings give the
-order of their modules. `coverage` decides whether finding nothing means anything, `stall` is the
-finding that progress has stopped, and `describe` turns runs into text.
+order of their modules. `coverage` decides whether finding nothing means anything, and `describe`
+turns runs into text.
 """

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from model_check.oracle.wire.messages import MESSAGE_TYPES, RELAYED_READ
+from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
 from raft_ref import NodeId
 
 UndecidedRules: TypeAlias = dict[str, tuple[str, ...]]
@@ -86,8 +87,6 @@ NAMES = (
     "(spec/formats/adapter_protocol.md)"
 )
 
-NO_LEADER = "no leader was elected"
-NO_COMMIT = "no entry was committed"
 WHY_NO_RUN_ELECTS = (
     "check that election_timeout starts an election and that deliver passes every message to the "
     "server; or widen the bounds, for example with --max-term and --max-election-timeouts"

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from typing import TypeAlias, assert_never
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeAlias, TypeVar, assert_never
 
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.counterexample import Moment
@@ -70,6 +70,9 @@ from raft_ref.schema import fields_of
 from raft_ref.types import Members
 from spec.describe import base_text, members_text
 from spec.extensions.disk.evidence import disk_of
+from spec.observation.answers import ClientAnswer
+
+_T = TypeVar("_T")
 
 AnyEvent: TypeAlias = ServerEvent | ForeignEvent
 
@@ -107,7 +110,8 @@ def server_name(server: NodeId | None) -> str:
 
 
 MOST_ENTRIES = 20
-"""The number of entries that are listed; the others are only counted."""
+"""Of more entries, reads or outputs, only a few at each end are listed."""
+AT_EACH_END = 4
 MOST_CHARACTERS = 200
 """Those of a command, a kind or a field that are shown."""
 
@@ -117,12 +121,21 @@ def _text(written: object) -> str:
     return abridged(str(written), MOST_CHARACTERS)
 
 
+def listed(items: Sequence[_T], describe: Callable[[_T], str] = str) -> list[str]:
+    """The texts of ``items``; of many, those in the middle are only counted.
+
+    >>> " ".join(listed(range(100)))
+    '0 1 2 3 ... 92 more ... 96 97 98 99'
+    """
+    if len(items) <= MOST_ENTRIES:
+        return [*map(describe, items)]
+    gap = f"... {len(items) - 2 * AT_EACH_END:,} more ..."
+    return [*map(describe, items[:AT_EACH_END]), gap, *map(describe, items[-AT_EACH_END:])]
+
+
 def describe_entries(entries: tuple[Entry, ...]) -> str:
     """Entries as ``[term:command ...]``, at most `MOST_ENTRIES` of them."""
-    shown = [_describe_entry(entry) for entry in entries[:MOST_ENTRIES]]
-    if len(entries) > MOST_ENTRIES:
-        shown.append(f"and {len(entries) - MOST_ENTRIES:,} more")
-    return "[" + " ".join(shown) + "]"
+    return f"[{' '.join(listed(entries, _describe_entry))}]"
 
 
 def describe_log(log: Log) -> str:
@@ -279,6 +292,10 @@ def describe_action(action: AnyAction) -> str:
 def describe_outputs(outcome: AnyOutcome) -> Iterator[str]:
     """The outputs of a step that readers need to see. With an asynchronous disk, messages are
     listed when they are made, and again when they leave."""
+    return iter(listed([*_all_outputs(outcome)]))
+
+
+def _all_outputs(outcome: AnyOutcome) -> Iterator[str]:
     disk = disk_of(outcome.state)
     waiting = frozenset[Message]() if disk is None else _waiting(disk)
     made: set[AnyMessage] = set()
@@ -320,6 +337,8 @@ def describe_output(output: Output | ForeignOutput) -> str:
             return f"drops read {read}"
         case ChangeRefused(reason):
             return f"refuses the change: {reason.replace('_', ' ')}"
+        case ClientAnswer():
+            return f"answers: {output}"
         case Appended() | ResetElectionTimer():
             return ""
         case _:

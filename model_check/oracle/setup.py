@@ -2,28 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
+from model_check.drive.baseline.signature import Baseline
+from model_check.drive.configurations import voters_at_start
+from model_check.drive.stall import Stall
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.configurations import last_members
+from model_check.oracle.adapter.declarations import WIDE_LIMITS
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import HealPart, NetworkPart, Schedule
-from model_check.oracle.baseline.signature import Baseline
-from model_check.oracle.stall import Stall
+from model_check.raft.age import ClusterAge, age_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS, settings_for
 from model_check.raft.vacuity import unexercised
-from raft_ref import NodeState
-from raft_ref.features import MEMBERSHIP
 from spec.describe import DISCARDED
-from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
-from spec.extensions.membership.milestones import LEARNER_PROMOTED
-from spec.milestones import RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
+from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 from spec.property_forms import Property
 from spec.rule_forms import Rule
 from spec.rules import rules_of
@@ -45,8 +43,8 @@ class ForeignSetup:
     adapter: Adapter
     space: Setup
     """``max_entries`` of its bounds has no effect: the implementation decides how many entries a
-    message has. Their features are those of the adapter; see `declaring`. Their voters replace
-    those of the adapter."""
+    message has. Their features are those of the adapter; see `declaring`. Their voters and its age
+    replace those of the adapter."""
     profile: Profile = PAPER
     escalates: bool = True
     """Whether to look for a run in which a broken rule also violates a property."""
@@ -62,10 +60,24 @@ class ForeignSetup:
             self.profile.replaced_properties if self.space.rules else ()
         )
         names = tuple(name for name in self.space.properties if name not in as_rules)
+        if self.space.properties == WITHOUT_REDIRECTS:  # see `Setup.run_properties`
+            names += tuple(each.name for each in RUN_PROPERTIES)
         if self.space.rules:
             names += tuple(sorted(self.profile.needed_properties.difference(names)))
         object.__setattr__(self, "space", replace(self.space, properties=names))
-        object.__setattr__(self, "adapter", replace(self.adapter, voters=self.space.bounds.voters))
+        adapter = replace(self.adapter, voters=self.space.bounds.voters, age=self.space.age)
+        object.__setattr__(self, "adapter", adapter)
+
+    def aged(self, age: ClusterAge | None) -> ForeignSetup:
+        """The setup for runs that begin at this age."""
+        return replace(self, space=replace(self.space, age=age))
+
+    def widened(self, is_wide: bool) -> ForeignSetup:
+        """With large batches and windows if it ``is_wide``, unless the user has chosen."""
+        if not is_wide or WIDE_LIMITS in dict(self.adapter.options):
+            return self
+        options = *self.adapter.options, (WIDE_LIMITS, "true")
+        return replace(self, adapter=replace(self.adapter, options=options))
 
     def declaring(self, features: Collection[str]) -> ForeignSetup:
         """The setup once the adapter has started, and has declared these features."""
@@ -111,27 +123,12 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
     return Schedule(
         servers=len(run.initial),
         voters=voters_at_start(run.initial),
-        options=dict(setup.adapter.options),
+        age=space.age or age_of(run.initial),
+        options=dict(setup.widened(run.initial[0].has_wide_limits).adapter.options),
         network=NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss),
         finding="" if violation is None else f"{violation.property}: {violation.explanation}",
         actions=tuple(moment.action for moment in run.moments[: stall.begins if stall else None]),
         heal=HealPart(without=tuple(sorted(stall.down))) if stall else None,
-    )
-
-
-def voters_at_start(initial: Sequence[NodeState]) -> int | None:
-    """The number of voters in these initial states; None if all servers vote."""
-    voters = len(last_members(initial[0].log).voters)
-    return voters if 0 < voters < len(initial) else None
-
-
-def foreign_milestones(features: Collection[str], *, has_disk: bool) -> tuple[RaftMilestone, ...]:
-    """The milestones of an implementation, whose adapter may report an asynchronous disk."""
-    of_learners = () if MEMBERSHIP.isdisjoint(features) else (LEARNER_PROMOTED,)
-    return (
-        milestones_of(features)
-        + of_learners
-        + ((OUTSTANDING_WRITE, LOST_WRITE) if has_disk else ())
     )
 
 
@@ -153,7 +150,7 @@ def _hidden_fields(item: Property, hidden: frozenset[str]) -> frozenset[str]:
 
 def unjudged(space: Setup, hidden: frozenset[str]) -> dict[str, tuple[str, ...]]:
     """The properties and rules that cannot be checked because of ``hidden`` fields, and which."""
-    _, properties = judgeable(space.chosen_properties, hidden)
+    _, properties = judgeable(space.run_properties, hidden)
     rules = reported_rules(space.bounds.features) if space.rules else ()
     lacking = {rule.id: tuple(sorted(rule.observes & hidden)) for rule in rules}
     return properties | {rule_id: fields for rule_id, fields in lacking.items() if fields}

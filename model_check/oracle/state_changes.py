@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from model_check.oracle.adapter.observed import (
     ObservedState,
 )
-from model_check.oracle.describe import describe_log, server_name
+from model_check.oracle.describe import describe_log, listed, server_name
 from raft_ref import (
     Candidate,
     Follower,
@@ -70,7 +70,8 @@ def _read_fields(before: NodeState, after: NodeState) -> Iterator[tuple[str, str
         yield "forwarded reads", _forwarded(before), _forwarded(after)
     if isinstance(before, ObservedState) and isinstance(after, ObservedState):
         old, new = before.reads, after.reads
-        yield "pending reads", str(sorted(old.pending)), str(sorted(new.pending))
+        were, are = (", ".join(listed(sorted(each.pending))) for each in (old, new))
+        yield "pending reads", f"[{were}]", f"[{are}]"
         yield "round", str(old.round), str(new.round)
         yield "expired round", str(old.expired), str(new.expired)
         yield "backlog", str(before.backlog), str(after.backlog)
@@ -79,7 +80,7 @@ def _read_fields(before: NodeState, after: NodeState) -> Iterator[tuple[str, str
 def _forwarded(state: NodeState) -> str:
     waiting = state.forwarding.waiting if state.forwarding else ()
     named = (f"{it.id}" if it.index is None else f"{it.id} at index {it.index}" for it in waiting)
-    return ", ".join(named) or "none"
+    return ", ".join(listed([*named])) or "none"
 
 
 def _disk_fields(

@@ -10,11 +10,11 @@ are drawn like those of the core.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from textwrap import wrap
 from types import MappingProxyType
-from typing import Literal, TypeAlias
+from typing import Any, Literal, TypeAlias, cast
 
 from model_check.oracle.describe import (
     AnyMoment,
@@ -22,12 +22,14 @@ from model_check.oracle.describe import (
     describe_output,
     describe_outputs,
     describe_way,
+    listed,
 )
 from model_check.oracle.state_changes import changes
 from model_check.pages.captions import NO_ALARMS, Alarms, heading_of
 from model_check.pages.flights import arrivals, in_flight, server_of
 from model_check.pages.routes import GUTTER, Point, lanes, svg_path
 from model_check.pages.states import describe_state
+from model_check.present.folding import shown_moves
 from raft_ref import (
     ChangeRefused,
     NodeId,
@@ -150,7 +152,19 @@ def diagram(
     replace those of the actions with these numbers.
     """
     moments: tuple[AnyMoment, ...] = run.moments
-    boxes = tuple(_boxes(enumerate(moments, start=first), alarms, hidden, headings))
+    return _around(run, tuple(_boxes(enumerate(moments, start=first), alarms, hidden, headings)))
+
+
+def folded_diagram(run: AnyReplay, alarms: Alarms, hidden: Collection[str]) -> Diagram:
+    """As `diagram`, with one box for a burst at a server."""
+    moves = [*shown_moves(run, alarms)]
+    headings = {each.numbers[0]: each.summary for each in moves}
+    boxes = _boxes(((it.numbers[0], it.moment) for it in moves), alarms, hidden, headings)
+    return _around(replace(cast(Any, run), moments=tuple(it.moment for it in moves)), tuple(boxes))
+
+
+def _around(run: AnyReplay, boxes: tuple[Box, ...]) -> Diagram:
+    moments: tuple[AnyMoment, ...] = run.moments
     bottom = (boxes[-1].top + boxes[-1].height if boxes else TOP) + GAP
     servers = range(1, len(run.initial) + 1)
     return Diagram(
@@ -187,7 +201,7 @@ def _boxes(
                 for each in moment.outcome.outputs
                 if isinstance(each, ReadReady | ReadLost | ChangeRefused)
             )
-            changed += map(describe_output, answers)
+            changed += listed([*answers], describe_output)
             changed += [f"fails: {moment.outcome.failure}"] if moment.outcome.failure else []
             outputs = list(describe_outputs(moment.outcome))
             role, state = role_name(after.role), describe_state(after, hidden)

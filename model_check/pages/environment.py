@@ -48,6 +48,7 @@ def environment(*packages: str, site: str | None = None) -> Environment:
         "view": state_view,
         "members": describe_members,
         "server": server_name,
+        "last_digits": _last_digits,
         "term_class": term_class,
         "prose": _prose,
         "sentence": lambda text: f"{text[:1].upper()}{text[1:]}.",
@@ -71,6 +72,16 @@ def _without_controls(value: object) -> object:
 def rule_page(name: str) -> str:
     """The path of a rule's page on the site."""
     return f"gallery/rule-{name}.html"
+
+
+def _last_digits(number: int | str) -> str:
+    """A term or an index for a narrow place. The high ones of a run differ at their ends.
+
+    >>> _last_digits(255), _last_digits(65_536)
+    ('255', '…36')
+    """
+    text = str(number)
+    return text if len(text) <= 3 else f"…{text[-2:]}"
 
 
 def _prose(text: str) -> Markup:

@@ -11,7 +11,7 @@ from typing import cast
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.pages.captions import alarms_of
-from model_check.pages.diagram import diagram
+from model_check.pages.diagram import folded_diagram
 from model_check.pages.environment import environment
 from model_check.pages.states import describe_state
 from model_check.present.text.causes import ExplainedRun
@@ -42,7 +42,7 @@ def write_verdict(text: VerdictText, path: Path) -> None:
         describe_undecidable=describe_undecidable,
         statement_of=statement_of,
         alarms_of=alarms_of,
-        diagram_of=lambda finding: diagram(
+        diagram_of=lambda finding: folded_diagram(
             finding.run, alarms_of(finding.run, finding.breach), text.hidden
         ),
         actions_of=lambda finding: _actions(finding, text.hidden),
@@ -58,10 +58,11 @@ def write_verdict(text: VerdictText, path: Path) -> None:
 def _actions(
     finding: ExplainedRun, hidden: frozenset[str]
 ) -> Iterator[tuple[RunRow, str, tuple[str, ...]]]:
-    """For each action: what happened, the fields that the server showed after it, and what is wrong
+    """For each move: what happened, the fields that the server showed after it, and what is wrong
     with it."""
     run, alarms = cast(ForeignReplay, finding.run), alarms_of(finding.run, finding.breach)
-    for number, (moment, row) in enumerate(zip(run.moments, rows_of(run), strict=True), start=1):
+    for row in rows_of(run, alarms):
+        moment, number = row.move.moment, row.move.numbers[0]
         then = "" if moment.outcome is None else describe_state(moment.outcome.state, hidden)
         yield row, then, alarms.get(number, ())
 

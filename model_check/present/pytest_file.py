@@ -6,12 +6,13 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import fields, is_dataclass
 from textwrap import fill
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import raft_ref
-from model_check.kernel.actions import Occur
+from model_check.drive.bursts import counted_texts, counter_in
+from model_check.drive.stall import Stall
+from model_check.kernel.actions import Action, Occur
 from model_check.kernel.monitor import Violation
-from model_check.oracle.stall import Stall
 from model_check.raft.check import RaftReplay, Setup
 from raft_ref.disk import WriteCompleted
 from raft_ref.files.text import printable
@@ -24,9 +25,11 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
     kinds = {type(action).__name__ for action in actions} or {"Occur"}
     names = ", ".join(sorted(_core_names(actions)))
     imports = [f"from raft_ref import {names}"] if names else []
+    if setup.age is not None:
+        imports.insert(0, "from model_check.raft.age import ClusterAge")
     function, call = "kernel.counterexample import replay", "replay(setup.system(), actions)"
     if stall is not None:
-        function = "oracle.guided.replay import replay_healed"
+        function = "drive.healing.replay import replay_healed"
         call = f"replay_healed(setup, actions, down={sorted(stall.down)})"
     if any(isinstance(action, Occur) and action.event == WriteCompleted() for action in actions):
         imports.append("from raft_ref.disk import WriteCompleted")
@@ -38,8 +41,34 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
         test=_name_of(run.violation),
         about=_about(run.violation),
         setup=_wrapped_code(f"setup = {_setup_code(setup)}", 4),
-        actions="\n".join(_wrapped_code(f"{action!r},", 8) for action in actions),
+        actions="\n".join(_wrapped_code(f"{each},", 8) for each in _actions_code(actions)),
     )
+
+
+def _actions_code(actions: Sequence[Action[Any, Any]]) -> Iterator[str]:
+    """The items of a list of ``actions``. Bursts and long batches are comprehensions."""
+
+    def batch(found: re.Match[str]) -> str:
+        items = [*_items_code(re.findall(_ENTRY, found[0]))]
+        return ", ".join(items) if items[1:] else f"{items[0]},"
+
+    return _items_code([re.sub(f"{_ENTRY}(, {_ENTRY})+", batch, repr(each)) for each in actions])
+
+
+_ENTRY = r"Entry\([\w=, ']*\)"
+
+
+def _items_code(items: Sequence[str]) -> Iterator[str]:
+    for first, last, times in counted_texts(items):
+        if times == 1:
+            yield first
+        elif (counter := counter_in(first, last)) is None:
+            yield f"*[{first}] * {times}"
+        else:
+            before, start, after = counter
+            number = "' + str(n) + '" if before.count("'") % 2 else "n"
+            code = f"{before}{number}{after}".replace("str(n) + ''", "str(n)")
+            yield f"*({code} for n in range({start}, {start + times}))"
 
 
 _TEST = '''\

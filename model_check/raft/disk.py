@@ -28,8 +28,11 @@ from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftNode
 from raft_ref import Message, NodeId, NodeState, Output, Restart, disk
-from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
+from raft_ref.disk import AsyncDisk, ServerEvent, Write, WriteCompleted
 from spec.extensions.disk.evidence import DiskState, from_durable_state, with_disk
+from spec.observation.sequences import (
+    common_length,
+)
 from spec.property_forms import Milestone, Property, Renaming, Step
 
 
@@ -69,41 +72,43 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
         server, own = _parts(state)
         if isinstance(event, WriteCompleted):
             with self._node.in_force():
-                own, leaving = disk.complete(own)
+                earlier, (own, leaving) = own.writes[1:], disk.complete(own)
+                own = self._ordered(own, earlier)
                 if taken := self._node.after_write(node, server, own.durable):
                     written = filter(None, [self._written(own, taken[0])])
                     leaving += taken[1]
                     return tuple(replace(it, messages=leaving + it.messages) for it in written)
-            return (Outcome(with_disk(server, self._ordered(own)), messages=leaving),)
+            return (Outcome(with_disk(server, own), messages=leaving),)
         if isinstance(event, Restart):
             # The core restarts with this alone. A mutant may also keep volatile state.
             server, own = replace(server, persistent=own.durable), AsyncDisk(own.durable)
         outcomes = self._node.outcomes(node, server, event)
         with self._node.in_force():
-            found = [self._written(own, outcome) for outcome in outcomes]
-        return tuple(outcome for outcome in found if outcome is not None)
+            return tuple(filter(None, [self._written(own, outcome) for outcome in outcomes]))
 
     def _written(
         self, own: AsyncDisk, outcome: Outcome[NodeState, Output, Message]
     ) -> Outcome[NodeState, Output, Message] | None:
         """The outcome of a step with its write submitted; None if too many would be outstanding."""
+        earlier = own.writes
         own, leaving = disk.submit(own, outcome.state.persistent, outcome.messages)
         if len(own.writes) > self._most_writes:
             return None
-        state = with_disk(outcome.state, self._ordered(own))
+        state = with_disk(outcome.state, self._ordered(own, earlier))
         return Outcome(state, outcome.outputs, leaving, outcome.failure)
 
-    def _ordered(self, own: AsyncDisk) -> AsyncDisk:
-        """``own`` with its messages in an order that says no more than the network asks for."""
-        if all(len(write.messages) < 2 for write in own.writes):
+    def _ordered(self, own: AsyncDisk, ordered: tuple[Write, ...] = ()) -> AsyncDisk:
+        """``own`` with its messages in an order that says no more than the network asks for. Its
+        writes may begin with some that are ``ordered``."""
+        writes = own.writes
+        if writes is ordered:
             return own
-        return replace(
-            own,
-            writes=tuple(
-                replace(write, messages=tuple(sorted(write.messages, key=self._place)))
-                for write in own.writes
-            ),
-        )
+        for place in range(common_length(ordered, writes), len(writes)):
+            given = writes[place].messages
+            if len(given) > 1 and (messages := tuple(sorted(given, key=self._place))) != given:
+                write = replace(writes[place], messages=messages)
+                writes = (*writes[:place], write, *writes[place + 1 :])
+        return own if writes is own.writes else replace(own, writes=writes)
 
     def arrival(self, message: Message) -> tuple[NodeId, ServerEvent]:
         return self._node.arrival(message)

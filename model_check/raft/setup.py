@@ -7,6 +7,7 @@ from typing import Literal, TypeAlias, cast, get_args
 
 from model_check.kernel.network import Fifo, Once, Replayable
 from model_check.kernel.option import check_least, option, options_of
+from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import Bounds
 from model_check.raft.disk import disk_system
 from model_check.raft.identity import code_identity
@@ -15,7 +16,7 @@ from model_check.raft.mutants.node import MutantNode
 from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
 from spec.monitor.profiles import PAPER, Profile, profile_named, with_defaults
-from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS, properties_of
+from spec.properties import PROPERTY_NAMES, RUN_PROPERTIES, WITHOUT_REDIRECTS, properties_of
 from spec.property_forms import Property
 
 NetworkName: TypeAlias = Literal["replayable", "once", "fifo"]
@@ -52,7 +53,8 @@ class Setup:
         WITHOUT_REDIRECTS,
         choices=PROPERTY_NAMES,
         help=f"Check only this property; may be repeated. By default, all that apply: "
-        f"{', '.join(PROPERTY_NAMES)}. The last four need --redirects, --snapshots or --reads.",
+        f"{', '.join(PROPERTY_NAMES)}. The last is only for runs; the four before it need "
+        "--redirects, --snapshots or --reads.",
     )
     rules: bool = option(False, help="Check every step against the rules of raft-ref rules, too.")
     """See `model_check.raft.monitored`."""
@@ -70,6 +72,8 @@ class Setup:
     has_fallbacks: bool = False
     """Whether the caller adds a default departure to ``profile`` once a run needs it, so as to name
     it in a note. Otherwise these are in force from the start."""
+    age: ClusterAge | None = None
+    """That of the cluster at the start; by default, it is new. ``bounds`` still count from 0."""
 
     def __post_init__(self) -> None:
         check_least(self)
@@ -87,6 +91,7 @@ class Setup:
     def applicable_properties(self) -> tuple[str, ...]:
         """Those of ``properties`` that do not belong to a feature which is off."""
         names = {item.name for item in properties_of(self.bounds.features)}
+        names.update(item.name for item in RUN_PROPERTIES if self.any_events)
         return tuple(name for name in self.properties if name in names)
 
     @property
@@ -97,6 +102,14 @@ class Setup:
             profile = profile_named(self.profile)
             names = (names | profile.needed_properties) - profile.replaced_properties - self.ignored
         return tuple(item for item in properties_of(self.bounds.features) if item.name in names)
+
+    @property
+    def run_properties(self) -> tuple[Property, ...]:
+        """The `chosen_properties`, and those that no exploration can check. The default choice
+        includes these."""
+        named = PROPERTY_NAMES if self.properties == WITHOUT_REDIRECTS else self.properties
+        names = {*named} - self.ignored
+        return (*self.chosen_properties, *(item for item in RUN_PROPERTIES if item.name in names))
 
     @property
     def tolerated(self) -> Profile:
@@ -118,15 +131,16 @@ class Setup:
     def system(self) -> RaftSystem:
         """The closed system to explore."""
         node = self.node()
+        chosen = self.run_properties if self.any_events else self.chosen_properties
         if not self.rules:
-            return disk_system(node, self.network_object(), self.chosen_properties)
+            return disk_system(node, self.network_object(), chosen)
         checker = replace(self.bounds.checker, profile=self.tolerated)
         rules = (
             each
             for each in rule_properties(self.bounds.servers, checker)
             if each.name not in self.ignored
         )
-        properties = (*self.chosen_properties, *rules)
+        properties = (*chosen, *rules)
         return monitored_system(node, self.network_object(), properties, checker)
 
     def node(self) -> RaftNode:
@@ -134,7 +148,7 @@ class Setup:
         node = RaftNode(self.bounds, None if self.core is None else core_named(self.core))
         if self.mutant is not None:
             node = MutantNode(self.bounds, mutant_named(self.mutant))
-        node.any_events = self.any_events
+        node.any_events, node.age = self.any_events, self.age
         return node
 
     def identity(self) -> dict[str, object]:
@@ -143,6 +157,8 @@ class Setup:
         named["ignored"] = sorted(self.ignored)
         named["profile"] = self.tolerated.name
         del named["any_events"], named["has_fallbacks"]
+        if self.age is None:
+            del named["age"]
         bounds = named.pop("bounds")
         return {**bounds, **named, **code_identity(self.core or self.mutant)}
 

@@ -11,6 +11,7 @@ from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Network, Q
 from model_check.kernel.node import Node, Outcome, T
 from model_check.kernel.system import System
+from model_check.raft.age import ClusterAge, aged
 from model_check.raft.bounds import Bounds
 from raft_ref import (
     AppendEntries,
@@ -57,6 +58,8 @@ from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.events import ExtensionEvent
 from raft_ref.extensions import follower_reads, leases
 from raft_ref.types import Forwarding, ReadId, Reads
+from spec.observation.long_log import LONG, indexed
+from spec.observation.sequences import id_of
 from spec.properties import PROPERTIES
 from spec.property_forms import Property, Renaming
 from spec.renaming import rename
@@ -134,7 +137,7 @@ def pending_reads(state: NodeState) -> frozenset[ReadId]:
     """The reads that a server of the core may still answer."""
     own = state.role.reads.waiting if isinstance(state.role, Leader) else ()
     forwarded = state.forwarding.waiting if state.forwarding else ()
-    return frozenset([*(each.id for each in own), *(each.id for each in forwarded)])
+    return frozenset(map(id_of, own + forwarded))
 
 
 def _reads_of_non_leader(bounds: Bounds, node: NodeId, state: NodeState) -> Iterator[ReadRequest]:
@@ -167,6 +170,8 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
 
     any_events = False
     """Whether a run that is replayed may have events beyond the bounds."""
+    age: ClusterAge | None = None
+    """That of the cluster at the start."""
 
     def __init__(self, bounds: Bounds, own_core: StepFunction | None = None) -> None:
         self.bounds = bounds
@@ -178,7 +183,7 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         return self.bounds.servers
 
     def initial(self, node: NodeId) -> NodeState:
-        return NodeState().with_log(self.bounds.initial_log)
+        return aged(NodeState().with_log(self.bounds.initial_log), self.age)
 
     def events(self, node: NodeId, state: NodeState) -> Iterator[Event]:
         yield from environment_events(self.bounds, node, state)
@@ -198,10 +203,12 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         # Looked up anew each time, since a mutant may replace it.
         step = self._own_core or core.step
         transition = step(self._configs[node], state, event)
-        messages = tuple(
-            output.message for output in transition.outputs if isinstance(output, Send)
-        )
-        return Outcome(transition.state, transition.outputs, messages)
+        state, outputs = transition.state, transition.outputs
+        log = state.persistent.log
+        if len(log.entries) > LONG and (long := indexed(log)) is not log:
+            state = state.with_log(long)
+        messages = [output.message for output in outputs if isinstance(output, Send)]
+        return Outcome(state, outputs, tuple(messages))
 
     def after_write(
         self, node: NodeId, state: NodeState, durable: PersistentState

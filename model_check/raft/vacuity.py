@@ -9,6 +9,9 @@ from model_check.kernel.explore import Exploration
 from model_check.kernel.node import M
 from spec.property_forms import E, Property
 
+NO_LEADER = "no leader was elected"
+NO_COMMIT = "no entry was committed"
+
 
 def vacuous(properties: Iterable[Property], found: Exploration[E, M]) -> dict[str, tuple[str, ...]]:
     """The properties that nothing could have broken, each with the milestones that were missing."""

@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 from model_check.symbolic import mixins, reductions, sequences
 from model_check.symbolic.classes import is_frozen_dataclass, is_generated, is_unique, overrides
 from model_check.symbolic.comparison import without_repetitions
+from model_check.symbolic.hashes import has_plain_hash
 from model_check.symbolic.loops import flat_map
 from model_check.symbolic.machine import SymbolicMachine
 from model_check.symbolic.objects import (
@@ -175,7 +176,7 @@ def _fromkeys(machine: SymbolicMachine, items: SymValue, /) -> SymValue:
     """The usual way to drop repeated elements. The result can only be iterated over."""
 
     def check(each: Any) -> None:
-        is_own = isinstance(each, SymObject) and not is_generated(each.kind, "__hash__")
+        is_own = isinstance(each, SymObject) and not has_plain_hash(each)
         if is_own or isinstance(each, SymDict) or getattr(each, "kind", None) in (list, set):
             raise OutsideSubset(f"the hash of {described(each)}")
         for inner in children(each):

@@ -61,10 +61,12 @@ class ToyRaft:
         if self.role == "candidate" and self.majority(len(self.votes)):
             self.role, self.match = "leader", dict.fromkeys(self.peers, 0)
 
-    def propose(self, command: str) -> None:
-        if self.role == "leader":
-            self.log.append([self.term, command])
-            self.heartbeat()
+    def propose(self, command: str) -> Json:
+        if self.role != "leader":
+            return {"outcome": "refused"}
+        self.log.append([self.term, command])
+        self.heartbeat()
+        return {"outcome": "accepted", "index": len(self.log), "term": self.term}
 
     def heartbeat(self) -> None:
         for peer in self.peers if self.role == "leader" else []:
@@ -126,6 +128,8 @@ class ToyRaft:
 
 # --- the adapter -----------------------------------------------------------------------------
 
+REPORTS = ["applied", "redirect", "answers"]
+
 servers: dict[int, ToyRaft] = {}
 disks: dict[int, Json] = {}
 ids: list[int] = []
@@ -184,7 +188,7 @@ def do(request: Json) -> Json:
             start(each)
         views = [{"node": each, **view(each)} for each in ids]
         states = [{key: one[key] for key in ("node", "state", "fingerprint")} for one in views]
-        return {"name": "toy", "unobservable": [], "unsupported": [], "reports": ["applied", "redirect"],
+        return {"name": "toy", "unobservable": [], "unsupported": [], "reports": REPORTS,
                 "states": states}  # fmt: skip
     if kind == "crash":
         return {}
@@ -197,8 +201,8 @@ def do(request: Json) -> Json:
     elif kind == "heartbeat_timeout":
         servers[node].heartbeat()
     elif kind == "propose":
-        servers[node].propose(request["command"])
-        return {**view(node), "redirect": None}  # it never names a leader to a client
+        answer = {"command": request["command"], **servers[node].propose(request["command"])}
+        return {**view(node), "answers": [answer], "redirect": None}  # it never names a leader
     else:
         servers[node].receive(json.loads(request["payload"]))
     return view(node)

@@ -120,9 +120,9 @@ def answer_reads(before: NodeState, transition: Transition) -> Transition:
     if not leader.reads.waiting:
         return transition
     ready = [each for each in leader.reads.waiting if is_ready(state, leader.reads, each)]
-    waiting = tuple(
-        each for each in leader.reads.waiting if not is_ready(state, leader.reads, each)
-    )
+    waiting = leader.reads.waiting
+    if ready:
+        waiting = tuple(each for each in waiting if not is_ready(state, leader.reads, each))
     state = with_reads(state, leader, replace(leader.reads, waiting=waiting))
     answers = (ReadReady(each.id, read_index(state)) for each in ready)
     return Transition(state, (*transition.outputs, *answers))

@@ -24,6 +24,8 @@ MAX_TIMES = 100_000
 """The most repetitions of a line of a schedule."""
 MAX_VALUES = 1_000_000
 """The most commands that a file may give a search."""
+MAX_EXPANDED = 1_000_000
+"""The most entries or reads for which the runs in one array of an adapter's state may stand."""
 
 _OTHERS = bytes(set(range(256)) - set(b'"[]{}'))
 _DEPTH = {**dict.fromkeys(b"[{", 1), **dict.fromkeys(b"]}", -1)}
@@ -48,6 +50,6 @@ def open_objects(json: bytes) -> int:
 
 def is_too_deep(json: bytes, most: int = MAX_NESTING) -> bool:
     """Whether a JSON text, which may be incomplete, is nested deeper than ``most``."""
-    if json.count(b"[") + json.count(b"{") <= most:
+    if len(json) <= most or json.count(b"[") + json.count(b"{") <= most:
         return False
     return any(map(most.__lt__, accumulate(map(_DEPTH.__getitem__, _brackets(json)))))

@@ -15,7 +15,7 @@ from raft_ref.events import (
 )
 from raft_ref.messages import PreVote, PreVoteReply
 from raft_ref.node import restart
-from raft_ref.types import NodeState
+from raft_ref.types import Leader, NodeState
 from spec.describe import DISCARDED
 from spec.extensions.disk.evidence import holds_base
 from spec.extensions.snapshots.compaction import before_compaction
@@ -116,24 +116,21 @@ class RuleChecker:
 
     def verdicts(self, step: ObservedStep) -> Iterator[tuple[Rule, Mismatch | NotDecidable]]:
         """The rules that a step breaks, and those that cannot be decided, in their order."""
-        before, after = step.before, step.after
-        is_single = (
-            before.state is after.state
-            and before.evidence.effective_index == after.evidence.effective_index
-        )
-        steps = (step,) if is_single else tuple(atomic_steps(step))
+        steps = (step,) if _is_plainly_single(step) else tuple(atomic_steps(step))
         aspects = aspects_of(steps)
-        promised = self._promised if self._breaks_a_promise(steps) else _NO_RULES
+        is_broken = self._promises and self._breaks_a_promise(steps, aspects)
+        promised = self._promised if is_broken else _NO_RULES
         for rule, is_plain in _concerned(
             self.features, self.ignored, aspects, self.unobserved, promised
         ):
-            if is_plain and not any(map(rule.predicate, steps)):
-                continue
-            if (verdict := self._verdict(rule, steps)) is not None:
-                yield rule, verdict
+            for part in steps:
+                if not is_plain or rule.predicate(part):
+                    if (verdict := self._verdict(rule, steps)) is not None:
+                        yield rule, verdict
+                    break
 
-    def _breaks_a_promise(self, steps: Iterable[ObservedStep]) -> bool:
-        for promise, step in product(self._promises, steps):
+    def _breaks_a_promise(self, steps: Iterable[ObservedStep], aspects: frozenset[str]) -> bool:
+        for promise, step in product(_at_stake(self._promises, aspects), steps):
             if (pairs := promise.pairs(step)) and not all(map(promise.accepts, pairs)):
                 return True
         return False
@@ -159,11 +156,40 @@ def _concerned(
 ) -> tuple[tuple[Rule, bool], ...]:
     """The rules that a step with these aspects concerns. With each, whether it is *plain*: a step
     that its predicate allows has no verdict, whatever the profile."""
-    return tuple(
+    rules = _checked(features, ignored, unobserved, promised)
+    return tuple([it for it in rules if not (it[1] and aspects.isdisjoint(it[0].concerns))])
+
+
+@lru_cache(maxsize=1 << 8)
+def _checked(
+    features: frozenset[str],
+    ignored: frozenset[str],
+    unobserved: frozenset[str],
+    promised: frozenset[str],
+) -> list[tuple[Rule, bool]]:
+    return [
         (rule, rule.id not in promised and unobserved.isdisjoint(rule.observes))
         for rule in rules_of(features)
-        if rule.id not in ignored and _is_concerned(rule, aspects, unobserved, promised)
-    )
+        if rule.id not in ignored
+    ]
+
+
+@lru_cache(maxsize=1 << 12)
+def _at_stake(promises: tuple[StepCondition, ...], aspects: frozenset[str]) -> list[StepCondition]:
+    return [each for each in promises if each.may_apply(aspects)]
+
+
+def _is_plainly_single(step: ObservedStep) -> bool:
+    """True of most steps that `atomic_steps` leaves whole, and of no others."""
+    before, after = step.before.state, step.after.state
+    if before is after:
+        return step.before.evidence.effective_index == step.after.evidence.effective_index
+    old, new = before.persistent, after.persistent
+    if old.current_term != new.current_term or type(before.role) is not type(after.role):
+        return False
+    if isinstance(before.role, Leader):
+        return step.before.keeps_members(after, step.after.evidence)
+    return old.log is new.log or old.log.base == new.log.base
 
 
 STRICT = RuleChecker()

@@ -38,6 +38,19 @@ _OPERATORS: Mapping[str, Callable[[Any, Any], bool]] = {
     ">=": operator.ge,
 }
 
+_VOTES = "sends_RequestVote sends_RequestVoteReply sends_PreVote sends_PreVoteReply"
+_ONLY_WITH = {
+    "sent.commit_index": _VOTES,
+    "sent.commit_is_in_log": _VOTES,
+    "sent.commit_message_term": _VOTES,
+    "sent.grant_is_due": "sends_RequestVoteReply",
+    "sent.read_index_is_committed": "sends_ReadIndexReply",
+    "sent.read_is_of_leader": "ReadReady",
+    "election.refusal_keeps_term": "receives_PreVoteReply",
+    "change.is_settled_in_term": "log",
+}
+"""Quantities of common promises, and the aspects without which a step has no value for them."""
+
 
 class StepCondition(NamedTuple):
     """A comparison of two quantities."""
@@ -50,6 +63,10 @@ class StepCondition(NamedTuple):
         """The values that it compares in ``step``."""
         left = [*QUANTITIES[self.left].values(step)]
         return [*product(left, QUANTITIES[self.right].values(step))] if left else []
+
+    def may_apply(self, aspects: frozenset[str]) -> bool:
+        """Whether it may have `pairs` in a step with these `spec.observation.aspects`."""
+        return self.left not in _ONLY_WITH or not aspects.isdisjoint(_ONLY_WITH[self.left].split())
 
     def accepts(self, pair: tuple[object, object]) -> bool:
         """Whether it is true of these values."""

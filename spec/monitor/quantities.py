@@ -21,7 +21,7 @@ from raft_ref.types import Members, NodeState, PreCandidate
 from spec.extensions.membership.rules import is_direct_change
 from spec.extensions.snapshots.rules import snapshot_truthful
 from spec.monitor import read_quantities, redirect_quantities
-from spec.monitor.read_quantities import is_half
+from spec.monitor.read_quantities import inherited_index, is_half
 from spec.observation.observed_step import BARE_ROLES, ObservedStep
 
 
@@ -53,11 +53,6 @@ class Quantity(NamedTuple):
     ``fixed_members`` and ``true_snapshots``, that on which its exploration relies."""
     evidence: str | None = None
     """The variable of the evidence that must be recorded for it."""
-
-
-def _inherited_index(state: NodeState) -> int:
-    own = sum(entry.term >= state.current_term for entry in state.log.entries)
-    return state.log.last_index - own
 
 
 def _of_state(
@@ -269,7 +264,7 @@ QUANTITIES: Mapping[str, Quantity] = {
     **_of_state("role", "role", "role", lambda state: role_name(state.role)),
     **_of_state("last_index", "index", "log", lambda state: state.log.last_index),
     **_of_state("last_term", "term", "log", lambda state: state.log.last_term),
-    **_of_state("inherited_index", "index", "current_term log", _inherited_index),
+    **_of_state("inherited_index", "index", "current_term log", inherited_index),
     **_of_state("commit_index", "index", "commit_index", lambda state: state.commit_index),
     "request.source": _of_request("server", lambda each: each.source),
     "request.sender": Quantity("server", "current_term", _request_sender, "true_snapshots"),
@@ -387,6 +382,10 @@ QUANTITIES: Mapping[str, Quantity] = {
     ),
     "election.reply_refuses": Quantity(
         "truth", "outputs", lambda step: (not each.vote_granted for each in step.sent(PreVoteReply))
+    ),
+    "election.sends_no_ack": Quantity("truth", "outputs", lambda s: [not [*_acknowledgements(s)]]),
+    "election.has_lost_vote": Quantity(
+        "truth", "log", lambda step: [not step.after.members.is_voter(step.after.id)]
     ),
     "election.has_heard_half": Quantity("truth", "", _has_heard_half, evidence="silent_peers"),
     "election.target_is_voter": Quantity("truth", "current_term outputs", _targets_are_voters),

@@ -5,9 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from raft_ref.messages import AppendEntries, AppendEntriesReply, ReadIndexReply
-from raft_ref.types import Index, Members, NodeId
+from raft_ref.types import Index, Members, NodeId, NodeState
 from spec.observation.monitor_state import updated_evidence
 from spec.observation.observed_step import ObservedStep
+from spec.observation.sequences import (
+    id_of,
+    places_of,
+    term_of,
+)
+
+
+def inherited_index(state: NodeState) -> Index:
+    """The last index of the log without its entries of the current term."""
+    own = map(state.current_term.__le__, map(term_of, state.log.entries))
+    return state.log.last_index - sum(own)
 
 
 def is_half(members: Members, servers: Iterable[NodeId]) -> bool:
@@ -26,10 +37,13 @@ def reads_are_on_half(step: ObservedStep) -> Iterator[bool]:
 
 def reads_are_confirmed_as_begun(step: ObservedStep) -> Iterator[bool]:
     """For each answered read, whether the term, voters and index of its beginning justify it."""
-    for answer, _ in step.answered_reads:
-        # The evidence after the step has already dropped the read.
-        begun = updated_evidence(step.before, step.event, step.after.state).begun_reads
-        yield any(each.allows(answer) for each in begun or ())
+    answers = [answer for answer, _ in step.answered_reads]
+    if not answers:
+        return
+    # The evidence after the step has already dropped the reads.
+    begun = updated_evidence(step.before, step.event, step.after.state).begun_reads or ()
+    known = {begun[it].id: begun[it] for it in places_of(begun, {*map(id_of, answers)})}
+    yield from (each.id in known and known[each.id].allows(each) for each in answers)
 
 
 def reads_are_of_leader(step: ObservedStep) -> Iterator[bool]:

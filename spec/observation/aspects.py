@@ -72,10 +72,10 @@ def _aspects(step: ObservedStep) -> list[str]:
     if step.after.disk is not None and (
         "Send" in found
         or (step.released and step.released.messages)
-        or step.after.disk != step.before.disk
+        or (step.after.disk is not step.before.disk and step.after.disk != step.before.disk)
     ):
         found.append("disk")
-    if reported_members(after) is not None:
+    if type(after) is not NodeState and reported_members(after) is not None:
         found.append("members")
     return found
 

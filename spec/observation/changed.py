@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import fields
 from functools import cache
 from operator import attrgetter
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
 _R = TypeVar("_R")
 """An instance of a dataclass with several fields, all of them positional."""
@@ -20,12 +20,12 @@ def changed(record: _R, /, **values: object) -> _R:
             break
     else:
         return record
-    kind: Callable[..., Any] = type(record)
+    kind: Callable[..., _R] = type(record)
     places, values_of = _layout(kind)
     arguments = [*values_of(record)]
     for name, value in values.items():
         arguments[places[name]] = value
-    return cast("_R", kind(*arguments))
+    return kind(*arguments)
 
 
 def shallow_copy(original: _T) -> _T:

@@ -16,7 +16,7 @@ See `spec.observation.variables`, and for reads `spec.extensions.reads.evidence`
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import field, fields, replace
 from functools import cache
 from typing import Any, cast
 
@@ -38,6 +38,7 @@ from spec.extensions.elections import evidence as elections
 from spec.extensions.reads.begun import BegunRead
 from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
 from spec.observation.events import UnknownMessage
+from spec.observation.records import monitor_record
 from spec.observation.variables import (
     Acknowledged,
     ApplyVariable,
@@ -60,7 +61,7 @@ def _variable(variable: Variable[V]) -> V:
     return declared
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class Evidence:
     """The messages of the current term that have arrived at a server, and the entries it has
     applied."""
@@ -135,7 +136,7 @@ class Evidence:
     informed_terms: frozenset[Term] | None = None
     """The terms that it has entered on a rejection, or has left with a known leader, from its
     durable term on. Only departures read it; None unless one does."""
-    begun_reads: tuple[BegunRead, ...] | None = None
+    begun_reads: tuple[BegunRead, ...] | None = field(default=None, hash=False)
     """The pending reads that began while it led. Likewise."""
 
     def only(self, names: frozenset[str]) -> Evidence:

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass, replace
-from typing import Any, get_args
+from dataclasses import replace
+from typing import get_args
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import (
@@ -26,7 +25,6 @@ from raft_ref.messages import (
     as_append_entries,
 )
 from raft_ref.types import (
-    Candidate,
     Index,
     Leader,
     Log,
@@ -38,32 +36,25 @@ from raft_ref.types import (
 )
 from spec.extensions.disk.evidence import after_crash, holds_base, last_common_index
 from spec.extensions.elections import evidence as elections
-from spec.extensions.reads.begun import begun_after
 from spec.extensions.reads.evidence import ReadStep
 from spec.observation.changed import changed
-from spec.observation.events import ObservedEvent, UnknownMessage, may_bring_evidence
+from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.evidence import (
-    APPLY_VARIABLES,
-    EXPIRING_VARIABLES,
     MESSAGE_VARIABLES,
     NO_EVIDENCE,
     Evidence,
 )
+from spec.observation.records import derived, monitor_record
+from spec.observation.updates import with_applied, with_event, with_expiring, with_reads
 from spec.observation.variables import (
     ApplyStep,
-    MessageVariable,
 )
+from spec.observation.writes import stages
 
-_CHANGED_BY: Mapping[type, tuple[tuple[str, MessageVariable[Any, Message]], ...]] = {
-    kind: tuple(
-        (name, variable) for name, variable in MESSAGE_VARIABLES.items() if variable.kind is kind
-    )
-    for kind in get_args(Message)
-}
 _KINDS = frozenset(each.__name__ for each in get_args(BasicMessage))
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class MonitorState:
     """A server at one moment, as a monitor knows it."""
 
@@ -76,11 +67,29 @@ class MonitorState:
     disk: AsyncDisk | None = None
     """Its disk; None if that is synchronous, so that the observed state is durable."""
 
-    @property
+    @derived
     def members(self) -> Members:
         """The members in force, read from the log (§6). Evidence from other servers is recorded,
         and does not count."""
         return _members(self.state, self.evidence, self.default_members)
+
+    def keeps_members(self, state: NodeState, evidence: Evidence) -> bool:
+        """Whether all that its `members` depend on is the same in ``state`` with ``evidence``."""
+        applied = evidence.effective_index
+        return (
+            state.persistent.log is self.state.persistent.log
+            and applied == self.evidence.effective_index
+            and (applied is None or state.commit_index == self.state.commit_index)
+        )
+
+    def followed_by(
+        self, state: NodeState, evidence: Evidence, disk: AsyncDisk | None
+    ) -> MonitorState:
+        """The same server after a step."""
+        after = MonitorState(self.id, self.default_members, state, evidence, disk)
+        if evidence.reads and self.keeps_members(state, evidence):  # reads need them in every step
+            object.__setattr__(after, "members", self.members)
+        return after
 
     @property
     def settled_index(self) -> Index:
@@ -104,6 +113,11 @@ class MonitorState:
         return self.state.persistent if self.disk is None else self.disk.durable
 
     @property
+    def stages(self) -> tuple[PersistentState, ...]:
+        """The durable state, and those of the outstanding writes."""
+        return (self.state.persistent,) if self.disk is None else stages(self.disk)
+
+    @derived
     def last_written(self) -> Index:
         """The last index up to which the log is durable."""
         log = self.state.log
@@ -200,15 +214,18 @@ def updated_evidence(
     A message by which a server becomes a candidate was sent before the server asked for votes in
     its new term, so it brings no evidence of that term.
     """
-    before = before.after_crash() if isinstance(event, Restart) else before
-    state, log = before.state, after.log
-    is_same_term = state is after or state.current_term == after.current_term
+    is_restart = isinstance(event, Restart)
+    before = before.after_crash() if is_restart else before
+    state, log = before.state, after.persistent.log
+    is_same_term = state.persistent.current_term == after.persistent.current_term
+    is_same_log = log is state.persistent.log
     evidence = before.evidence if is_same_term else before.evidence.in_next_term()
     sent, applied = _sent_and_applied(outputs)
-    if applied or evidence.applied_unseen or isinstance(event, Restart):
-        step = ApplyStep(isinstance(event, Restart), applied, state.log, log)
-        evidence = _with_applied(evidence, step)
-    if evidence.effective_index is not None:
+    if applied or is_restart or (evidence.applied_unseen and not is_same_log):
+        evidence = with_applied(evidence, ApplyStep(is_restart, applied, state.log, log))
+    if (effective := evidence.effective_index) is not None and not (
+        is_same_log and log.snapshot_index <= effective == state.commit_index == after.commit_index
+    ):
         effective = min(max([before.settled_index, *applied]), after.commit_index)
         evidence = changed(evidence, effective_index=max(effective, log.snapshot_index))
     if evidence.deferred_commit is not None:
@@ -219,14 +236,26 @@ def updated_evidence(
         evidence = changed(evidence, leaders=evidence.leaders | {before.id})
     if before.disk is not None:
         evidence = _with_replaced_log(evidence, before, log)
-        stored = (disk or before.disk).durable.current_term
-        evidence = _with_confirmed_earlier(evidence, before, after, stored)
+        if evidence.confirmed_earlier or not (is_same_term and is_same_log):
+            stored = (disk or before.disk).durable.current_term
+            evidence = _with_confirmed_earlier(evidence, before, after, stored)
     if evidence.reads or evidence.lease:
         members = before.members
-        keeps_members = log is state.log and evidence.effective_index is None
+        keeps_members = before.keeps_members(after, evidence)
         later = members if keeps_members else _members(after, evidence, before.default_members)
         read_step = ReadStep(before.id, members, later, state, event, after, outputs, sent)
-        evidence = _with_reads(evidence, read_step)
+        evidence = with_reads(evidence, read_step)
+    return _with_arrival(evidence, before, event, after, sent)
+
+
+def _with_arrival(
+    evidence: Evidence,
+    before: MonitorState,
+    event: ObservedEvent,
+    after: NodeState,
+    sent: list[Message],
+) -> Evidence:
+    """The variables that messages and timers change."""
     message = event.message if isinstance(event, Receive) else None
     is_snapshot = isinstance(message, InstallSnapshot)
     if isinstance(message, InstallSnapshot):
@@ -238,19 +267,12 @@ def updated_evidence(
     asked = before.members.peers(before.id) if isinstance(event, QuorumCheck) else ()
     removes = evidence.sent_timeout_now is not None and _removes_target(before, after, evidence)
     election_step = elections.ElectionStep(event, message, after, sent, asked, removes, is_snapshot)
-    evidence = _without_removed(_with_expiring(evidence, election_step), before, after)
-    return _with_event(evidence, taken_part(event, log), after, is_same_term=is_same_term)
-
-
-def _with_reads(evidence: Evidence, step: ReadStep) -> Evidence:
-    lease = evidence.lease and evidence.lease.updated(step)
-    before, begun = evidence.reads, evidence.begun_reads
-    reads = before and before.updated(step, lease)
-    if lease is not evidence.lease or reads is not before:
-        evidence = changed(evidence, lease=lease, reads=reads)
-    if begun is not None and before and reads and (begun or reads.pending):
-        evidence = changed(evidence, begun_reads=tuple(begun_after(begun, step, before, reads)))
-    return evidence
+    evidence = with_expiring(evidence, election_step)
+    if evidence.silent_peers:
+        evidence = _without_removed(evidence, before, after)
+    stored = after.persistent
+    is_same_term = before.state.persistent.current_term == stored.current_term
+    return with_event(evidence, taken_part(event, stored.log), after, is_same_term=is_same_term)
 
 
 def _deferred_commit(before: MonitorState, event: ObservedEvent, after: NodeState) -> Index:
@@ -284,16 +306,15 @@ def _informed_terms(
 def _without_removed(evidence: Evidence, before: MonitorState, after: NodeState) -> Evidence:
     """A server that is removed and added again is a new member, which has missed no quorum
     check."""
-    if not evidence.silent_peers:
-        return evidence
     remaining = _members(after, evidence, before.default_members).servers
-    return changed(evidence, silent_peers=evidence.silent_peers & remaining)
+    return changed(evidence, silent_peers=remaining.intersection(evidence.silent_peers or ()))
 
 
 def _removes_target(before: MonitorState, after: NodeState, evidence: Evidence) -> bool:
     """Whether a configuration is settled in a leader's step, in which the target of its transfer
     has no vote. If the leader does not report a target, any voter may be it."""
-    if not isinstance(after.role, Leader):
+    is_settled = after.commit_index == before.state.commit_index
+    if not isinstance(after.role, Leader) or (is_settled and before.keeps_members(after, evidence)):
         return False
     first, last = before.settled_index, _settled_index(after, evidence)
     if first == last:
@@ -316,19 +337,6 @@ def _sent_and_applied(outputs: tuple[Output, ...]) -> tuple[list[Message], tuple
     return sent, tuple(applied)
 
 
-def _with_event(
-    evidence: Evidence, event: ObservedEvent, after: NodeState, *, is_same_term: bool
-) -> Evidence:
-    """No other event than the arrival of a message changes the variables of messages."""
-    if isinstance(event, Receive):
-        return _with_message(evidence, event.message, after)
-    if not isinstance(event, ObservedEvent):
-        raise TypeError(f"{type(event).__name__} is no kind of event")
-    if may_bring_evidence(event) and (is_same_term or not isinstance(after.role, Candidate)):
-        return changed(evidence, unknown_messages=evidence.unknown_messages | {event})
-    return evidence
-
-
 def taken_part(event: ObservedEvent, log: Log) -> ObservedEvent:
     """The event, without the last entries of a request if the receiver has not taken them yet: its
     ``log`` ends before them.
@@ -342,23 +350,10 @@ def taken_part(event: ObservedEvent, log: Log) -> ObservedEvent:
     return event
 
 
-def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evidence:
-    if type(message) not in _CHANGED_BY:
-        raise TypeError(f"{type(message).__name__} is no kind of message")
-    if message.term != after.current_term:
-        return evidence
-    changes, log = {}, after.log
-    for name, variable in _CHANGED_BY[type(message)]:
-        changes[name] = variable.updated(getattr(evidence, name), message, log)
-    if evidence.highest_commit is not None and isinstance(message, AppendEntries):
-        changes["highest_commit"] = max(evidence.highest_commit, message.leader_commit)
-    return changed(evidence, **changes)
-
-
 def _with_replaced_log(evidence: Evidence, before: MonitorState, after: Log) -> Evidence:
-    log = before.state.log
     if holds_base(before.durable.log, after):
         return evidence if evidence.replaced_log is None else replace(evidence, replaced_log=None)
+    log = before.state.log
     if evidence.replaced_log is not None and not holds_base(before.durable.log, log):
         return evidence
     committed = max(before.state.commit_index, before.evidence.highest_applied)
@@ -378,20 +373,3 @@ def _with_confirmed_earlier(
         known += (PersistentState(state.current_term, log=state.log.truncate_from(confirmed + 1)),)
     kept = (each for each in known if each.current_term in terms)
     return changed(evidence, confirmed_earlier=tuple(kept))
-
-
-def _with_expiring(evidence: Evidence, step: elections.ElectionStep) -> Evidence:
-    changes = {}
-    for name, variable in EXPIRING_VARIABLES.items():
-        value = getattr(evidence, name)
-        if value is not None and (new := variable.updated(value, step)) != value:
-            changes[name] = new
-    return changed(evidence, **changes) if changes else evidence
-
-
-def _with_applied(evidence: Evidence, step: ApplyStep) -> Evidence:
-    values = {
-        name: variable.updated(getattr(evidence, name), step)
-        for name, variable in APPLY_VARIABLES.items()
-    }
-    return changed(evidence, **values)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import TypeVar, cast
+from typing import Any, TypeVar
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import (
@@ -42,7 +42,13 @@ from spec.extensions.disk.evidence import Released, holds_base
 from spec.extensions.reads.evidence import PendingRead
 from spec.observation.events import ObservedEvent
 from spec.observation.monitor_state import MonitorState, updated_evidence
-from spec.observation.shared_log import differences
+from spec.observation.records import derived, monitor_record
+from spec.observation.sequences import (
+    id_of,
+    places_of,
+)
+from spec.observation.shared_log import differences, unshared_entries
+from spec.observation.writes import is_waiting, new_stages, no_longer_waiting
 
 M = TypeVar("M", bound=Message)
 
@@ -64,7 +70,7 @@ class ShutDown(Follower):
     """The role of a server that has shut down. No rule that serves liveness binds it."""
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class ObservedStep:
     """A step of a server: the state before, the event, the state after, and the outputs."""
 
@@ -92,40 +98,42 @@ class ObservedStep:
     def leaving(self, kind: type[M]) -> Iterator[tuple[M, PersistentState]]:
         """The messages of this kind that leave a server with an asynchronous disk in this step,
         each with the persistent state in which it was made."""
-        released = self.released
+        return (each for each in self.maybe_leaving(kind) if self.has_left(each[0]))
+
+    def maybe_leaving(self, kind: type[M]) -> list[tuple[M, PersistentState]]:
+        """Those of `leaving`, and perhaps others. This is much cheaper than `has_left`."""
+        if not (every := self._maybe_leaving):
+            return []
+        return [(each, state) for each, state in every if isinstance(each, kind)]
+
+    def has_left(self, message: Message) -> bool:
+        """Whether a message of `maybe_leaving` is one of `leaving`."""
+        return bool(self.released) or not (self.after.disk and is_waiting(message, self.after.disk))
+
+    @derived
+    def _maybe_leaving(self) -> list[tuple[Message, PersistentState]]:
+        released, state = self.released, self.after.state.persistent
         if self.after.disk is None or (released and not released.messages):
-            return
-        before = None if self.is_restart else self.before.disk
-        earlier = () if before is None else before.writes
-        made = [(message, write.persistent) for write in earlier for message in write.messages]
-        made += [
-            (output.message, self.after.state.persistent)
-            for output in self.outputs
-            if isinstance(output, Send)
-        ]
-        writes = self.after.disk.writes
-        for message, persistent in made:
-            if isinstance(message, kind) and (
-                message in released.messages
-                if released
-                else all(message not in write.messages for write in writes)
-            ):
-                yield message, persistent
+            return []
+        earlier = () if self.is_restart or self.before.disk is None else self.before.disk.writes
+        made = [(each.message, state) for each in self.outputs if isinstance(each, Send)]
+        if not released:
+            return no_longer_waiting(earlier, made, self.after.disk.writes)
+        waited = [(message, write.persistent) for write in earlier for message in write.messages]
+        return [each for each in waited + made if each[0] in released.messages]
 
     @property
     def stored(self) -> Iterator[tuple[PersistentState, PersistentState]]:
         """The states that an asynchronous disk is newly asked to store in this step, or stores
         without having been asked: each after the state that it replaces on the disk."""
-        if self.after.disk is None:
-            return
-        known = [self.before.durable]
-        if self.before.disk is not None:
-            known += [write.persistent for write in self.before.disk.writes]
-        earlier = self.before.durable
-        for state in (self.after.durable, *(each.persistent for each in self.after.disk.writes)):
-            if state not in known:
-                yield earlier, state
-            earlier = state
+        return (each for each in self.maybe_stored if each[1] not in self.before.stages)
+
+    @property
+    def maybe_stored(self) -> list[tuple[PersistentState, PersistentState]]:
+        """Those of `stored`, and perhaps some that the disk had before. This is much cheaper."""
+        if self.after.disk is None or self.after.disk is self.before.disk:
+            return []
+        return new_stages(self.before.stages, self.after.stages)
 
     @property
     def applied(self) -> Iterator[Apply]:
@@ -143,7 +151,7 @@ class ObservedStep:
         """The highest index that the server may have known to be committed before the step."""
         return max(self.before.state.commit_index, self.applied_before)
 
-    @property
+    @derived
     def answered_reads(self) -> list[tuple[ReadReady, PendingRead]]:
         """The answers to reads that were seen to begin, each with what has happened since."""
         answers = [each for each in self.outputs if isinstance(each, ReadReady)]
@@ -152,7 +160,8 @@ class ObservedStep:
         # On apply, the entries applied in this step decide whose answers count.
         applied = tuple(self.applied)
         reads = updated_evidence(self.before, self.event, self.after.state, applied).reads
-        pending = {each.id: each for each in reads.pending} if reads else {}
+        begun = reads.pending if reads else ()
+        pending = {begun[it].id: begun[it] for it in places_of(begun, {*map(id_of, answers)})}
         return [(each, pending[each.id]) for each in answers if each.id in pending]
 
     @property
@@ -176,12 +185,12 @@ class ObservedStep:
         is_new = not self.keeps_term or self.before.state.voted_for != self.after.state.voted_for
         return is_new and self.after.state.voted_for not in (None, self.after.id)
 
-    @property
+    @derived
     def leads(self) -> bool:
         """Whether the server leads the same term before and after the step."""
         return stays_leader(self.before.state, self.after.state)
 
-    @property
+    @derived
     def becomes_leader(self) -> bool:
         """Whether the server becomes leader; see `becomes_leader`."""
         return becomes_leader(self.before.state, self.after.state)
@@ -207,23 +216,23 @@ class ObservedStep:
         have stepped down in between; TERM-STEP-DOWN alone checks that."""
         return self.becomes_leader and not isinstance(self.before.state.role, Leader)
 
-    @property
+    @derived
     def changes_log(self) -> bool:
         """Whether the log of a non-leader changes, other than by a restart or a snapshot."""
         is_same = self.before.state.log == self.after.state.log
         return not (is_same or self.leads or self.is_restart or self.moves_base)
 
-    @property
+    @derived
     def appended_by(self) -> AppendEntries | None:
         """The request that has changed the log of a non-leader, if there is one."""
         return self.received(AppendEntries) if self.changes_log else None
 
-    @property
+    @derived
     def moves_base(self) -> bool:
         """Whether the base of the log changes, other than by a restart."""
         return self.before.state.log.base != self.after.state.log.base and not self.is_restart
 
-    @property
+    @derived
     def advances_base(self) -> bool:
         """Whether the base moves to a later index."""
         before, after = self.before.state.log, self.after.state.log
@@ -251,7 +260,7 @@ class ObservedStep:
         """Whether the server replaces entries of its log by a snapshot of its own."""
         return self.advances_base and not self.replaces_log and not self.installs
 
-    @property
+    @derived
     def commits(self) -> bool:
         """Whether the commit index rises, beyond the snapshot; it may also rise in a restart."""
         after = self.after.state
@@ -267,10 +276,11 @@ class ObservedStep:
         """Whether the commit index of a non-leader rises."""
         return self.commits and not isinstance(self.after.state.role, Leader)
 
-    @property
+    @derived
     def new_configurations(self) -> list[Index]:
         """The indexes of the configuration entries that a leader appends, in ascending order."""
-        log, found = self.after.state.log, list[Index]()
+        log = self.after.state.log
+        found: list[Index] = []
         held = max(self.before.state.log.last_index, log.snapshot_index)
         index = log.last_index + 1
         while self.leads and (index := log.configuration_index(index - 1)) > held:
@@ -287,16 +297,16 @@ class ObservedStep:
         """The servers known to hold a leader's log up to ``index``: the leader once that is durable
         there (dissertation §10.2.1), and those that have acknowledged it."""
         match_index = self.after.evidence.match_index
-        holders = frozenset(server for server, match in match_index.items() if match >= index)
+        holders = frozenset(server for server, match in match_index.pairs if match >= index)
         return holders | {self.after.id} if index <= self.after.last_written else holders
 
-    @property
+    @derived
     def counted(self) -> range:
         """The indexes, from the commit index to the end of the log, that a quorum is known to
         hold."""
         after, members = self.after, self.committing_members
         last = after.state.log.last_index
-        acknowledged = {min(match, last) for match in after.evidence.match_index.values()}
+        acknowledged = {min(match, last) for _, match in after.evidence.match_index.pairs}
         held = (
             index
             for index in sorted({0, self.after.last_written} | acknowledged, reverse=True)
@@ -335,16 +345,18 @@ def observe(
     do not forbid that a crash loses what was not durable.
     """
     before = before.after_crash() if isinstance(event, Restart) else before
-    made, released = cast("tuple[Output, ...]", outputs), None
-    if Released in map(type, outputs):
-        made = tuple(each for each in outputs if not isinstance(each, Released))
-        released = next(each for each in outputs if isinstance(each, Released))
+    made: tuple[Any, ...] = outputs
+    released = None
+    for place, output in enumerate(outputs):
+        if isinstance(output, Released):
+            made, released = outputs[:place] + outputs[place + 1 :], output
     evidence = updated_evidence(before, event, state, made, disk)
     if state is before.state and evidence is before.evidence and disk is before.disk:
         return ObservedStep(before, event, before, made, released)
-    after = MonitorState(before.id, before.default_members, state, evidence, disk)
-    if isinstance(event, Receive) and isinstance(event.message, AppendEntries):
-        event = _with_conflict(event.message, before.state.log, state.log) or event
+    after = before.followed_by(state, evidence, disk)
+    old, new = before.state.persistent.log, state.persistent.log
+    if old is not new and isinstance(event, Receive) and isinstance(event.message, AppendEntries):
+        event = _with_conflict(event.message, old, new) or event
     return ObservedStep(before, event, after, made, released)
 
 
@@ -373,8 +385,8 @@ def additions(before: Log, after: Log) -> Iterator[Index]:
 
 def first_conflict(log: Log, request: AppendEntries) -> Index | None:
     """The first index at which the log has an entry of another term than the request (§5.3)."""
-    for index, entry in enumerate(request.entries, start=request.prev_log_index + 1):
+    for index, entry in unshared_entries(log, request):
         held = log.entry_at(index)
-        if held is not None and held.term != entry.term:
-            return index
+        if held is None or held.term != entry.term:
+            return None if held is None else index
     return None

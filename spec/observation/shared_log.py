@@ -12,14 +12,18 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import count
 from typing import NamedTuple, Protocol, TypeAlias, TypeVar
 from weakref import WeakValueDictionary
 
+from raft_ref.messages import AppendEntries
 from raft_ref.types import Entry, Index, Log, Members, Term
+from spec.observation.sequences import (
+    common_length,
+)
 
 LINKS_IN_MEMORY = 8192
 """How many references from a chain to one of its prefixes are kept."""
@@ -233,8 +237,7 @@ class SharedLog(Log):
             return True
         return next(differences(self, other), None) is None
 
-    def __hash__(self) -> int:
-        return hash(self.plain)
+    __hash__ = Log.__hash__
 
     @property
     def plain(self) -> Log:
@@ -294,11 +297,24 @@ class SharedLog(Log):
 
 
 def first_possible_difference(one: Log, other: Log) -> Index:
-    """An index before which two logs are known to be equal without comparing entries."""
-    equal = max(one.snapshot_index, other.snapshot_index)
+    """An index before which two logs are equal, as far as both hold entries."""
+    base = max(one.snapshot_index, other.snapshot_index)
+    if not isinstance(one, SharedLog) and not isinstance(other, SharedLog):
+        own = one.entries[base - one.snapshot_index :]
+        return base + 1 + common_length(own, other.entries[base - other.snapshot_index :])
     if isinstance(one, SharedLog) and isinstance(other, SharedLog):
-        equal = max(equal, one.chain.meeting(other.chain))
-    return equal + 1
+        return max(base, one.chain.meeting(other.chain)) + 1
+    return base + 1
+
+
+def unshared_entries(log: Log, request: AppendEntries) -> Iterable[tuple[Index, Entry]]:
+    """The entries of ``request`` after the log's base, from the first that the log lacks."""
+    if not request.entries:
+        return ()
+    first = max(request.prev_log_index, log.snapshot_index)
+    sent = request.entries[first - request.prev_log_index :]
+    shared = common_length(log.between(first, first + len(sent)), sent)
+    return enumerate(sent[shared:], start=first + shared + 1)
 
 
 def differences(before: Log, after: Log, until: Index | None = None) -> Iterator[Index]:
@@ -306,6 +322,8 @@ def differences(before: Log, after: Log, until: Index | None = None) -> Iterator
     if before is after:
         return
     first = first_possible_difference(before, after)
+    if until is not None and first > until:
+        return
     last = max(before.last_index, after.last_index)  # a wrong commit index may be far beyond
     for index in range(first, (last if until is None else min(last, until)) + 1):
         if before.entry_at(index) != after.entry_at(index):

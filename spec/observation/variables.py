@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from raft_ref.messages import (
@@ -26,7 +25,8 @@ from raft_ref.types import (
     NodeId,
 )
 from spec.extensions.elections import evidence as elections
-from spec.observation.shared_log import differences
+from spec.observation.records import monitor_record
+from spec.observation.shared_log import differences, unshared_entries
 
 V = TypeVar("V")
 M = TypeVar("M", bound=Message)
@@ -71,7 +71,8 @@ class Senders(MessageVariable[frozenset[NodeId], M]):
 
     def updated(self, value: frozenset[NodeId], message: M, log: Log) -> frozenset[NodeId]:
         """With the sender."""
-        return value | {message.source} if self._is_one(message) else value
+        is_new = message.source not in value and self._is_one(message)
+        return value | {message.source} if is_new else value
 
     def upper_bound(
         self, value: frozenset[NodeId], senders: frozenset[NodeId], log: Log
@@ -92,7 +93,9 @@ class Acknowledged(MessageVariable[IndexMap, AppendEntriesReply]):
 
     def updated(self, value: IndexMap, message: AppendEntriesReply, log: Log) -> IndexMap:
         """With the index that the reply acknowledges, if it is higher."""
-        return value.raised(message.source, message.match_index) if message.success else value
+        if not message.success or dict(value.pairs).get(message.source, -1) >= message.match_index:
+            return value
+        return value.raised(message.source, message.match_index)
 
     def upper_bound(self, value: IndexMap, senders: frozenset[NodeId], log: Log) -> IndexMap:
         """They have acknowledged the whole log."""
@@ -114,7 +117,8 @@ class HighestConfirmed(MessageVariable[Index, AppendEntries]):
 
     def updated(self, value: Index, message: AppendEntries, log: Log) -> Index:
         """With the index that the request names, if the log now has its entries."""
-        return max(value, self._index(message)) if log_contains(log, message) else value
+        index = self._index(message)
+        return index if index > value and log_contains(log, message) else value
 
     def upper_bound(self, value: Index, senders: frozenset[NodeId], log: Log) -> Index:
         """They named the highest index there is."""
@@ -151,7 +155,7 @@ class ApplyVariable(Variable[Index]):
         return value == other
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class ApplyStep:
     """The part of a step that concerns applied entries."""
 
@@ -193,7 +197,5 @@ def log_contains(log: Log, request: AppendEntries) -> bool:
     A log has what its snapshot covers: that is committed, so the leader has the same (§7).
     """
     first = request.prev_log_index
-    return (first < log.snapshot_index or log.term_at(first) == request.prev_log_term) and all(
-        index <= log.snapshot_index or log.entry_at(index) == entry
-        for index, entry in enumerate(request.entries, start=first + 1)
-    )
+    matches = first < log.snapshot_index or log.term_at(first) == request.prev_log_term
+    return matches and not any(unshared_entries(log, request))

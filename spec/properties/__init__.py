@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Container
 
+from spec.properties.answers import ClientAnswers
 from spec.properties.auxiliary import (
     ClientRedirection,
     CommitStability,
@@ -33,7 +34,9 @@ __all__ = [
     "FIGURE_3",
     "PROPERTIES",
     "PROPERTY_NAMES",
+    "RUN_PROPERTIES",
     "WITHOUT_REDIRECTS",
+    "ClientAnswers",
     "ClientRedirection",
     "CommitStability",
     "ElectionSafety",
@@ -71,7 +74,10 @@ _OF_FEATURES: dict[Property, tuple[str, ...]] = {
     LinearizableReads(): ("read_index", "lease_reads"),
 }
 
-ALL_PROPERTIES = (*PROPERTIES, *_OF_FEATURES)
+RUN_PROPERTIES: tuple[Property, ...] = (ClientAnswers(),)
+"""The properties that only single runs check: their memory would make a state space infinite."""
+
+ALL_PROPERTIES = (*PROPERTIES, *_OF_FEATURES, *RUN_PROPERTIES)
 
 
 def properties_of(features: Container[str]) -> tuple[Property, ...]:
@@ -84,7 +90,7 @@ def properties_of(features: Container[str]) -> tuple[Property, ...]:
 
 PROPERTY_NAMES = tuple(item.name for item in ALL_PROPERTIES)
 WITHOUT_REDIRECTS = tuple(
-    item.name for item in ALL_PROPERTIES if not isinstance(item, ClientRedirection)
+    item.name for item in ALL_PROPERTIES if not isinstance(item, ClientRedirection | ClientAnswers)
 )
 """The properties that do not depend on how a non-leader answers a client."""
 FIGURE_3 = PROPERTY_NAMES[:5]

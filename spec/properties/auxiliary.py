@@ -163,13 +163,12 @@ class ClientRedirection(HistoryProperty[NodeState, Event, Output, Redirections, 
     def fact(self, step: RaftStep) -> Redirections | None:
         term = step.after.current_term
         led = {(term, step.node)} if becomes_leader(step.before, step.after) else ()
-        named = (
+        named = [
             (term, output.leader)
             for output in step.outputs
             if isinstance(output, NotLeader) and output.leader is not None
-        )
-        fact = Redirections(frozenset(led), frozenset(named))
-        return None if fact == Redirections() else fact
+        ]
+        return Redirections(frozenset(led), frozenset(named)) if led or named else None
 
     def remember(self, memory: Redirections, fact: Redirections) -> Redirections:
         led = memory.led | fact.led

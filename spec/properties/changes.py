@@ -6,18 +6,23 @@ and cannot violate it, so a monitor need not evaluate it.
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TypeAlias
 
 from raft_ref.events import (
+    Appended,
     Apply,
+    ChangeRefused,
+    ChangeRequest,
+    ClientRequest,
     NotLeader,
     ReadLost,
     ReadReady,
     ReadRequest,
     Restart,
     Restore,
-    Send,
 )
+from spec.observation.answers import ClientAnswer
 from spec.observation.aspects import changed_fields
 from spec.properties.figure_3 import RaftStep
 from spec.property_forms import Property
@@ -30,6 +35,12 @@ _OF_OUTPUTS = {
     "applied": (Apply, Restore),
     "redirect": (NotLeader,),
     "read": (ReadReady, ReadLost),
+    "answers": (Appended, NotLeader, ChangeRefused, ClientAnswer),
+}
+_OF_EVENTS: dict[type, str] = {
+    ReadRequest: "read",
+    ClientRequest: "answers",
+    ChangeRequest: "answers",
 }
 
 
@@ -38,22 +49,25 @@ def changes_in(step: RaftStep) -> Changes:
     before, after = step.before, step.after
     if isinstance(step.event, Restart):  # it begins with what was durable, which may be less
         return _ALL
-    found = ["read"] if isinstance(step.event, ReadRequest) else []
+    found = [asked] if (asked := _OF_EVENTS.get(type(step.event))) else []
     for output in step.outputs:
-        if not isinstance(output, Send):
-            found += [
-                word
-                for word, kinds in _OF_OUTPUTS.items()
-                if isinstance(output, kinds) and word not in found
-            ]
+        kind: type = type(output)
+        for word in _words_of(kind):
+            if word not in found:
+                found.append(word)
     if before is after:
         return tuple(found)
     found += changed_fields(before, after)
-    if before.log.snapshot_index != after.log.snapshot_index:  # its entries count as committed
-        found.append("commit_index")
+    if "log" in found and before.log.snapshot_index != after.log.snapshot_index:
+        found.append("commit_index")  # the entries of a snapshot count as committed
     if before.last_applied != after.last_applied:
         found.append("last_applied")
     return tuple(found)
+
+
+@cache
+def _words_of(output: type) -> Changes:
+    return tuple(word for word, kinds in _OF_OUTPUTS.items() if issubclass(output, kinds))
 
 
 def is_affected(item: Property, changes: Changes) -> bool:

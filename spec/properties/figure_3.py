@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator, Sequence, Set
+from dataclasses import dataclass, field
+from itertools import compress
+from operator import attrgetter, eq, itemgetter
 from typing import TypeAlias
 
 from raft_ref.events import Apply, Event, Output
@@ -11,7 +14,12 @@ from raft_ref.types import Entry, Index, Log, NodeId, NodeState, Term
 from spec.describe import entry_in_log, entry_text, indexed_entry, servers_text
 from spec.extensions.snapshots.compaction import before_compaction
 from spec.observation.observed_step import becomes_leader, stays_leader
+from spec.observation.sequences import (
+    common_length,
+    term_of,
+)
 from spec.observation.shared_log import differences
+from spec.properties.sorted_sets import SetKey
 from spec.property_forms import HistoryProperty, PairProperty, Renaming, Step, StepProperty
 from spec.renaming import rename
 
@@ -44,6 +52,8 @@ class ElectionSafety(
         return memory | {fact}
 
     def violation(self, memory: frozenset[Leadership]) -> str | None:
+        if len(dict(memory)) == len(memory):
+            return None
         for term in sorted({term for term, _ in memory}):
             leaders = sorted(leader for led, leader in memory if led == term)
             if len(leaders) > 1:
@@ -88,23 +98,21 @@ class LogMatching(PairProperty[NodeState, Log]):
         # Of an entry that the later snapshot ends with, the term is known; of earlier ones,
         # nothing.
         base = max(log.snapshot_index, other_log.snapshot_index)
-        for index in range(min(log.last_index, other_log.last_index), base, -1):
-            if log.term_at(index) == other_log.term_at(index):
-                break
-        else:
+        last = min(log.last_index, other_log.last_index)
+        if last <= base:
             return None
-        for earlier in range(base, index + 1):
-            is_same = (
-                log.term_at(base) == other_log.term_at(base)
-                if earlier == base
-                else log.entry_at(earlier) == other_log.entry_at(earlier)
+        is_same_base = log.term_at(base) == other_log.term_at(base)
+        earlier = next(differences(log, other_log, last), None) if is_same_base else base
+        if earlier is None:
+            return None
+        tails = (each.between(max(earlier - 1, base), last) for each in (log, other_log))
+        own, others = (map(term_of, reversed(each)) for each in tails)
+        for index in compress(range(last, base, -1), map(eq, own, others)):
+            return (
+                f"S{node} and S{other} both have an entry of term {log.term_at(index)} at "
+                f"index {index}, but S{node} has {entry_in_log(log, earlier)} "
+                f"and S{other} has {entry_in_log(other_log, earlier)}"
             )
-            if not is_same:
-                return (
-                    f"S{node} and S{other} both have an entry of term {log.term_at(index)} at "
-                    f"index {index}, but S{node} has {entry_in_log(log, earlier)} "
-                    f"and S{other} has {entry_in_log(other_log, earlier)}"
-                )
         return None
 
 
@@ -133,8 +141,13 @@ class CommitHistory:
     The fact of a step is the part that the step adds.
     """
 
-    committed: frozenset[CommittedEntry] = frozenset()
+    committed: Set[CommittedEntry] = frozenset()
     elected: frozenset[ElectedLeader] = frozenset()
+    is_checked: bool = field(default=False, compare=False, repr=False)
+    """Whether the property is known to hold of it, so that only additions need a check."""
+
+
+_COMMITTED = SetKey[CommittedEntry](attrgetter("index"))
 
 
 class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory, CommitHistory]):
@@ -153,6 +166,10 @@ class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory
 
     def fact(self, step: RaftStep) -> CommitHistory | None:
         after = step.after
+        if after.commit_index <= step.before.commit_index and not becomes_leader(
+            step.before, after
+        ):
+            return None
         committed = frozenset(
             CommittedEntry(index, entry, after.current_term)
             for index, entry in newly_committed(step)
@@ -165,12 +182,22 @@ class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory
         return CommitHistory(committed, frozenset(elected)) if committed or elected else None
 
     def remember(self, memory: CommitHistory, fact: CommitHistory) -> CommitHistory:
-        committed = memory.committed
-        for entry in fact.committed:
-            committed = _commit(committed, entry)
-        return CommitHistory(committed, memory.elected | fact.elected)
+        added, removed = _news(memory.committed, fact.committed)
+        if not (added or fact.elected):
+            return memory
+        committed = _COMMITTED.updated(memory.committed, added, removed)
+        ordered = _COMMITTED.in_order(committed)
+        earliest = min(map(term_of, added), default=None)
+        later = [it for it in memory.elected if it.term > earliest] if earliest is not None else ()
+        unchecked = fact.elected if memory.is_checked else memory.elected | fact.elected
+        holds = all(_has_all(each, added) for each in later) and all(
+            _has_all(each, ordered) for each in unchecked
+        )
+        return CommitHistory(committed, memory.elected | fact.elected, holds)
 
     def violation(self, memory: CommitHistory) -> str | None:
+        if memory.is_checked:
+            return None
         for committed in sorted(memory.committed):
             for elected in sorted(memory.elected):
                 if elected.term > committed.term and _lacks(elected.log, committed):
@@ -182,11 +209,13 @@ class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory
         return None
 
     def rename(self, memory: CommitHistory, renaming: Renaming) -> CommitHistory:
-        return rename(memory, renaming)
+        committed = frozenset(rename(each, renaming) for each in memory.committed)
+        return CommitHistory(committed, frozenset(rename(it, renaming) for it in memory.elected))
 
 
-Applied: TypeAlias = frozenset[tuple[Index, Entry]]
+Applied: TypeAlias = Set[tuple[Index, Entry]]
 """The entries that any server has applied, with their indexes."""
+_APPLIED = SetKey[tuple[Index, Entry]](itemgetter(0))
 
 
 class StateMachineSafety(HistoryProperty[NodeState, Event, Output, Applied, Applied]):
@@ -210,9 +239,12 @@ class StateMachineSafety(HistoryProperty[NodeState, Event, Output, Applied, Appl
         return frozenset(applied) or None
 
     def remember(self, memory: Applied, fact: Applied) -> Applied:
-        return memory | fact
+        new = [each for each in fact if each not in _APPLIED.at(memory, each[0])]
+        return _APPLIED.updated(memory, new)
 
     def violation(self, memory: Applied) -> str | None:
+        if _APPLIED.is_unique(memory):
+            return None
         applied: dict[Index, Entry] = {}
         for index, entry in sorted(memory):
             if applied.setdefault(index, entry) != entry:
@@ -229,17 +261,42 @@ class StateMachineSafety(HistoryProperty[NodeState, Event, Output, Applied, Appl
 def newly_committed(step: RaftStep) -> Iterator[tuple[Index, Entry]]:
     """The entries of its own log that a server commits in a step, with their indexes."""
     before, after = step.before, step.after
+    if after.commit_index <= before.commit_index:
+        return iter(())
     log = before_compaction(before.log, step.event, after.log, step.outputs) or after.log
     first = max(before.commit_index, log.snapshot_index)
     return enumerate(log.between(first, after.commit_index), start=first + 1)
 
 
-def _commit(committed: frozenset[CommittedEntry], new: CommittedEntry) -> frozenset[CommittedEntry]:
-    """``committed`` with ``new`` added; of the same entry, only the earliest term is kept."""
-    for known in committed:
-        if (known.index, known.entry) == (new.index, new.entry):
-            return committed if known.term <= new.term else committed - {known} | {new}
-    return committed | {new}
+def _news(
+    known: Set[CommittedEntry], committed: Set[CommittedEntry]
+) -> tuple[list[CommittedEntry], list[CommittedEntry]]:
+    """The items to add to ``known``, by index, and those to remove: only the earliest term of an
+    entry is kept."""
+    added, removed = [], []
+    for new in _COMMITTED.in_order(committed):
+        same = [each for each in _COMMITTED.at(known, new.index) if each.entry == new.entry]
+        if not same or new.term < same[0].term:
+            added.append(new)
+            removed += same
+    return added, removed
+
+
+def _has_all(leader: ElectedLeader, committed: Sequence[CommittedEntry]) -> bool:
+    """Whether a leader has the entries of earlier terms among these, which ascend by index."""
+    log, index_of = leader.log, _COMMITTED.key
+    due = tuple(compress(committed, map(leader.term.__gt__, map(term_of, committed))))
+    entries = tuple(map(attrgetter("entry"), due))
+    base = bisect_left(due, log.snapshot_index, key=index_of)
+    if base and max(map(term_of, entries[:base])) > log.snapshot_term:
+        return False
+    first = bisect_right(due, log.snapshot_index, key=index_of)
+    indexes = tuple(range(log.snapshot_index + 1, log.last_index + 1))
+    held = min(
+        common_length(tuple(map(index_of, due[first:])), indexes),
+        common_length(entries[first:], log.entries),
+    )
+    return not any(_lacks(log, each) for each in due[base:first] + due[first + held :])
 
 
 def _lacks(log: Log, committed: CommittedEntry) -> bool:

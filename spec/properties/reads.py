@@ -7,11 +7,14 @@ clients is needed: one number for each pending read is enough.
 
 from __future__ import annotations
 
+from collections.abc import Set
 from dataclasses import dataclass, replace
+from operator import itemgetter
 
 from raft_ref.events import Apply, Event, Output, ReadLost, ReadReady, ReadRequest, Restart
 from raft_ref.types import Index, NodeId, NodeState, ReadId
 from spec.properties.figure_3 import RaftStep
+from spec.properties.sorted_sets import SetKey
 from spec.property_forms import HistoryProperty, Renaming
 
 
@@ -32,9 +35,12 @@ class ReadHistory:
 
     committed: Index = 0
     """The highest index that any server has committed."""
-    pending: frozenset[tuple[NodeId, ReadId, Index]] = frozenset()
+    pending: Set[tuple[NodeId, ReadId, Index]] = frozenset()
     """The pending reads, each with the value of ``committed`` when it began."""
     problem: str | None = None
+
+
+_PENDING = SetKey[tuple[NodeId, ReadId, Index]](itemgetter(0, 1))
 
 
 class LinearizableReads(HistoryProperty[NodeState, Event, Output, ReadFact, ReadHistory]):
@@ -48,8 +54,8 @@ class LinearizableReads(HistoryProperty[NodeState, Event, Output, ReadFact, Read
         return ReadHistory()
 
     def fact(self, step: RaftStep) -> ReadFact | None:
-        event = step.event if isinstance(step.event, ReadRequest | Restart) else None
-        answers = tuple(each for each in step.outputs if isinstance(each, ReadReady | ReadLost))
+        event = step.event if isinstance(step.event, (ReadRequest, Restart)) else None
+        answers = tuple(each for each in step.outputs if isinstance(each, (ReadReady, ReadLost)))
         before, after = (
             max(each.commit_index, each.log.snapshot_index) for each in (step.before, step.after)
         )
@@ -58,20 +64,21 @@ class LinearizableReads(HistoryProperty[NodeState, Event, Output, ReadFact, Read
         return ReadFact(step.node, event, before, after, answers)
 
     def remember(self, memory: ReadHistory, fact: ReadFact) -> ReadHistory:
-        own = {read: least for server, read, least in memory.pending if server == fact.server}
+        pending, server = memory.pending, fact.server
         committed = max(memory.committed, fact.committed_before)
         if isinstance(fact.event, Restart):
-            own.clear()
-        elif fact.event is not None:
-            own.setdefault(fact.event.id, committed)
+            lost = _PENDING.between(pending, (server,), (server + 1,))
+            pending = _PENDING.updated(pending, (), lost)
+        elif fact.event is not None and not _PENDING.at(pending, (server, fact.event.id)):
+            pending = _PENDING.updated(pending, [(server, fact.event.id, committed)])
         committed, problem = max(committed, fact.committed_after), memory.problem
+        ended = {each for it in fact.answers for each in _PENDING.at(pending, (server, it.id))}
+        own = {read: least for _, read, least in ended}
         for answer in fact.answers:
             least = own.pop(answer.id, 0)
             if isinstance(answer, ReadReady):
                 problem = problem or _problem(answer.index, least, committed)
-        pending = {each for each in memory.pending if each[0] != fact.server}
-        pending |= {(fact.server, read, least) for read, least in own.items()}
-        return ReadHistory(committed, frozenset(pending), problem)
+        return ReadHistory(committed, _PENDING.updated(pending, (), ended), problem)
 
     def violation(self, memory: ReadHistory) -> str | None:
         return memory.problem
@@ -89,8 +96,8 @@ class ReadsOfAppliedWrites(LinearizableReads):
     # Only the leader that appended an entry answers its client, and it is such a server. The upper
     # bound needs no check here: READ-APPLIED and State Machine Safety give it.
     def fact(self, step: RaftStep) -> ReadFact | None:
-        event = step.event if isinstance(step.event, ReadRequest | Restart) else None
-        answers = tuple(each for each in step.outputs if isinstance(each, ReadReady | ReadLost))
+        event = step.event if isinstance(step.event, (ReadRequest, Restart)) else None
+        answers = tuple(each for each in step.outputs if isinstance(each, (ReadReady, ReadLost)))
         state = step.after
         known = [each.index for each in answers if isinstance(each, ReadReady)]
         known += (

@@ -7,12 +7,18 @@ justify that: the entry is committed, so by Log Matching it stands for the commi
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import compress, count
+from operator import gt
 from typing import TypeAlias
 
 from raft_ref.events import Event, Output
 from raft_ref.types import Index, NodeState, Term
 from spec.describe import position_text
-from spec.observation.shared_log import first_possible_difference
+from spec.observation.long_log import LONG
+from spec.observation.sequences import (
+    term_of,
+)
+from spec.observation.shared_log import SharedLog, first_possible_difference
 from spec.properties.figure_3 import RaftStep, newly_committed
 from spec.property_forms import HistoryProperty, StepProperty
 
@@ -47,12 +53,16 @@ class SnapshotsAreCommitted(
         is_new = after.snapshot_index > 0 and after.base != before.base
         if is_new:  # these may have been committed from the start, and a restart may return to any
             last = min(step.before.commit_index, before.last_index)
-            indexes = range(max(before.snapshot_index, 1), last + 1)
-            committed |= {(index, before.term_at(index) or 0) for index in indexes}
+            terms = map(term_of, before.between(0, last))
+            committed.update(enumerate(terms, start=before.snapshot_index + 1))
+            if 0 < before.snapshot_index <= last:
+                committed.add(before.base)
         bases = frozenset({after.base} if is_new else ())
         return SnapshotHistory(frozenset(committed), bases) if committed or bases else None
 
     def remember(self, memory: SnapshotHistory, fact: SnapshotHistory) -> SnapshotHistory:
+        if fact.committed <= memory.committed and fact.bases <= memory.committed:
+            return memory
         committed = memory.committed | fact.committed
         return SnapshotHistory(committed, memory.bases | (fact.bases - committed))
 
@@ -70,13 +80,13 @@ class LogTermOrder(StepProperty[NodeState, Event, Output]):
 
     def violation(self, step: RaftStep) -> str | None:
         before, log = step.before.log, step.after.log
-        keeps_base = before.base == log.base
-        first = first_possible_difference(before, log) if keeps_base else log.snapshot_index + 1
-        for index in range(first, log.last_index + 1):
-            earlier, term = log.term_at(index - 1) or 0, log.term_at(index) or 0
-            if term < earlier:
-                return (
-                    f"in the log of S{step.node}, {position_text(term, index)} follows "
-                    f"{position_text(earlier, index - 1)}"
-                )
+        first = log.snapshot_index + 1
+        if before.base == log.base and (isinstance(log, SharedLog) or len(log.entries) > LONG):
+            first = first_possible_difference(before, log)  # earlier steps have added the others
+        terms = [log.term_at(first - 1) or 0, *map(term_of, log.between(first - 1, log.last_index))]
+        for place in compress(count(), map(gt, terms, terms[1:])):
+            return (
+                f"in the log of S{step.node}, {position_text(terms[place + 1], first + place)} "
+                f"follows {position_text(terms[place], first + place - 1)}"
+            )
         return None

@@ -7,6 +7,7 @@ from raft_ref.messages import AppendEntries, AppendEntriesReply
 from raft_ref.types import Leader
 from spec.describe import entry_at, entry_text, term_text
 from spec.observation.observed_step import ObservedStep
+from spec.observation.shared_log import unshared_entries
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import (
     current_term_text,
@@ -54,7 +55,9 @@ def append_truthful(step: ObservedStep) -> Mismatch | None:
                 f"{term_text(term)}, as in the sender's log",
                 str(request.prev_log_term),
             )
-        for index, entry in enumerate(request.entries, start=first + 1):
+        is_discarded = first < log.snapshot_index
+        sent = enumerate(request.entries, first + 1)
+        for index, entry in sent if is_discarded else unshared_entries(log, request):
             if log.entry_at(index) != entry:
                 return Mismatch(
                     f"entry {index} in the AppendEntries",

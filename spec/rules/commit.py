@@ -67,9 +67,9 @@ def commit_current_term(step: ObservedStep) -> Mismatch | None:
     if not step.commits_as_leader or not step.counted:
         return None
     after = step.after.state
-    terms = [after.log.term_at(index) for index in step.counted]
-    if after.current_term in terms:
+    if after.current_term in map(after.log.term_at, reversed(step.counted)):
         return None
+    terms = map(after.log.term_at, step.counted)
     return Mismatch(
         "the terms of the entries that a majority holds",
         f"the current term {after.current_term} among them",

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import compress, count
+from operator import not_
 
 from raft_ref import wellformed
 from raft_ref.events import Send
@@ -16,7 +18,11 @@ from raft_ref.messages import (
 )
 from raft_ref.types import Entry, Index, Log, Term
 from raft_ref.wellformed import MalformedEvent, check_contents
+from spec.observation.long_log import LONG
 from spec.observation.observed_step import ObservedStep
+from spec.observation.sequences import (
+    term_of,
+)
 from spec.rule_forms import Mismatch, rule
 
 
@@ -41,16 +47,31 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
         if message.destination == own:
             return Mismatch("the destination of the message", "another server", f"S{own} itself")
         is_refusal = (
-            isinstance(message, PreVoteReply | RequestVoteReply) and not message.vote_granted
+            isinstance(message, (PreVoteReply, RequestVoteReply)) and not message.vote_granted
         )
         if is_refusal and message.term == 0:
             continue  # a server need not enter the term of a candidate that it refuses
+        message = _without_term_0(message, step.after.state.log)
+        if isinstance(message, AppendEntries) and _is_long_and_well_formed(message):
+            continue
         try:
-            check_contents(_without_term_0(message, step.after.state.log))
+            check_contents(message)
         except MalformedEvent as error:
             kind = type(message).__name__
             return Mismatch(f"{error.field} in the {kind}", error.allowed, error.found)
     return None
+
+
+def _is_long_and_well_formed(request: AppendEntries) -> bool:
+    """If the terms of many entries are in order, the first and the last stand for all."""
+    entries = request.entries
+    if len(entries) <= LONG or (terms := [*map(term_of, entries)]) != sorted(terms):
+        return False
+    try:
+        check_contents(replace(request, entries=(entries[0], entries[-1])))
+    except MalformedEvent:
+        return False
+    return True
 
 
 def with_unknown_log(step: ObservedStep) -> ObservedStep:
@@ -66,7 +87,7 @@ def _without_term_0(message: Message, log: Log) -> Message:
 
     No leader appends such an entry, but some implementations begin every log with one.
     """
-    if log.term_at(1) != 0:
+    if not isinstance(message, (AppendEntries, RequestVote, PreVote)) or log.term_at(1) != 0:
         return message
 
     def raised(index: Index, term: Term) -> Term:
@@ -76,9 +97,9 @@ def _without_term_0(message: Message, log: Log) -> Message:
         return replace(message, last_log_term=raised(message.last_log_index, message.last_log_term))
     if isinstance(message, AppendEntries):
         first = message.prev_log_index
-        entries = tuple(
-            replace(entry, term=raised(index, entry.term))
-            for index, entry in enumerate(message.entries, start=first + 1)
-        )
-        return replace(message, prev_log_term=raised(first, message.prev_log_term), entries=entries)
+        entries = [*message.entries]
+        for place in compress(count(), map(not_, map(term_of, message.entries))):
+            entries[place] = replace(entries[place], term=raised(first + 1 + place, 0))
+        term = raised(first, message.prev_log_term)
+        return replace(message, prev_log_term=term, entries=tuple(entries))
     return message

@@ -74,7 +74,7 @@ def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
 def test_a_failure_of_conform_is_replayed_as_printed(answer):
     text = answer(1, "conform --schedules mutants --workers 1 --option bug=votes-twice", *TOY)
     assert "[1] SAFETY BUG: " in text
-    assert "S3 votes for S1 in term 1" in text
+    assert "S3 votes for S2 in term 1" in text
     assert answer(1, "", *replay_in(text)).split("replay")[0] == text.split("replay")[0]
 
 

@@ -6,6 +6,7 @@ import inspect
 import json
 import shlex
 import sys
+from dataclasses import replace
 from itertools import count
 from types import SimpleNamespace
 
@@ -13,9 +14,12 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.bench import conform
+from model_check.bench.adapter import for_any_release
 from model_check.bench.conform import SLIPS, OracleSpeed
+from model_check.bench.installations import timed
 from model_check.cli import bench
 from model_check.cli.main import run
+from model_check.oracle.adapter.core import CoreHost
 from model_check.raft.own_core import mutant_named
 from spec import formats
 
@@ -23,6 +27,7 @@ RELEASE = """
 import json, sys
 steps, finds = int(sys.argv[1]), sys.argv[2]
 has_bug = any("mutant=" in word and word.endswith(finds) for word in sys.argv[3:])
+steps //= 5 if "--slow" in sys.argv else 1
 played = {"bounds": None, "size": steps // (1 + ("--workers=1" in sys.argv)), "seconds": 2}
 explored = {"bounds": {}, "size": 10**6, "seconds": 1}
 print(json.dumps({"verdict": "violates" if has_bug else "conforms", "rungs": [played, explored]}))
@@ -37,6 +42,9 @@ def release(steps, finds=""):
 def _this(monkeypatch):
     monkeypatch.setattr(bench, "THIS", release(600))
     monkeypatch.setattr(conform, "time", SimpleNamespace(monotonic=count(step=3).__next__))
+    monkeypatch.setattr(
+        conform, "timed", lambda words: replace(timed(words), seconds=8, processor_seconds=4)
+    )
 
 
 @pytest.mark.parametrize("slip", SLIPS, ids=lambda each: each.function)
@@ -49,7 +57,8 @@ def test_each_bug_changes_one_line_of_the_core(slip, tmp_path):
 
 def test_two_installations_are_compared_by_their_reports(tmp_path, capsys):
     other, path = shlex.join(release(200, SLIPS[1].function)), tmp_path / "report.json"
-    assert run(["bench", "conform", "--bugs", "3", "--against", other, "--json", str(path)]) == 0
+    words = ["--against", other, "--subject=--library x", "--subject=--slow -- ./x"]
+    assert run(["bench", "conform", "--bugs", "3", *words, "--json", str(path)]) == 0
     report = json.loads(path.read_text("utf-8"))
     Draft202012Validator(formats.schema("bench_conform_report")).validate(report)
     assert [(each["steps_per_second"], each["found"]) for each in report["installations"]] == [
@@ -57,6 +66,8 @@ def test_two_installations_are_compared_by_their_reports(tmp_path, capsys):
         (100, [False, True, False]),
     ]
     assert [each["steps_per_second_of_one"] for each in report["installations"]] == [150, 50]
+    assert [each["core_steps_per_second"] for each in report["installations"]] == [300, 100]
+    assert [each["subject_steps_per_second"] for each in report["installations"]] == [300, 20]
     (line,) = (each for each in capsys.readouterr().out.splitlines() if "judged steps" in each)
     assert [word for word in line.split() if word.isdigit()] == ["300", "100", "3"]
 
@@ -81,3 +92,15 @@ def test_a_bug_that_was_not_found_counts_as_the_slowest(found, expected):
 def test_an_installation_without_figures_is_an_error(other, complaint, capsys):
     assert run(["bench", "conform", "--bugs", "1", "--against", other]) == 2
     assert complaint in " ".join(capsys.readouterr().err.split())
+
+
+@pytest.mark.parametrize("subjects", [["'"], [""], ["a", "b"]])
+def test_a_subject_that_cannot_be_used_is_an_error(subjects, capsys):
+    assert run(["bench", "conform", *(f"--subject={each}" for each in subjects)]) == 2
+    assert "--subject" in capsys.readouterr().err
+
+
+def test_the_adapter_for_a_comparison_reports_only_what_releases_know():
+    init = {"type": "init", "msg_id": 1, "nodes": [1], "options": {}}
+    reports = json.loads(for_any_release(CoreHost().reply(json.dumps(init))))["reports"]
+    assert reports == ["applied", "in_contact", "redirect", "transferee"]

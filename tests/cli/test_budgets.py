@@ -360,3 +360,10 @@ def test_an_interrupt_while_the_explorer_is_imported_leaves_a_report(
     monkeypatch.setattr("model_check.kernel.engine.search.EngineOptions", interrupt)
     found = check(Setup(bounds=Bounds())).exploration
     assert (found.verdict, found.stopped_by) == ("inconclusive", "the budget of 1 seconds")
+
+
+def test_spared_seconds_are_left_to_later_work() -> None:
+    deadline = Deadline(10, started=0, clock=lambda: 8)
+    with pytest.raises(OutOfTime), deadline.sparing(3):
+        deadline.check()
+    deadline.check()

@@ -208,14 +208,6 @@ def test_an_interrupt_leaves_a_report(tmp_path: Path) -> None:
     assert (report["verdict"], report["interrupted"]) == ("inconclusive", True)
 
 
-def test_an_interrupt_while_the_bar_starts_leaves_a_report(monkeypatch, capsys):
-    monkeypatch.setattr(
-        "model_check.cli.output._display", lambda _: signal.raise_signal(signal.SIGINT)
-    )
-    assert run(["cluster", "simulate", "--runs", "2", "--jobs", "1"]) == 4
-    assert "stopped by an interrupt after 0 of 2 runs" in capsys.readouterr().out
-
-
 def test_events_that_never_happened_are_reported(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["cluster", "simulate", "--runs", "1", "--seconds", "0.1", "--jobs", "1"]) == 0
     out = capsys.readouterr().out

@@ -19,6 +19,7 @@ from unittest.mock import patch
 import click
 import msgspec
 
+from model_check.drive.cost import DAMAGE, SAFETY
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.climb import climb
 from model_check.ladder.costs import with_costs
@@ -31,7 +32,6 @@ from model_check.oracle.adapter import core
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed, AdapterProcess
 from model_check.oracle.adapter.requests import decode_reply, encode_request
-from model_check.oracle.cost import DAMAGE, SAFETY
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

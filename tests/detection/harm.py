@@ -21,16 +21,17 @@ from typing import NoReturn
 
 import msgspec
 
+from model_check.drive.choosers.environment import Environment
+from model_check.drive.choosers.rates import draw_rates
+from model_check.drive.choosers.requests import KINDS, random_event
+from model_check.drive.core import CoreServers, Swarm
+from model_check.drive.rarity import Rarity
+from model_check.drive.run import Run, RunMove
+from model_check.drive.servers import Stepped
+from model_check.drive.situation_observer import SituationObserver, stance_at
 from model_check.kernel.counterexample import replay
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
-from model_check.oracle.guided.core import CoreServers, Swarm
-from model_check.oracle.guided.environment import Environment
-from model_check.oracle.guided.rarity import Rarity
-from model_check.oracle.guided.rates import draw_rates
-from model_check.oracle.guided.requests import KINDS, random_event
-from model_check.oracle.guided.run import Run, RunMove
-from model_check.oracle.guided.servers import Stepped
 from model_check.raft.bounds import ASYNC_DISK, OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
@@ -164,7 +165,7 @@ class HarmSearch:
         def moves() -> Iterator[RunMove[Message]]:
             for _ in range(4 * most):
                 for move in _uniform(run, chance) if is_uniform else environment.moves():
-                    situation = run.situation(move)
+                    situation = run.observer(SituationObserver).of_move(run, move)
                     count = self._rarity.count(situation)
                     self._rarity.add(situation)
                     before = run.states[move.node - 1]
@@ -175,7 +176,7 @@ class HarmSearch:
         return islice(moves(), most)
 
     def _frequency(self, run: Run[Message], move: RunMove[Message]) -> float:
-        return self._rarity.count(run.situation(move))
+        return self._rarity.count(run.observer(SituationObserver).of_move(run, move))
 
 
 def replay_known_runs(suspect: Suspect) -> None:
@@ -201,7 +202,7 @@ def _uniform(run: Run[Message], chance: Random) -> Iterator[RunMove[Message]]:
         sending = chance.choice(sendings)
         return iter([RunMove(sending.link[1], None, sending)])
     node = chance.choice(run.nodes)
-    if "write" in run.stances[node - 1].pending and chance.random() < 0.8:
+    if "write" in stance_at(run, node).pending and chance.random() < 0.8:
         return run.moves_for(node, WriteCompleted())
     (kinds,) = chance.choices([*KINDS.values()], [_WEIGHTS.get(name, 1) for name in KINDS])
     features = run.servers.checks.checker.features

@@ -15,19 +15,19 @@ from typing import NamedTuple
 
 import click
 
+from model_check.drive.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.machine import cores
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.plan import RUNGS
-from model_check.oracle.stall import PROGRESS
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.mutants import MUTANTS
 from raft_ref.features import MEMBERSHIP, supported
 from spec.monitor.profiles import VARIANT_FEATURES
 
 CONTROLS = [each.id for each in MUTANTS.values() if each.kind != "bug"]
-SHAPES = [each for each in RUNGS["core"] if each.steps and each.depth != "deep"]
+SHAPES = [each for each in RUNGS["core"] if each.steps and not each.strata and each.depth != "deep"]
 STEPS = 3_000, 11_000, 11_000
 """The batches of a trial. The first has three servers, and takes up departures."""
 HEALED = 5

@@ -11,7 +11,6 @@ from typing import Any, NamedTuple, cast
 from hypothesis import strategies as st
 
 from model_check.oracle.adapter.observed import ForeignReplay
-from model_check.oracle.play.generators.partitions import PartitionedRun
 from model_check.oracle.play.player import Played, Player
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.traces.verdict import TraceVerdict
@@ -26,6 +25,7 @@ from tests.differential.harness import Comparison, assert_equal
 from tests.differential.local_adapter import LocalAdapter
 from tests.differential.setups import core_of, cores, without_defaults
 from tests.support.record_traces import trace_of
+from tests.support.seeded_runs import random_runs
 from tests.support.trace_lines import verdict_on
 from tests.support.walks import walk
 
@@ -77,7 +77,7 @@ def random_actions(bounds: Bounds, seed: int, *, is_walk: bool) -> list[RaftActi
     chance = Random(seed)  # noqa: S311 - no secret
     if is_walk:
         return cast("list[RaftAction]", walk(bounds, chance, WALK_ATTEMPTS).actions)
-    return PartitionedRun(bounds, chance).generate()
+    return random_runs("partitions", bounds, 1, seed)[0]
 
 
 @st.composite

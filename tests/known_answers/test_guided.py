@@ -6,16 +6,17 @@ from contextlib import closing
 
 import pytest
 
+from model_check.drive.consequences.guides import known_guides
+from model_check.drive.consequences.search import ConsequenceSearch
+from model_check.drive.core import CoreServers, Swarm
+from model_check.drive.guided import search
+from model_check.drive.run import Run
+from model_check.drive.shorten import shortened
+from model_check.drive.situation_observer import SituationObserver
 from model_check.kernel.interning import Numbering
 from model_check.oracle.adapter import observed
-from model_check.oracle.consequences.guides import known_guides
-from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.describe import describe_action
-from model_check.oracle.guided import search
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
-from model_check.oracle.guided.core import CoreServers, Swarm
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.shortening import shortened
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -51,14 +52,14 @@ def actions(monkeypatch):
 @pytest.fixture
 def distinctions(monkeypatch):
     """For each step that is looked at, which of its details are those of which earlier step."""
-    seen, numbers, situation = [], Numbering(), Run.situation
+    seen, numbers, situation = [], Numbering(), SituationObserver.of_move
 
-    def numbered(run, move):
-        kind, details = situation(run, move)
+    def numbered(observer, run, move):
+        kind, details = situation(observer, run, move)
         seen.append((str(kind), [*map(numbers.number, details)]))
         return kind, details
 
-    monkeypatch.setattr(Run, "situation", numbered)
+    monkeypatch.setattr(SituationObserver, "of_move", numbered)
     return seen
 
 

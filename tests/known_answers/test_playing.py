@@ -1,4 +1,4 @@
-"""Random runs of the core, and what a player makes of them on implementations that differ."""
+"""Random and known runs, on the core and on implementations that differ."""
 
 from __future__ import annotations
 
@@ -10,11 +10,10 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.describe import describe_action
 from model_check.oracle.play.campaign import run_campaign
-from model_check.oracle.play.generators.batches import random_runs
 from model_check.oracle.play.plan import Plan
 from model_check.oracle.play.player import Player
-from model_check.oracle.schedules.episodes import play_random_schedules, random_schedule
-from model_check.oracle.schedules.writer import core_schedule_text, schedule_text
+from model_check.oracle.schedules.writer import core_schedule_text
+from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
@@ -22,6 +21,7 @@ from model_check.raft.runs.replays import run_of_mutant
 from model_check.raft.runs.stored import recorded_runs
 from tests.known_answers.answers import digest, listed
 from tests.support.conversations import setup_of
+from tests.support.seeded_runs import random_runs
 
 ELECTIONS = {"noop", "pre_vote", "check_quorum", "transfer"}
 FEATURES = [
@@ -43,32 +43,14 @@ def test_random_runs(kind, known):
     for features, (servers, voters) in zip(
         FEATURES, [(3, None), (5, 4), (3, None), (4, None)], strict=True
     ):
-        runs = random_runs(
-            kind, servers, features, voters=voters, count=2 if kind == "membership" else 4
-        )
+        bounds = with_features(Bounds(servers=servers, voters=voters), features)
+        runs = random_runs(kind, bounds, 2 if kind == "membership" else 4)
         lines.append(digest(describe_action(action) for run in runs for action in run))
     known(*lines)
 
 
 def test_random_walks(known):
-    known(*(digest(map(describe_action, run)) for run in random_runs("random", 3, count=3)))
-
-
-def test_random_schedules(known):
-    elections = Bounds(servers=5, check_quorum=True, sticky=True, snapshots=True, reads="index")
-    changes = Bounds(servers=4, voters=3, membership="joint")
-    lacking = {"propose", "heartbeat_timeout", "compact", "quorum_check", "contact_lost"}
-    known(
-        *(
-            digest(line.text for line in random_schedule(space, 1, unsupported).lines)
-            for space in (
-                Setup(bounds=Bounds(), network="fifo", loss=False),
-                Setup(bounds=elections),
-                Setup(bounds=changes),
-            )
-            for unsupported in ((), lacking, {"change", "read"})
-        )
-    )
+    known(*(digest(map(describe_action, run)) for run in random_runs("random", Bounds(), 3)))
 
 
 def figures(coverage):
@@ -120,6 +102,21 @@ def test_a_campaign(words, network, kind, walks, known, conversations):
 
 
 @pytest.mark.parametrize(
+    ("words", "network", "kind", "bounds"),
+    [
+        ("prevote", "once", "partitions", Bounds()),
+        ("core disk=async noop=true", "fifo", "partitions", Bounds()),
+        ("snapshots sends=chunks", "fifo", "snapshots", Bounds(snapshots=True)),
+    ],
+)
+def test_a_run_of_the_core_is_translated(words, network, kind, bounds, known, conversations):
+    setup = setup_of(words, network=network)
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        played = player.play(*random_runs(kind, bounds, 1))
+    known(*figures(played.coverage), digest(conversations[0].requests))
+
+
+@pytest.mark.parametrize(
     ("words", "features"),
     [
         ("prevote", set()),
@@ -140,19 +137,6 @@ def test_the_runs_of_bugs_on_a_correct_implementation(words, features, known, co
                 requests = conversations[0].requests[before:]
                 lines.append(f"{name}: {played.coverage.left_out} left out, {digest(requests)}")
     known(*lines)
-
-
-@pytest.mark.parametrize(
-    "words", ["prevote", "core disk=async reads=lease", "toy bug=commits-alone"]
-)
-def test_a_random_schedule_is_played(words, known, conversations):
-    setup = setup_of(words)
-    coverage, finding = play_random_schedules(setup, 1, Deadline())
-    known(
-        *figures(coverage),
-        *(schedule_text(setup, finding.run).splitlines() if finding else ()),
-        *(digest(each.requests) for each in conversations),
-    )
 
 
 def test_the_runs_of_bugs_as_schedules(known):

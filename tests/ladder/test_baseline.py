@@ -7,13 +7,15 @@ from dataclasses import replace
 import pytest
 
 from model_check.cli.main import run
+from model_check.drive.baseline.conditions import COUNTING
+from model_check.drive.baseline.signature import ENOUGH, Signature
+from model_check.drive.consequences.culprits import Culprits
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.baseline.file import NewEntry, extend_baseline, read_baseline
-from model_check.oracle.baseline.signature import ENOUGH, Signature
-from model_check.oracle.consequences.culprits import Culprits
+from model_check.oracle.baseline_file import NewEntry, extend_baseline, read_baseline
 from model_check.oracle.foreign.failures import failure_label
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref.files.errors import InputError
+from spec.rules import RULES_BY_ID
 from tests.ladder.test_ladder import TOY
 from tests.ladder.test_surveys import guided
 from tests.support import in_process
@@ -231,3 +233,17 @@ def test_an_output_that_waits_for_a_write_may_leave_at_any_step():
     found = signature("VOTE-REQUEST-DURABLE", role="pre_candidate", event="PreVoteReply")
     later = signature("VOTE-REQUEST-DURABLE", role="follower", event="WriteCompleted")
     assert found.generalized([later]).step_table == {}
+
+
+def test_only_independent_searches_confirm_the_form_of_a_change():
+    found = signature("TRANSFER-TARGET", "membership change", "learner", "transfer")
+    assert found.generalized([found], []).needs == {"membership change", "transfer"}
+    assert found.generalized([found], [found]) == found == found.generalized([], others=[found])
+
+
+@pytest.mark.parametrize("name", sorted(COUNTING))
+def test_a_rare_miscount_of_learners_hides_none_of_joint_configurations(name):
+    assert name in {*RULES_BY_ID, "Progress"}
+    found = signature(name, "membership change", "learner")
+    other = signature(name, "membership change", "joint configuration")
+    assert not found.generalized([found]).covers(other)

@@ -13,6 +13,11 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.drive.consequences.causes import blamed, grouped, precursors
+from model_check.drive.consequences.guides import known_guides
+from model_check.drive.consequences.search import ConsequenceSearch
+from model_check.drive.core import CoreServers, Swarm
+from model_check.drive.cost import CONSEQUENCES, DAMAGE, Cost
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.ladder import costs
@@ -24,13 +29,8 @@ from model_check.ladder.rungs import DEPTHS
 from model_check.ladder.subject import RungFault, RungResult
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.consequences.causes import blamed, grouped, precursors
-from model_check.oracle.consequences.guides import known_guides
-from model_check.oracle.consequences.search import ConsequenceSearch
-from model_check.oracle.cost import CONSEQUENCES, DAMAGE, Cost
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.guided.core import CoreServers, Swarm
 from model_check.oracle.play.player import Player
 from model_check.present.text.summary import STATEMENTS
 from model_check.raft.bounds import Bounds
@@ -202,7 +202,8 @@ def test_workers_take_over_the_fruitless_searches_and_change_no_cost(steps, monk
     monkeypatch.syspath_prepend(tmp_path)
     rung = replace(rung_named("core", "random-1"), steps=400)
     found, pool = climb(CoreSubject(core="two_faults:step"), [rung], Deadline()), AtOnce()
-    last = sorted(found.faults, key=lambda each: "TERM-ADOPT" in each.names)
+    of_rules = (each for each in found.faults if each.names[0].isupper())  # these need a search
+    last = sorted(of_rules, key=lambda each: "TERM-ADOPT" in each.names)
     found = replace(found, results=(replace(found.results[0], faults=tuple(last)),))
     alone = with_costs(found, Deadline()).costs
     assert with_costs(found, Deadline(), workers=Workers(pool, 2)).costs == alone

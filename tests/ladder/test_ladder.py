@@ -18,6 +18,7 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.cli.options.values import DurationOption
+from model_check.drive.guided.search import Reach
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.engine.prepared import prepare
 from model_check.ladder.climb import Workers, climb
@@ -30,7 +31,6 @@ from model_check.ladder.rungs import DEPTHS, Rung, SubjectKind
 from model_check.ladder.subject import RungFault, RungResult, Subject
 from model_check.ladder.verdict import Climb
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.guided.search import Reach
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.own_core import CORE_FUNCTIONS, mutant_named
@@ -81,6 +81,18 @@ class Prepared(Subject[str]):
 
 def climbed(*results: dict[str, Any] | BaseException) -> Climb[str]:
     return climb(Prepared(*results), PLAIN, Deadline())
+
+
+def test_the_first_finding_is_no_safe_one_if_a_worse_one_is_near() -> None:
+    safe, worse = ({"faults": (RungFault((name,), 4, ""),)} for name in ("REJOIN", "VOTE-ONCE"))
+    rungs = [rung_named("core", f"random-{number}") for number in range(1, 6)]
+    for results, expected in (
+        ([safe, worse], (1, 2)),
+        ([safe, {}, worse], (2, 2)),
+        ([safe], (3, 1)),
+    ):
+        found = climb(Prepared(*results), rungs, Deadline(), stop_at_first=True)
+        assert (len(found.results), len(found.faults)) == expected
 
 
 def test_a_plan_that_is_not_completed_is_inconclusive_and_says_what_is_left() -> None:
@@ -276,7 +288,6 @@ def _few_runs_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
     monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
     monkeypatch.setattr("model_check.oracle.self_test.checks.REPETITIONS", 2)
-    monkeypatch.setattr("model_check.oracle.schedules.episodes.EPISODES", 2)
     monkeypatch.setattr(Adapter, "start", in_process.start)
 
 
@@ -393,11 +404,11 @@ def test_explorations_cover_each_feature_and_at_the_greatest_depth_each_pair() -
 
 
 @pytest.mark.parametrize("kind", RUNGS)
-def test_each_depth_begins_with_the_one_before_and_has_one_to_seven_servers(kind) -> None:
+def test_each_depth_begins_with_the_one_before_and_has_one_to_nine_servers(kind) -> None:
     quick, standard, deep = (ladder(kind, each, ALL_FEATURES) for each in DEPTHS)
     assert (standard[: len(quick)], deep[: len(standard)]) == (quick, standard)
     assert len({each.name for each in deep}) == len(deep)
-    assert {each.bounds.servers for each in standard if each.steps} == {*range(1, 8)}
+    assert {each.bounds.servers for each in standard if each.steps} == {*range(1, 10)}
     assert "compiled" not in {each.stage for each in quick}
 
 
@@ -447,7 +458,7 @@ def test_conforms_carries_its_detection_power_everywhere(
 
 @pytest.mark.usefixtures("_few_runs_in_process")
 def test_a_finding_of_a_random_schedule_is_shortened(only: Callable[..., None]) -> None:
-    only("episodes")
+    only("partitions")
     options = ["--option", "bug=ignores-logs", "--stop-at-first"]
     assert run(["conform", *FILES, *options, "--", sys.executable, str(TOY)]) == 1
     (finding,) = written("conform_report")[0]["findings"]

@@ -7,6 +7,10 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.drive.consequences.causes import blamed
+from model_check.drive.consequences.search import ConsequenceSearch
+from model_check.drive.guided.search import GuidedSearch
+from model_check.drive.shorten import shortened_within
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
@@ -15,11 +19,7 @@ from model_check.ladder import text
 from model_check.ladder.rungs import DEPTHS
 from model_check.oracle.adapter.cluster import Cluster, StepFailed
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.consequences.causes import blamed
-from model_check.oracle.consequences.search import ConsequenceSearch
 from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.guided.search import GuidedSearch
-from model_check.oracle.guided.shortening import shortened_within
 from model_check.oracle.learn.exploration import conform
 from model_check.present.text.runs import as_table
 from model_check.raft.check import Setup

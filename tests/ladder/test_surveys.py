@@ -8,6 +8,16 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.drive.consequences.causes import (
+    Blame,
+    all_causes,
+    blamed,
+    effective,
+    single_causes,
+)
+from model_check.drive.guided.precursors import Precursors
+from model_check.drive.guided.survey import Survey
+from model_check.drive.run import Run, RunMove
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.ladder.climb import Workers, climb
 from model_check.ladder.core import CoreSubject
@@ -17,18 +27,8 @@ from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import DEPTHS
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.consequences.causes import (
-    Blame,
-    all_causes,
-    blamed,
-    effective,
-    single_causes,
-)
 from model_check.oracle.foreign import failures
 from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.guided.precursors import Precursors
-from model_check.oracle.guided.run import Run, RunMove
-from model_check.oracle.guided.survey import Survey
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft import own_core
 from model_check.raft.bounds import Bounds

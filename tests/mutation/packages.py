@@ -35,6 +35,7 @@ OWNERS: dict[str, str | None] = {
     **{f"spec/extensions/{name}/milestones.py": "properties" for name in _EXTENSIONS},
     "spec/most_general": "most_general",
     "model_check/raft/most_general.py": "most_general",
+    "model_check/drive": "playing",
     "model_check/oracle": "playing",
     "model_check/oracle/foreign": "learning",
     **{f"model_check/oracle/foreign/{name}.py": "confirming" for name in _FINDINGS},

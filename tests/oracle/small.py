@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
-from dataclasses import replace
 
 import pytest
 
@@ -43,14 +42,8 @@ def small_oracle():
 
 @contextmanager
 def escalating():
-    """Broken rules are escalated, but without heartbeats, which multiply the states."""
-    scripts = escalation._scripts
-
-    def without_heartbeats(*arguments):
-        return (replace(each, script=each.script[:-1]) for each in scripts(*arguments))
-
+    """Broken rules are escalated."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(escalation, "_scripts", without_heartbeats)
         for module in (campaign, exploration):
             patch.setattr(module, "escalation", escalation.escalation)
         yield

@@ -25,7 +25,7 @@ from tests.oracle.test_conform_rules import ONE_TERM
 from tests.support.paths import TESTS
 
 TOY = TESTS / "peers/toy/adapter.py"
-LISTS = '"unobservable": [], "unsupported": [], "reports": ["applied", "redirect"],'
+LISTS = '"unobservable": [], "unsupported": [], "reports": REPORTS,'
 """The declarations in the toy's reply to ``init``."""
 
 
@@ -72,7 +72,7 @@ def test_an_adapter_that_declares_nothing_is_checked_without_optional_fields(
     nothing = '"unobservable": [], "unsupported": [],'
     silent = (
         ('"messages": messages, "applied": applied,', '"messages": messages,'),
-        ('{**view(node), "redirect": None}', "view(node)"),
+        ('{**view(node), "answers": [answer], "redirect": None}', "view(node)"),
     )
     report = tmp_path / "report.json"
     played = ["conform", "--schedules", "mutants", "--workers", "1", "--json", str(report), "--"]
@@ -80,6 +80,7 @@ def test_an_adapter_that_declares_nothing_is_checked_without_optional_fields(
     data = json.loads(report.read_text())
     assert data["verdict"] == "conforms"
     assert data["unjudged"] == {
+        "ClientAnswers": ["answers"],
         "APPLY-COMMITTED": ["applied"],
         "APPLY-ORDER": ["applied"],
         "REDIRECT-LEADER": ["redirect"],

@@ -7,10 +7,10 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.drive.run import Run, RunMove
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.guided.run import Run, RunMove
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds

@@ -12,21 +12,17 @@ from typing import Any
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
+from model_check.drive.configurations import change_towards, is_requestable, random_members
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.configurations import (
-    change_towards,
-    is_requestable,
-    require_initial_voters,
-)
+from model_check.oracle.adapter.configurations import require_initial_voters
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
 from model_check.oracle.learn.replay import replay_schedule
 from model_check.oracle.learn.table import Table
-from model_check.oracle.play.generators.membership import random_members
-from model_check.oracle.schedules.episodes import play_random_schedules
+from model_check.oracle.play.campaign import run_campaign
+from model_check.oracle.play.plan import Plan
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.self_test.checks import self_test
@@ -184,9 +180,11 @@ def test_the_self_test_names_a_mistake(mistake: str, complaint: str) -> None:
 # --- played runs ---------------------------------------------------------------------------------
 
 
-def test_random_schedules_change_the_members() -> None:
-    coverage, finding = play_random_schedules(setup_of(REFERENCE, JOINT), 1, Deadline())
-    assert (finding, "joint_left" in coverage.reached) == (None, True)
+def test_random_runs_change_the_members() -> None:
+    result = run_campaign(
+        setup_of(REFERENCE, JOINT), Plan(kinds=("membership",), walks=2, workers=1)
+    )
+    assert (result.findings, "joint_left" in result.progress.reached) == ((), True)
 
 
 # --- explorations --------------------------------------------------------------------------------

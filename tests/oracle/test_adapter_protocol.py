@@ -27,8 +27,8 @@ from model_check.oracle.adapter.requests import (
 from model_check.oracle.adapter.states import StatePart
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.entries import EntryRun
 from model_check.oracle.wire.messages import MessagePart
-from model_check.oracle.wire.values import EntryPart
 from model_check.raft.bounds import Bounds
 from spec import formats
 from tests.oracle.test_conform import explore
@@ -72,7 +72,7 @@ def test_a_reply_is_decoded() -> None:
         current_term=1,
         voted_for=None,
         role="leader",
-        log=[EntryPart(term=1, command="v1")],
+        log=[EntryRun(term=1, command="v1")],
         commit_index=0,
     )
 

@@ -7,12 +7,12 @@ from random import Random
 
 import pytest
 
+from model_check.drive.choosers import backlogs
+from model_check.drive.choosers.backlogs import BacklogEnvironment, environment_for
+from model_check.drive.choosers.environment import Environment
+from model_check.drive.run import Run
+from model_check.drive.situations import unmatched
 from model_check.oracle.adapter.observed import Arrival, observed_event
-from model_check.oracle.guided import backlogs
-from model_check.oracle.guided.backlogs import BacklogEnvironment, environment_for
-from model_check.oracle.guided.environment import Environment
-from model_check.oracle.guided.run import Run
-from model_check.oracle.situations import unmatched
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import RELAYED_READ, ForeignMessage
 from raft_ref import Receive

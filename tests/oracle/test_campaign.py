@@ -11,16 +11,18 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.drive.choosers.phases.walks import WalkChooser
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.monitor import Violation
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.play.campaign import Campaign, confirmed_finding, run_campaign
-from model_check.oracle.play.generators.batches import BATCH, random_runs
-from model_check.oracle.play.generators.walks import LENGTH
-from model_check.oracle.play.plan import Plan, ScheduleKind, named_runs
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.play.campaign import Campaign, run_campaign
+from model_check.oracle.play.plan import JOB, Plan, ScheduleKind, named_runs
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.play.similarity import most_similar
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.vectors.bugs import BUGS
@@ -45,6 +47,7 @@ from tests.oracle.test_conform import valid
 from tests.support.deadlines import out_of_time_when
 from tests.support.interrupts import interrupt
 from tests.support.paths import SUPPORT, TESTS
+from tests.support.seeded_runs import random_runs
 
 TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
 REFERENCE = (sys.executable, str(TESTS / "peers/reference/adapter.py"))
@@ -65,7 +68,7 @@ def setup(
 def play_runs(
     command: tuple[str, ...],
     *kinds: ScheduleKind,
-    walks: int = BATCH,
+    walks: int = JOB,
     network: NetworkName = "replayable",
     **options: str,
 ) -> Campaign:
@@ -101,12 +104,10 @@ def test_an_interrupt_while_runs_are_generated_is_inconclusive(
 
 
 def test_walks_are_the_same_for_the_same_seed() -> None:
-    walks = random_runs("random", 3, seed=7, count=2)
-    assert walks == random_runs("random", 3, seed=7, count=3)[:2]
-    later = random_runs("random", 3, seed=7, batch=1, count=2)
-    assert walks != later != random_runs("random", 3, seed=8, batch=1, count=2)
-    assert len(walks) == 2
-    assert all(len(walk) == LENGTH for walk in walks)
+    walks = random_runs("random", Bounds(), 2, seed=7)
+    assert walks == random_runs("random", Bounds(), 3, seed=7)[:2]
+    assert walks[1] != walks[0] != random_runs("random", Bounds(), 1, seed=8)[0]
+    assert min(map(len, walks)) >= WalkChooser.phases
     assert {type(action) for walk in walks for action in walk} == {Occur, Deliver}
 
 
@@ -314,8 +315,11 @@ def test_a_fault_between_two_runs_is_the_adapters(
 
 def test_a_violation_that_does_not_occur_again_is_the_adapters_fault() -> None:
     player = Player(setup(TOY).adapter, setup(TOY).space, PAPER)
+    timeout = player.play([Occur(1, ElectionTimeout())]).run
     with pytest.raises(AdapterFailed, match="but not when it was played again"):
-        confirmed_finding(player, [Occur(1, ElectionTimeout())])
+        confirmed_finding(
+            player, Finding(replace(timeout, violation=Violation("MonotonicTerm", "")), None)
+        )
     player.close()
 
 
@@ -323,7 +327,7 @@ def test_a_violation_of_one_process_alone_is_the_adapters_fault(tmp_path: Path) 
     command = (*MISBEHAVING, "falls-in-the-first-process", str(tmp_path / "was"))
     player = Player(setup(command).adapter, setup(command).space, PAPER)
     with pytest.raises(AdapterFailed, match="the servers are not deterministic") as failed:
-        confirmed_finding(player, [Occur(1, ElectionTimeout()), Occur(1, ElectionTimeout())])
+        confirmed_finding(player, player.play([Occur(1, ElectionTimeout())] * 2).finding)
     player.close()
     assert failed.value.reason.endswith(
         "a new process does not repeat a run that violated MonotonicTerm; "

@@ -8,13 +8,13 @@ from dataclasses import replace
 import pytest
 
 from model_check.kernel.actions import Occur
-from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignSend
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.play.campaign import confirmed_finding
+from model_check.oracle.play.campaign import run_campaign
+from model_check.oracle.play.plan import Plan
 from model_check.oracle.play.player import Player
-from model_check.oracle.schedules.episodes import play_random_schedules
+from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.schedules.interpreter import play_schedule
 from model_check.oracle.schedules.parser import parse_text_schedule
 from model_check.oracle.setup import ForeignSetup
@@ -38,18 +38,18 @@ def player_of(setup):
 
 def by_a_run_of_the_core(setup):
     with player_of(setup) as player:
-        return confirmed_finding(player, [TIMEOUT] * 2)
+        return confirmed_finding(player, player.play([TIMEOUT] * 2).finding)
 
 
 def by_a_schedule(setup):
     return play_schedule(setup, parse_text_schedule("timeout 1 x2")).replay.findings[0]
 
 
-def by_a_random_schedule(setup):
-    return play_random_schedules(setup, 1, Deadline())[1]
+def by_a_random_run(setup):
+    return run_campaign(setup, Plan(kinds=("partitions",), walks=3, workers=1)).findings[0]
 
 
-@pytest.mark.parametrize("find", [by_a_run_of_the_core, by_a_schedule, by_a_random_schedule])
+@pytest.mark.parametrize("find", [by_a_run_of_the_core, by_a_schedule, by_a_random_run])
 def test_the_same_violation_after_another_step_is_not_confirmed(find, tmp_path):
     setup = setup_of("falls-and-greets-differently", str(tmp_path / "started"))
     with pytest.raises(AdapterFailed, match=r'messages\[0\].payload: "y", before: "x"'):

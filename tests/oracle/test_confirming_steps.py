@@ -20,7 +20,6 @@ from model_check.oracle.foreign.finding import Finding, first_rule_violation, ve
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.servers import foreign_system
-from model_check.oracle.learn import escalation
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.learn.potential_violations import check_rules, monitored_node
@@ -29,12 +28,9 @@ from model_check.oracle.learn.witness import find_witness
 from model_check.oracle.setup import schedule_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, explore_system
-from model_check.raft.mutants import MUTANTS
-from model_check.raft.mutants.catalogue import breaking
-from model_check.raft.runs.stored import recorded_runs
 from raft_ref import ElectionTimeout, Restart
 from spec.monitor.checker import RuleChecker
-from spec.rules import RULES_BY_ID, SAFETY_RULES
+from spec.rules import RULES_BY_ID
 from tests.oracle.test_findings import with_last_outcome
 from tests.support.conversations import setup_of
 from tests.support.schedules import played
@@ -224,8 +220,6 @@ def test_a_monitor_keeps_only_the_evidence_that_its_rules_need(on_apply, learnt)
     checker, rule = RuleChecker(features=features), RULES_BY_ID["VOTE-ONCE"]
     evidence = monitored_node(learnt[0], [rule], checker).initial(1).evidence
     assert (evidence.effective_index is not None, evidence.pre_votes) == (on_apply, None)
-    evidence = escalation._ObeyingOtherRules(learnt[0], checker, rule).initial(1).evidence
-    assert (evidence.effective_index is not None, evidence.pre_votes) == (on_apply, None)
 
 
 @pytest.mark.parametrize("stopped", [(None, None), ("a", None), (None, "b")])
@@ -244,43 +238,3 @@ def test_any_other_step_that_breaks_the_rule_is_a_witness_too(learnt):
         unreachable = potential._replace(before=replace(potential.before, fingerprint="none"))
         found = find_witness(unreachable, node, space, PRE_VOTE, explore)
         assert found.run.violation.property == potential.rule.id
-
-
-# --- escalating ----------------------------------------------------------------------------------
-
-
-def test_each_script_gets_a_first_look_before_any_is_explored_to_its_end(learnt, monkeypatch):
-    tried, space = [], replace(learnt[2], bounds=Bounds())
-    monkeypatch.setattr(escalation, "foreign_system", lambda _, space, __: space.bounds)
-    rule, learner = RULES_BY_ID["VOTE-UP-TO-DATE"], learnt[0]._learner
-    explore = lambda *given: tried.append(given) or Exploration()  # noqa: E731
-    assert escalation.escalation(rule, learner, space, (), PRE_VOTE, explore, Deadline()) is None
-    scripts = [bounds for bounds, _ in tried[: len(tried) // 2]]
-    assert tried == [(it, most) for most in (escalation.FIRST_LOOK, None) for it in scripts]
-    lengths = [len(each.script) for each in scripts]
-    assert lengths == sorted(lengths)
-    assert len({*scripts}) == len(scripts) > 1
-
-
-def test_a_failure_is_not_hidden_among_the_steps_that_break_other_rules(learnt, monkeypatch):
-    node, rule = learnt[0], RULES_BY_ID["RESTART-VOTE"]
-    for broken, failure, is_kept in [(rule, None, 1), (None, None, 0), (None, "no", 1)]:
-        obeying = escalation._ObeyingOtherRules(node, RuleChecker(), broken)
-        (standing,) = obeying.outcomes(1, obeying.initial(1), ElectionTimeout())
-        forgotten = replace(node.step(1, standing.state.server, Restart()), failure=failure)
-        with monkeypatch.context() as patch:
-            patch.setattr(node, "step", lambda *_, outcome=forgotten: outcome)
-            assert len(obeying.outcomes(1, standing.state, Restart())) == is_kept
-
-
-@pytest.mark.parametrize("reads", ["none", "index", "lease"])
-def test_the_rounds_of_a_script_are_those_of_its_bug_if_that_has_reads(reads, monkeypatch):
-    given = Bounds(reads=reads, max_rounds=9)
-    for rule in SAFETY_RULES:
-        for name in breaking(rule)[:1]:
-            monkeypatch.setattr(escalation, "breaking", lambda _, name=name: [name])
-            own = MUTANTS[name].bounds
-            rounds = [each.max_rounds for each in escalation._scripts(rule, given)]
-            fits = own.servers == 3 and own.needed_features <= given.features
-            if name in recorded_runs() and fits:
-                assert rounds == [9 if own.reads == "none" else own.max_rounds], name

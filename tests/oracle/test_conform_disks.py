@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.drive.choosers.phases.kinds import SeededRun
 from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.foreign.step import ForeignStep, in_core_terms, outcome_of
 from model_check.oracle.learn.exploration import conform
-from model_check.oracle.play.generators.batches import random_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.json.conform import conform_report
@@ -28,7 +28,7 @@ from tests.oracle.test_campaign import play_runs, setup
 from tests.oracle.test_conform import valid
 
 BUGS = [each.id for each in MUTANTS.values() if each.is_of_disk and each.kind == "bug"]
-EXPOSED_BY = {"commit-index-stored-before-entries": 7}
+EXPOSED_BY = {"acknowledged-once-index-is-durable": 10, "commit-index-stored-before-entries": 3}
 """The number of the random run that exposes a bug, unless it is the first."""
 
 
@@ -45,7 +45,7 @@ def test_each_misuse_of_the_disk_breaks_its_rule(bug: str) -> None:
     with closing(Player(chosen.adapter, chosen.space, chosen.profile)) as player:
         features, number = MUTANTS[bug].bounds.features, EXPOSED_BY.get(bug, 0)
         kind = "snapshots" if features else "partitions"
-        breach = player.play(random_runs(kind, 3, features, count=number + 1)[number]).breach
+        breach = player.play(SeededRun(kind, 0, number)).breach
     assert breach.rule.id == MUTANTS[bug].breaks
 
 

@@ -40,10 +40,10 @@ def test_different_events_outputs_and_logs_have_different_texts() -> None:
 def test_entries_are_listed_up_to_a_limit_and_the_others_are_counted() -> None:
     for count in range(describe.MOST_ENTRIES + 3):
         entries = tuple(Entry(number, "a") for number in range(count))
-        listed, _, more = describe.describe_entries(entries)[1:-1].partition(" and ")
-        assert listed.split() == [f"{n}:a" for n in range(min(count, describe.MOST_ENTRIES))]
-        left = count - len(listed.split())
-        assert more == (f"{left} more" if left else "")
+        words = [f"{number}:a" for number in range(count)]
+        if count > describe.MOST_ENTRIES:
+            words[4:-4] = [f"... {count - 8} more ..."]
+        assert describe.describe_entries(entries) == f"[{' '.join(words)}]"
 
 
 def test_the_changes_of_a_step_are_the_fields_that_differ() -> None:

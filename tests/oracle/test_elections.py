@@ -16,7 +16,6 @@ from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.learn.exploration import conform
-from model_check.oracle.play.generators.batches import random_runs
 from model_check.oracle.schedules.interpreter import PlayedSchedule
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.self_test.checks import self_test
@@ -32,6 +31,7 @@ from spec.rules import FEATURE_RULES
 from tests.support.paths import PEERS
 from tests.support.record_traces import trace_of
 from tests.support.schedules import played
+from tests.support.seeded_runs import random_runs
 from tests.support.sparse import sparse
 from tests.support.trace_lines import (
     SPARSE,
@@ -192,7 +192,10 @@ def core_steps(servers: int, actions: Sequence[RaftAction]) -> Iterator[RaftStep
 def core_run(servers: int, number: int, length: int | None) -> list[RaftStep]:
     return [
         *core_steps(
-            servers, random_runs("elections", servers, ALL, count=number + 1)[number][:length]
+            servers,
+            random_runs("elections", with_features(Bounds(servers=servers), ALL), number + 1)[
+                number
+            ][:length],
         )
     ]
 

@@ -6,26 +6,26 @@ A run that reaches none of them finds no bug, and nothing else would show that.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from typing import get_args
 
 import pytest
 
+from model_check.drive.choosers.phases.kinds import RandomKind
 from model_check.kernel.actions import Occur
-from model_check.kernel.deadline import Deadline, OutOfTime, enforced
-from model_check.oracle.play.generators.batches import random_runs
+from model_check.kernel.counterexample import replay
 from model_check.raft.bounds import Bounds
-from model_check.raft.system import RaftAction, RaftNode
+from model_check.raft.check import Setup
+from model_check.raft.system import RaftNode
 from spec.properties import RaftStep
 from spec.property_forms import Step
+from tests.support.seeded_runs import random_runs
 
 
-def rarely_reached(
-    runs: Iterable[Sequence[RaftAction]], bounds: Bounds, **fewest: int
-) -> dict[str, int]:
+def rarely_reached(kind: RandomKind, count: int, bounds: Bounds, **fewest: int) -> dict[str, int]:
     """The milestones that the core reaches in fewer than the ``fewest`` runs, with their counts."""
     core, counts = RaftNode(bounds), Counter[str]()
     milestones = [each for each in bounds.milestones if each.name in fewest]
-    for run in runs:
+    for run in random_runs(kind, bounds, count):
         states = {node: core.initial(node) for node in range(1, bounds.servers + 1)}
         steps: list[RaftStep] = []
         for action in run:
@@ -44,7 +44,8 @@ def test_partitions_depose_leaders_and_make_logs_diverge() -> None:
     """With these features, a server votes only once its timers have ended its contact."""
     bounds = Bounds(sticky=True, check_quorum=True)
     assert not rarely_reached(
-        random_runs("partitions", 3, bounds.features),
+        "partitions",
+        50,
         bounds,
         quorum_lost=35,
         election_with_entries=35,
@@ -59,8 +60,9 @@ def test_partitions_depose_leaders_and_make_logs_diverge() -> None:
 
 def test_snapshots_reach_followers_whose_logs_are_shorter_or_longer() -> None:
     assert not rarely_reached(
-        random_runs("snapshots", 3, count=25),
-        Bounds(snapshots=True, max_entries=3),
+        "snapshots",
+        25,
+        Bounds(snapshots=True, max_entries=3, window=4),
         snapshot_installed=18,
         suffix_kept=5,
         snapshot_outdated=18,
@@ -70,21 +72,14 @@ def test_snapshots_reach_followers_whose_logs_are_shorter_or_longer() -> None:
 
 
 def test_there_are_runs_with_snapshots_where_no_follower_can_be_left_behind() -> None:
-    try:
-        with enforced(Deadline(20)):
-            runs = random_runs("snapshots", 2, count=10)
-    except OutOfTime:
-        pytest.fail("the generator waits for a snapshot that the leader never sends")
-    assert not rarely_reached(runs, Bounds(servers=2, snapshots=True), compaction=5)
+    assert not rarely_reached("snapshots", 10, Bounds(servers=2, snapshots=True), compaction=5)
 
 
 def test_members_change_while_some_servers_are_cut_off() -> None:
-    """Such a server misses an election, and later campaigns in a term that has a leader.
-
-    Where the adapter declares no way to change members, the runs use both.
-    """
+    """Such a server misses an election, and later campaigns in a term that has a leader."""
     assert not rarely_reached(
-        random_runs("membership", 3, count=20),
+        "membership",
+        20,
         Bounds(membership="both"),
         contested_election=7,
         split_vote=3,
@@ -95,3 +90,12 @@ def test_members_change_while_some_servers_are_cut_off() -> None:
         joint_left=6,
         vote_across_configurations=8,
     )
+
+
+@pytest.mark.parametrize("kind", get_args(RandomKind))
+@pytest.mark.parametrize(("network", "loss"), [("once", True), ("fifo", True), ("fifo", False)])
+def test_the_network_and_the_clocks_allow_every_chosen_move(kind, network, loss) -> None:
+    bounds = Bounds(snapshots=True, window=4, reads="lease", membership="single", restarts=True)
+    (run,) = random_runs(kind, bounds, 1, network=network, loss=loss)
+    setup = Setup(bounds=bounds, properties=(), network=network, loss=loss, any_events=True)
+    assert len(replay(setup.system(), run).moments) == len(run) > 20

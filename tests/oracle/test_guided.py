@@ -9,24 +9,24 @@ from random import Random
 
 import pytest
 
+from model_check.drive.choosers.environment import RARE, Environment
+from model_check.drive.choosers.rates import Rates, draw_rates
+from model_check.drive.choosers.requests import random_event
+from model_check.drive.core import MEMBERSHIP, CoreServers, Swarm, bounds_with
+from model_check.drive.guided.search import MOST_IDLE, GuidedSearch
+from model_check.drive.rarity import Rarity
+from model_check.drive.run import Run, RunMove
+from model_check.drive.servers import Servers
+from model_check.drive.shorten import shortened
+from model_check.drive.situations import Situation, situation_of, stance_of
 from model_check.kernel.counterexample import replay
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
-from model_check.oracle.guided.core import MEMBERSHIP, CoreServers, Swarm, bounds_with
-from model_check.oracle.guided.environment import RARE, Environment
-from model_check.oracle.guided.rarity import Rarity
-from model_check.oracle.guided.rates import Rates, draw_rates
-from model_check.oracle.guided.requests import random_event
-from model_check.oracle.guided.run import Run, RunMove
-from model_check.oracle.guided.search import MOST_IDLE, GuidedSearch
-from model_check.oracle.guided.servers import Servers
 from model_check.oracle.guided.shortcuts import Shortcuts
-from model_check.oracle.guided.shortening import shortened
 from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.situations import Situation, situation_of, stance_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
@@ -307,7 +307,8 @@ def test_shortening_goes_on_after_a_feature_that_the_bug_needs():
 def test_an_interrupted_shortening_keeps_a_violating_run():
     run = GuidedSearch(core((), mutant="vote-not-persisted"), "0").violating_run(2000)
     deadline = out_of_time_when("shortening the run")
-    assert shortened(run, deadline) is run
+    kept = shortened(run, deadline)
+    assert (kept.violated, len(kept.moves)) == (run.violated, len(run.moves))
     assert deadline.ended is not None
 
 

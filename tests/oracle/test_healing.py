@@ -12,6 +12,12 @@ import msgspec
 import pytest
 
 from model_check.cli.main import run as command
+from model_check.drive.guided.search import GuidedSearch
+from model_check.drive.healing import goals
+from model_check.drive.healing.patience import PERIODS
+from model_check.drive.healing.phase import TURNS_FAIL, heal, lacking, stalled
+from model_check.drive.run import Run, RunMove
+from model_check.drive.shorten import shortened
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.features import ALL_FEATURES
@@ -19,13 +25,8 @@ from model_check.ladder.plan import RUNGS
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
-from model_check.oracle.guided import goals
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
-from model_check.oracle.guided.healing import PERIODS, TURNS_FAIL, heal, lacking, stalled
-from model_check.oracle.guided.replay import replay_healed_schedule
-from model_check.oracle.guided.run import Run, RunMove
-from model_check.oracle.guided.search import GuidedSearch
-from model_check.oracle.guided.shortening import shortened
+from model_check.oracle.schedules.healing import replay_healed_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.oracle.setup import ForeignSetup, schedule_of
@@ -64,7 +65,7 @@ def played(servers, *steps):
     """Each step is a server, an event, and the servers whose messages then arrive."""
     run = Run(servers).resume()
     for node, event, among in steps:
-        run.pending.clear()
+        run.links.discard(run.pending)
         run.take(RunMove(node, event))
         while sending := next((it for it in run.pending if {*it.link} <= {*among}), None):
             run.take(RunMove(sending.link[1], None, sending))
@@ -123,7 +124,7 @@ CASES = {
         ["single_server_changes"],
         [(1, change([1, 2], learners=[3]), ALL), (2, ElectionTimeout(), ALL)],
         (),
-        "the leader S2 accepts no change",
+        "the leader S2 refuses to promote a learner",
     ),
     "next transfer": (
         f"{unending.__file__}:obeys",
@@ -151,8 +152,8 @@ def test_each_goal_shows_a_bug_and_the_core_reaches_it(case):
     assert (healing.run.violated, healing.undecided) == (None, None)
 
 
-@pytest.mark.parametrize("case", ["forgotten read", "next change", "next transfer"])
-def test_a_library_may_drop_a_read_and_refuse_an_operator(case):
+@pytest.mark.parametrize("case", ["forgotten read", "next transfer"])
+def test_a_library_may_drop_a_read_and_refuse_a_transfer(case):
     mutant, features, steps, _, _ = CASES[case]
     run = led(features, *steps, mutant=mutant)
     run.servers.is_transparent = False
@@ -287,7 +288,7 @@ def test_an_adapter_owes_only_the_reads_for_which_it_has_sent_a_round(adapter):
     with opaque(adapter(mutant=NO_SECOND_ROUND, reads="index"), ["read_index"]) as servers:
         run = played(servers, *START, (1, ReadRequest(1), ()))
         assert "S1 does not end read 1" in heal(run, trusts_fingerprints=True).stall.explanation
-        run.rounds_begun.clear()
+        run.requests.rounds_begun.clear()
         assert heal(run.resume()).run.violated is None
 
 

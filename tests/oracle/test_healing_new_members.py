@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from model_check.oracle.guided import goals
-from model_check.oracle.guided.healing import heal
+from model_check.drive.healing import goals
+from model_check.drive.healing.phase import heal
 from raft_ref import Compact
 from tests.oracle.test_guided import core
 from tests.oracle.test_healing import ALL, START, change, played

@@ -8,20 +8,19 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.drive import shorten as shortening
+from model_check.drive.guided.search import GuidedSearch
+from model_check.drive.healing.phase import heal
+from model_check.drive.retaking import Retaking
+from model_check.drive.run import Run
+from model_check.drive.shorten import shortened_within
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.shortening import in_sweeps, omitting, shorten
-from model_check.oracle.guided import shortening
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
-from model_check.oracle.guided.healing import heal
-from model_check.oracle.guided.replay import replay_healed_schedule
-from model_check.oracle.guided.retaking import Retaking
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.search import GuidedSearch
-from model_check.oracle.guided.shortening import shortened_within
-from model_check.oracle.play import campaign
-from model_check.oracle.play.campaign import confirmed_finding
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.shortening import confirmed_finding
+from model_check.oracle.schedules.healing import replay_healed_schedule
 from model_check.oracle.setup import schedule_of
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref import ContactLost, ElectionTimeout, LeaseExpired, Restart
@@ -66,14 +65,17 @@ def test_a_run_whose_progress_stops():
     assert [*needless(setup, confirmed(setup, shortest))] == []
 
 
-def test_a_played_run_in_which_each_action_is_followed_by_writes(monkeypatch):
+@pytest.mark.parametrize("is_misled", [False, True])
+def test_a_played_run_in_which_each_action_is_followed_by_writes(is_misled, monkeypatch):
     bug = "truncate-without-conflict"
     setup = setup_of(f"core disk=async mutant={bug}")
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
         as_played = player.play(recorded_runs()[bug]).finding
-        # Only the second stage, which leaves out the implementation's own actions.
-        monkeypatch.setattr(campaign, "shorten", lambda whole, *_, **__: whole)
-        finding = confirmed_finding(player, recorded_runs()[bug])
+        if is_misled:  # to a run without that finding
+            monkeypatch.setattr(
+                "model_check.oracle.play.shortening.shortened", lambda run, _: Run(run.servers)
+            )
+        finding = confirmed_finding(player, as_played)
     assert next(needless(setup, as_played), None) is not None
     assert [*needless(setup, finding)] == []
 

@@ -110,7 +110,7 @@ def test_the_core_passes_on_other_networks(network) -> None:
 def test_only_a_replayable_network_repeats_messages(network, repeats) -> None:
     state = started(step_machine(raft_ref.step, network=network))
     state.elect(server=1, absent=())
-    assert bool(state.cluster.repeatable()) == repeats
+    assert bool(state.cluster.run.delivered) == repeats
 
 
 def test_features_reach_the_step_function() -> None:

@@ -9,7 +9,7 @@ import sys
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import replace
 from pathlib import Path
 
@@ -221,7 +221,6 @@ def test_the_coverage_does_not_depend_on_the_workers(monkeypatch: pytest.MonkeyP
     assert one == other
     assert results[0].vacuous == {
         "COMMIT-CURRENT-TERM": ("commit_of_older_term",),
-        "FOLLOWER-CURRENT-TERM": ("stale_message",),
         "FOLLOWER-PREV-MATCH": ("rejection",),
         "RESTART-LOG": ("restart_with_entries",),
         "REDIRECT-LEADER": ("redirect",),  # the toy never names a leader to a client
@@ -316,7 +315,7 @@ def test_a_replay_stops_before_an_unsupported_event(
 
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_elections_with_pre_votes_complete(network: NetworkName) -> None:
-    result = play_runs(PREVOTE, "mutants", "random", walks=1, network=network)
+    result = play_runs(PREVOTE, "mutants", "random", walks=2, network=network)
     assert result.verdict == "conforms"
     wanted = {"election", "commit", "follower_commit"}
     if network != "fifo":  # there, these runs lose the messages that the two need
@@ -425,11 +424,11 @@ def test_an_unknown_message_is_delivered_again_only_if_it_is_sent_again() -> Non
 
 
 def test_a_delivered_message_is_counted_as_gone_not_as_unmatched() -> None:
-    result = play_runs(TOY, "mutants", "random", walks=3, network="once")
-    cover = result.progress
-    assert result.verdict == "conforms"
-    assert cover.deliveries_gone > cover.deliveries / 4
-    assert cover.deliveries_left_out - cover.deliveries_gone < cover.deliveries / 4
+    run, once = recorded_runs()["log-not-persisted"], setup(TOY, "once")
+    first = next(each for each in run if isinstance(each, Deliver))
+    with closing(Player(once.adapter, once.space, PAPER)) as player:
+        cover = player.play([first, *run[: run.index(first)], first, first]).coverage
+    assert (cover.deliveries, cover.deliveries_left_out, cover.deliveries_gone) == (3, 2, 1)
 
 
 def test_rules_with_message_evidence_observe_the_term() -> None:

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from raft_ref import Entry, HeartbeatTimeout
-from spec.monitor.checker import RuleChecker
+from spec.monitor.checker import RuleChecker, _is_plainly_single, atomic_steps
+from spec.monitor.conditions import StepCondition
+from spec.monitor.quantities import QUANTITIES
 from spec.observation.aspects import ASPECTS, aspects_of
 from spec.rule_forms import rule
 from spec.rules import ALL_RULES, RULES_BY_ID
@@ -58,3 +62,16 @@ def test_an_unknown_aspect_is_refused():
 def test_a_step_that_keeps_the_log_does_not_change_it():
     assert not step(server(), HeartbeatTimeout(), server()).changes_log
     assert step(server(), HeartbeatTimeout(), server(log=(Entry(1, "a"),))).changes_log
+
+
+def test_the_shortcuts_of_a_checker_lose_nothing():
+    steps = [*random_steps(0, 400), *(seen for _, seen in BREACHES)]
+    conditions = (StepCondition(name, "==", "true") for name in QUANTITIES)
+    limited = [each for each in conditions if not each.may_apply(frozenset())]
+    single = [*filter(_is_plainly_single, steps)]
+    assert single
+    assert all([*atomic_steps(each)] == [each] for each in single)
+    assert all(each.after.members == replace(each.after).members for each in steps)
+    applying = [(each, seen) for each in limited for seen in steps if each.pairs(seen)]
+    assert applying
+    assert all(each.may_apply(aspects_of([seen])) for each, seen in applying)

@@ -65,7 +65,7 @@ def few_obligations(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_there_are_obligations_for_every_property() -> None:
-    not_proved = {"StateMachineOrder", "ClientRedirection"}  # see WITHOUT_GUARD
+    not_proved = {"StateMachineOrder", "ClientRedirection", "ClientAnswers"}  # see WITHOUT_GUARD
     assert list(PROPERTY_LAYERS) == [each for each in PROPERTY_NAMES if each not in not_proved]
 
 

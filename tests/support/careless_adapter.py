@@ -12,7 +12,7 @@ import runpy
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from raft_ref.adapter import Json, serve
+from raft_ref.adapter import Json, Unsupported, serve
 
 if TYPE_CHECKING:
     from model_check.oracle.skeletons.python.adapter import ExampleServer
@@ -102,7 +102,29 @@ class SlowDiskServer(ExampleServer):
         return super().state() | {"disk": {"durable": self.durable, "writes": self.writes}}
 
 
+class OldServer(ExampleServer):
+    """It begins in any term, but for its mistake ``old-NAME``."""
+
+    def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
+        self.mistake, self.is_volatile = options["mistake"].removeprefix("old-"), False
+        super().__init__(node, nodes, options)
+        self.rounding = node if self.mistake == "uneven" else 0
+
+    def initial_snapshot(self, index: int, term: int) -> None:
+        if self.mistake == "limited" and term > 1000:
+            raise Unsupported("too old")
+        self.term = {"ignored": 0, "wrapped": term % 256}.get(self.mistake, term - self.rounding)
+        self.is_volatile = self.mistake == "volatile"
+
+    def restart(self) -> list[Json]:
+        if self.is_volatile:
+            self.term = 0
+        return super().restart()
+
+
 def start(node: int, nodes: list[int], options: dict[str, str]) -> ExampleServer:
+    if options["mistake"].startswith("old-"):
+        return OldServer(node, nodes, options)
     kind = SlowDiskServer if options["mistake"] == "slow-disk" else CarelessServer
     return kind(node, nodes, options)
 

@@ -234,6 +234,14 @@ STEPS = {
         )
         for term in (2, 1)
     ],
+    "wakes-a-successor": [
+        step(before, QuorumCheck(), server(1, 1, log=(A,)), hand_over())
+        for before in (server(1, 1, LEADER, (A,)), server(1, 1, log=(A,)))
+    ],
+    "removed-leader-wakes-a-successor": [
+        stays(server(1, 1, LEADER, (voters(*servers),)), HeartbeatTimeout(), hand_over())
+        for servers in ((2, 3), (1, 2))
+    ],
     "hands-over-once-all-is-committed": [
         stays(server(1, 1, LEADER, (A,), commit), HeartbeatTimeout(), hand_over())
         for commit in (1, 0)

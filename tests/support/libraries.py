@@ -9,7 +9,7 @@ import json
 import os
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from contextlib import closing, contextmanager, redirect_stderr, redirect_stdout
 from io import StringIO
 from pathlib import Path
 from typing import Any
@@ -17,11 +17,16 @@ from typing import Any
 import pytest
 
 from model_check.cli.main import run
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.observed import Arrival, ForeignEvent
 from model_check.oracle.libraries.build import TOOLCHAINS, adapter_variants, built
 from model_check.oracle.libraries.cache import BuildCache
 from model_check.oracle.libraries.catalogue import LibraryError, choose
 from model_check.oracle.libraries.checkout import mirror
 from model_check.oracle.libraries.toolchain import Toolchain
+from model_check.oracle.wire.messages import message_in
+from raft_ref import ApplyTurn, ClientRequest, ElectionTimeout
+from raft_ref.disk import WriteCompleted
 
 LIBRARIES = Path(__file__).parents[1] / "libraries"
 """The schedules and native tests, in a directory for each library."""
@@ -57,6 +62,23 @@ def report_on(library: str, *arguments: str | Path) -> dict[str, Any]:
     done = run_on(library, *arguments, "--json", "-")
     assert done.stdout, done.stderr
     return json.loads(done.stdout)
+
+
+def answers_of(library: str) -> list[tuple[str | None, str, int | None]]:
+    """The answers to v1, which finds no leader, and to v2, which is committed at index 2."""
+    adapter = Adapter(command=adapter_command(library), servers=2, step_timeout=60)
+    answers = []
+    with closing(adapter.start()) as cluster:
+        for first in (ClientRequest("v1"), ElectionTimeout(), ClientRequest("v2")):
+            events: list[tuple[int, ForeignEvent]] = [(1, first)]
+            while events:
+                node, event = events.pop()
+                (reply,) = cluster.perform(node, [event], from_start=False)
+                answers += [(each.command, each.outcome, each.index) for each in reply.answers]
+                events += [(each.destination, Arrival(message_in(each))) for each in reply.messages]
+                if reply.state.disk.writes or reply.state.backlog:
+                    events.append((node, ApplyTurn() if reply.state.backlog else WriteCompleted()))
+    return answers
 
 
 @contextmanager

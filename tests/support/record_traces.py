@@ -16,13 +16,13 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.adapter.schedule import local_event
-from model_check.oracle.play.generators.batches import random_runs
 from model_check.oracle.play.player import Player
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.monitored import step_of
 from model_check.raft.system import RaftAction
 from spec.monitor.profiles import PAPER
+from tests.support.seeded_runs import random_runs
 from tests.support.trace_writer import AnyStep, recorded
 
 DIRECTORY = Path(__file__).parents[1] / "traces"
@@ -58,7 +58,7 @@ def main() -> None:
     """Record a trace."""
     name, *command = sys.argv[1:]
     DIRECTORY.mkdir(exist_ok=True)
-    walk = [action for part in random_runs("random", 3, seed=1, count=4) for action in part]
+    walk = [action for part in random_runs("random", Bounds(), 4, seed=1) for action in part]
     lines = record(tuple(command), walk)
     (DIRECTORY / f"{name}.ndjson").write_bytes(b"".join(lines))
 

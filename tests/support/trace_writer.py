@@ -38,6 +38,7 @@ from raft_ref.tracing import (
     state_part,
 )
 from spec.extensions.disk.evidence import reported_members
+from spec.observation.answers import ClientAnswer
 from spec.observation.shared_log import differences
 from spec.property_forms import Step
 
@@ -84,7 +85,7 @@ def _lines(
         for output in step.outputs:
             if isinstance(output, ForeignSend):
                 yield send_line(step.node, _message_part(output.message))
-            else:
+            elif not isinstance(output, ClientAnswer):
                 yield from output_lines(step.node, output)
 
 

@@ -96,7 +96,7 @@ def rungs() -> Rows:
     yield "rung", "looks for", "`check`", "`conform`"
     depths = [{each.name: each.depth for each in RUNGS[kind]} for kind in ("core", "adapter")]
     for name, rung in {each.name: each for each in chain(*RUNGS.values())}.items():
-        if not name.startswith(("random-", "with-")):
+        if not name.startswith(("random-", "large-", "with-")):
             yield f"`{name}`", rung.looks_for, *(each.get(name, "") for each in depths)
 
 

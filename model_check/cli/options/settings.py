@@ -20,7 +20,7 @@ from model_check.cli.options.values import CountOption
 from model_check.kernel.option import Option, options_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from spec.properties import PROPERTY_NAMES, WITHOUT_REDIRECTS
+from spec.properties import PROPERTY_NAMES, RUN_PROPERTIES, WITHOUT_REDIRECTS
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
@@ -128,3 +128,16 @@ def completed_setup(
     properties = chosen.properties or (PROPERTY_NAMES if bounds.redirects else WITHOUT_REDIRECTS)
     with as_usage_error():
         return replace(chosen, bounds=bounds, properties=properties, core=core, mutant=mutant)
+
+
+def require_explorable(properties: tuple[str, ...]) -> None:
+    """Check the values of ``--property`` for an exploration.
+
+    Raises:
+        click.UsageError: if only runs check one of them.
+    """
+    for name in (each.name for each in RUN_PROPERTIES if each.name in properties):
+        raise click.UsageError(
+            f"--property {name}: an exploration cannot check it; raft-ref check and raft-ref "
+            "conform do, without bounds and --property"
+        )

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import hashlib
 import shutil
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from itertools import count
 from pathlib import Path
 
-from msgspec import UNSET
+from msgspec import UNSET, structs
 
+from model_check.drive.failures import NO_ANSWER
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
@@ -18,24 +21,32 @@ from model_check.oracle.adapter.observed import (
     observed_state,
     reported_outputs,
 )
-from model_check.oracle.adapter.process import NO_ANSWER, AdapterFailed, AdapterProcess, Unanswered
+from model_check.oracle.adapter.old_start import AgeRefused, starts_at, wrong_start
+from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Unanswered
 from model_check.oracle.adapter.replies import (
     AnyReply,
     ErrorReply,
     EventReply,
     ImpossibleReply,
+    InitialState,
     InitOk,
+    WideInitOk,
 )
 from model_check.oracle.adapter.requests import (
     EVENT_REQUESTS,
     PROTOCOL_VERSION,
+    REPEATED_EVENTS,
     CrashRequest,
+    DeliverAgain,
     DeliverRequest,
     InitRequest,
     NodeRequest,
+    RepeatRequest,
     ResetRequest,
 )
 from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.values import age_part
+from model_check.raft.age import ClusterAge
 from raft_ref import (
     NodeId,
     Restart,
@@ -54,6 +65,8 @@ class Adapter:
     """Seconds within which each request must be answered."""
     voters: int | None = None
     """How many of the servers are members at the start; by default, all."""
+    age: ClusterAge | None = None
+    """That of the cluster at the start; by default, it is new."""
 
     @property
     def initial_voters(self) -> frozenset[NodeId]:
@@ -83,11 +96,17 @@ class Adapter:
             "servers": str(self.servers),
             "voters": str(len(self.initial_voters)),
             "options": " ".join(f"{name}={value}" for name, value in sorted(self.options)),
+            **({"age": str(self.age)} if self.age else {}),
         }
 
 
 RESET = -1
 """The position of a reset, which precedes the events of a history."""
+_REPEATED = -2
+"""The position of any event in a ``repeat``."""
+_MOST_REPEATED = 256
+"""Events in one ``repeat``, to which one step timeout applies."""
+_repeated = lru_cache(maxsize=1 << 13)(REPEATED_EVENTS.part)
 
 
 @dataclass(eq=False)
@@ -130,9 +149,10 @@ class StepFailed(Exception):
         if self.position == RESET:
             reason = f"{self.how}, at a reset of server {self.node}"
         else:
+            event = "an event" if self.position == _REPEATED else f"event {self.position + 1}"
             reason = (
-                f"server {self.node} failed on event {self.position + 1} of its history, on which "
-                f"it had not failed before: {self.how}"
+                f"server {self.node} failed on {event} of its history, on which it had not failed "
+                f"before: {self.how}"
             )
         return AdapterFailed(reason, self.request, stderr=self.stderr)
 
@@ -147,6 +167,8 @@ class Cluster(AdapterProcess):
     def __init__(self, adapter: Adapter) -> None:
         super().__init__(adapter.command, adapter.step_timeout)
         self._msg_ids = count(1)
+        self.age: ClusterAge | None = None
+        """The age to which a reset returns a server."""
         nodes, voters = list(range(1, adapter.servers + 1)), sorted(adapter.initial_voters)
         init = InitRequest(
             msg_id=next(self._msg_ids),
@@ -157,6 +179,8 @@ class Cluster(AdapterProcess):
         )
         try:
             self.init = self._start_servers(init)
+            if adapter.age is not None and not starts_at(self.init.states[0].state, adapter.age):
+                self.begin_at(adapter.age)
         except BaseException:
             self.close()
             raise
@@ -176,7 +200,32 @@ class Cluster(AdapterProcess):
         if init.voters is not UNSET and MEMBERSHIP.isdisjoint(reply.features):
             needed = " or ".join(sorted(MEMBERSHIP))
             raise self.failed(f"only some servers are voters, so init_ok must list {needed}", reply)
+        if WIDE_LIMITS in reply.reports and init.options.get(WIDE_LIMITS) == "true":
+            return WideInitOk(**structs.asdict(reply))
         return reply
+
+    def begin_at(self, age: ClusterAge | None) -> None:
+        """Set `age`, and reset all servers. `init` is then as if they had started so.
+
+        Raises:
+            AgeRefused: if the adapter does not support this age.
+            AdapterFailed: if a server fails, or has another state afterwards.
+        """
+        if age is not None and INITIAL_SNAPSHOT not in self.init.provided:
+            raise AgeRefused(f"the run begins in {age}, so init_ok must list {INITIAL_SNAPSHOT}")
+        self.age = age
+        try:
+            replies = self.repeat(len(self.init.states), [])
+        except StepFailed as failed:
+            raise failed.as_adapters_fault() from None
+        for node, reply in replies.items():
+            if age is not None and (wrong := wrong_start(reply.state, age)):
+                raise self.failed(f"after a reset of server {node} to {age}, {wrong}", reply)
+        states = [
+            InitialState(node=node, state=reply.state, fingerprint=reply.fingerprint)
+            for node, reply in replies.items()
+        ]
+        self.init = structs.replace(self.init, states=states, in_reply_to=replies[1].in_reply_to)
 
     def perform(
         self, node: NodeId, events: Sequence[ForeignEvent], *, from_start: bool
@@ -187,7 +236,10 @@ class Cluster(AdapterProcess):
             AdapterFailed: if the adapter violates the protocol.
             StepFailed: if the server fails on one of the events, or on the reset.
         """
-        return self._perform((node,) if from_start else (), [(node, each) for each in events])
+        if len(events) == 1 and not from_start and type(events[0]) is not Restart:
+            return self._perform([self._request_for(node, events[0])], [0])
+        reset = (node,) if from_start else ()
+        return self._perform(*self._requests_for(reset, [(node, each) for each in events]))
 
     def repeat(
         self, servers: int, events: Sequence[tuple[NodeId, ForeignEvent]]
@@ -198,13 +250,41 @@ class Cluster(AdapterProcess):
             AdapterFailed, StepFailed: as `perform` does.
         """
         nodes = range(1, servers + 1)
-        answering = (*nodes, *(node for node, _ in events))
-        return dict(zip(answering, self._perform(nodes, events), strict=True))
+        if REPEAT not in self.init.reports:
+            return self._last_replies(*self._requests_for(nodes, events))
+        return self.catch_up(nodes, {it: [each for at, each in events if at == it] for it in nodes})
 
-    def _perform(
-        self, reset: Sequence[NodeId], events: Sequence[tuple[NodeId, ForeignEvent]]
-    ) -> list[EventReply]:
-        requests, positions = self._requests_for(reset, events)
+    def catch_up(
+        self, reset: Sequence[NodeId], histories: Mapping[NodeId, Sequence[ForeignEvent]]
+    ) -> dict[NodeId, EventReply]:
+        """Reset some servers, then repeat steps that were taken before: the last reply of each.
+
+        Raises:
+            AdapterFailed, StepFailed: as `perform` does.
+        """
+        if REPEAT not in self.init.reports:
+            events = [(node, each) for node, history in histories.items() for each in history]
+            return self._last_replies(*self._requests_for(reset, events))
+        requests, positions = self._requests_for(reset, ())
+        for node, history in histories.items():
+            for start in range(0, len(history), _MOST_REPEATED):
+                parts = [
+                    DeliverAgain(source=each.message.source, payload=each.message.payload)
+                    if isinstance(each, Arrival)
+                    else _repeated(each)
+                    for each in history[start : start + _MOST_REPEATED]
+                ]
+                requests.append(RepeatRequest(msg_id=next(self._msg_ids), node=node, events=parts))
+                positions.append(_REPEATED)
+        return self._last_replies(requests, positions)
+
+    def _last_replies(
+        self, requests: list[NodeRequest], positions: list[int]
+    ) -> dict[NodeId, EventReply]:
+        answering = [each.node for each in requests if not isinstance(each, CrashRequest)]
+        return dict(zip(answering, self._perform(requests, positions), strict=True))
+
+    def _perform(self, requests: list[NodeRequest], positions: list[int]) -> list[EventReply]:
         try:
             replies = self.exchange(requests)
         except Unanswered as unanswered:
@@ -230,6 +310,10 @@ class Cluster(AdapterProcess):
                 wanted.append(reply)
             elif isinstance(reply, ErrorReply):
                 position, node = positions[number], requests[number].node
+                if self.age and position == RESET:
+                    fault = self.failed(f"at a reset to {self.age}: {reply.text}", reply)
+                    is_refusal = reply.code == ErrorReply.NOT_SUPPORTED
+                    raise AgeRefused(*fault.args) if is_refusal else fault
                 if reply.code != ErrorReply.CRASH or position == RESET:
                     raise self.failed(f"error {reply.code}: {reply.text}", reply)
                 if isinstance(reply, ImpossibleReply):
@@ -254,18 +338,22 @@ class Cluster(AdapterProcess):
     ) -> tuple[list[NodeRequest], list[int]]:
         """The requests, and for each the position of its event."""
         ids = self._msg_ids
-        requests: list[NodeRequest] = [ResetRequest(msg_id=next(ids), node=each) for each in reset]
+        requests: list[NodeRequest] = [
+            ResetRequest(msg_id=next(ids), node=each, snapshot=age_part(self.age)) for each in reset
+        ]
         positions = [RESET] * len(reset)
         for position, (node, event) in enumerate(events):
             positions.append(position)
-            if isinstance(event, Arrival):
-                source, payload = event.message.source, event.message.payload
-                requests.append(
-                    DeliverRequest(msg_id=next(ids), node=node, source=source, payload=payload)
-                )
-                continue
             if isinstance(event, Restart):
                 positions.append(position)
                 requests.append(CrashRequest(msg_id=next(ids), node=node))
-            requests.append(EVENT_REQUESTS.part(event, msg_id=next(ids), node=node))
+            requests.append(self._request_for(node, event))
         return requests, positions
+
+    def _request_for(self, node: NodeId, event: ForeignEvent) -> NodeRequest:
+        if isinstance(event, Arrival):
+            source, payload = event.message.source, event.message.payload
+            return DeliverRequest(
+                msg_id=next(self._msg_ids), node=node, source=source, payload=payload
+            )
+        return EVENT_REQUESTS.part(event, msg_id=next(self._msg_ids), node=node)

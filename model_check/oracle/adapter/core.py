@@ -16,7 +16,9 @@ from typing import Any, NamedTuple, cast, get_type_hints
 import msgspec
 
 from model_check.kernel.network import Replayable
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT, REPEAT
 from model_check.oracle.wire.cache import BoundedCache
+from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.disk import with_disks
 from model_check.raft.mutants.mutant import Mutant
@@ -54,11 +56,14 @@ from raft_ref.tracing import message_part
 from raft_ref.types import Reads
 from spec.extensions.disk.evidence import DiskState, disk_of
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.observation.answers import answers_of_core
 from spec.observation.observed_step import ShutDown
 
 COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
 
 _Part = dict[str, Any]
+_LONG_FINGERPRINT = 4096
+"""Characters. A longer one counts as several in the memory of steps."""
 
 
 def configured(
@@ -104,18 +109,16 @@ class _Servers:
         core = self._core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
         self._node = with_disks(core, Replayable[Message]())
         self._configs = {node: bounds.config(node) for node in range(1, count + 1)}
-        reports = {"applied", "redirect", "in_contact", "transferee"}
-        reports |= {*all_events_of(bounds.features)}
+        reports = {"applied", "redirect", "answers", "in_contact", "transferee", INITIAL_SNAPSHOT}
+        reports |= {REPEAT, *all_events_of(bounds.features)}
         reports |= {"disk"} if bounds.disk == "async" else set()
         reports |= {"members"} if bounds.membership != "none" else set()
         declared = {*mutant.declares} if mutant else set()
         reports |= declared - {UNIQUE_IDS}
         self._has_backlog = "apply_turn" in declared
-        pending = frozenset[int]() if "read" in reports else None
-        self._initial = {
-            node: self._place(node, self._node.initial(node), pending) for node in self._configs
-        }
-        self._places = {**self._initial}
+        self._no_reads = frozenset[int]() if "read" in reports else None
+        self._initial = lru_cache(maxsize=1 << 10)(self._start)
+        self._places = {node: self._initial(node, None) for node in self._configs}
         self._steps = BoundedCache[Hashable, tuple[_Place, _Part]](most=1 << 14)
         self.init = {
             "name": mutant.id if mutant else "raft-ref's reference core",
@@ -124,7 +127,7 @@ class _Servers:
             "reports": sorted(reports),
             "features": sorted(bounds.needed_features),
             "requires": sorted(declared & {UNIQUE_IDS}),
-            "states": [{"node": node, **each.shown} for node, each in self._initial.items()],
+            "states": [{"node": node, **each.shown} for node, each in self._places.items()],
         }
 
     def answer(self, request: _Part) -> _Part:
@@ -133,16 +136,28 @@ class _Servers:
         if request["type"] == "crash":
             return {}
         if request["type"] == "reset":
-            self._places[node] = self._initial[node]
-            return {"messages": [], **self._initial[node].shown}
+            age = ClusterAge(**request["snapshot"]) if "snapshot" in request else None
+            self._places[node] = self._initial(node, age)
+            return {"messages": [], **self._places[node].shown}
+        if request["type"] == REPEAT:
+            for each in request["events"]:
+                self._take(node, each)
+            return {"messages": [], **self._places[node].shown}
+        return self._take(node, request)
+
+    def _take(self, node: int, request: _Part) -> _Part:
         place, event = self._places[node], _event(request)
         # The core is a function, and a checker repeats histories to return to a state.
         key = node, place.shown["fingerprint"], request.get("payload", event)
         if (known := self._steps.get(key)) is None:
             known = self._step(node, place, event)
-            self._steps.add(key, known, size=1)
+            self._steps.add(key, known, size=1 + len(key[1]) // _LONG_FINGERPRINT)
         self._places[node], reply = known
         return reply
+
+    def _start(self, node: int, age: ClusterAge | None) -> _Place:
+        self._core.age = age
+        return self._place(node, self._node.initial(node), self._no_reads)
 
     def _step(self, node: int, place: _Place, event: ServerEvent) -> tuple[_Place, _Part]:
         (outcome,) = self._node.outcomes(node, place.state, event)
@@ -161,6 +176,8 @@ class _Servers:
         if isinstance(event, ClientRequest):
             named = (each.leader for each in outcome.outputs if isinstance(each, NotLeader))
             reply["redirect"] = next(named, None)
+        if answers := [*answers_of_core(event, outcome.outputs)]:
+            reply["answers"] = answers
         if (outcome.state, pending) != place[:2]:
             place = self._place(node, outcome.state, pending)
         return place, reply | place.shown

@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Literal, TypeAlias, get_args
 
+import msgspec
+from msgspec import UNSET, Struct
+
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from raft_ref.event_kinds import (
     EVENT_KINDS,
     EnvironmentEvent,
@@ -15,7 +20,7 @@ StateField: TypeAlias = Literal["current_term", "voted_for", "role", "log", "com
 """The fields of a state that every adapter gives, except those it lists as unobservable."""
 BASIC_EVENTS = tuple(name for name, kind in EVENT_KINDS.items() if kind.is_basic)
 """The events that every adapter can cause, except those it lists as unsupported."""
-OptionalName: TypeAlias = Literal["applied", "redirect", "disk"]
+OptionalName: TypeAlias = Literal["applied", "redirect", "disk", "answers"]
 """Fields and events that an adapter provides only if it lists them in `InitOk.reports`.
 
 ``disk`` stands for that field of a state, and for the event ``persist``.
@@ -34,6 +39,15 @@ FEATURE_REPORTS = (
 """
 SOLE_VOTER_WAITS = "sole_voter_waits"
 """In `InitOk.reports`, with ``disk``: a sole voter counts only what its disk has stored."""
+INITIAL_SNAPSHOT = "initial_snapshot"
+"""In `InitOk.reports`: ``reset`` may have a ``snapshot``, from which an old cluster begins."""
+REPEAT = "repeat"
+"""In `InitOk.reports`: that request, which has many events and one reply."""
+WIDE_LIMITS = "wide_limits"
+"""In `InitOk.reports`: with this option ``true``, batches and windows hold thousands of entries."""
+HAS_WIDE_LIMITS = f"{WIDE_LIMITS}=true"
+"""In `InitOk.provided`: the adapter was started with that option."""
+CAPABILITIES = (SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS)
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}
 """By field of a state: the name that declares it, if that is another one."""
 
@@ -70,9 +84,44 @@ def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
             raise ValueError(f"init_ok lists {name!r}: add {' or '.join(needed)} to features")
     if "apply_turn" in provided and "applied" not in provided:
         raise ValueError("init_ok lists 'apply_turn': add applied to reports")
+    if INITIAL_SNAPSHOT in provided and not provided >= {"current_term", "log"}:
+        raise ValueError(f"init_ok lists {INITIAL_SNAPSHOT!r}: report current_term and log")
     for name, feature in FEATURES.items():
         if name in features and (missing := ", ".join(sorted({*feature.observes} - provided))):
             raise ValueError(
                 f"init_ok lists {name!r}, but does not provide {missing}: "
                 f"{feature.observes_because}"
             )
+
+
+def require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> None:
+    """Check that ``part`` has exactly those of its declarable fields that the adapter provides.
+
+    Raises:
+        AdapterProtocolError: if it does not.
+    """
+    for field, declared, is_provided in _declarable_fields(type(part), provided):
+        if (is_given := getattr(part, field) is not UNSET) is not is_provided:
+            if field == "snapshot_members":
+                raise AdapterProtocolError(
+                    f"{name} must have the field {field!r} if, and only if, init_ok lists "
+                    "single_server_changes or joint_consensus"
+                )
+            is_basic = field in BASIC_NAMES
+            raise AdapterProtocolError(
+                f"{name} {'has' if is_given else 'lacks'} the field {field!r}, which init_ok "
+                f"{'lists' if is_given == is_basic else 'does not list'} in "
+                f"{'unobservable' if is_basic else 'reports'}"
+                + ("" if declared == field else f" as {declared!r}")
+            )
+
+
+@lru_cache(maxsize=1 << 10)
+def _declarable_fields(
+    part_type: type[Struct], provided: frozenset[str]
+) -> tuple[tuple[str, str, bool], ...]:
+    """The fields whose presence depends on what the adapter declared at ``init``: each with the
+    name that declares it, and whether that is ``provided``."""
+    names = sorted(each.name for each in msgspec.structs.fields(part_type) if each.default is UNSET)
+    declaring = {name: DECLARED_AS.get(name, name) for name in names}
+    return tuple((name, declared, declared in provided) for name, declared in declaring.items())

@@ -6,21 +6,39 @@ run of one is displayed like a run of the other.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from typing import Literal, TypeAlias
+from typing import Literal, TypeAlias, cast
 
 import msgspec
-from msgspec import UNSET, Struct, UnsetType
+from msgspec import UNSET, UnsetType
 
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
-from model_check.oracle.adapter.declarations import BASIC_NAMES, DECLARED_AS, SOLE_VOTER_WAITS
-from model_check.oracle.adapter.replies import AppliedPart, EventReply, ProposeOk, ResetOk
-from model_check.oracle.adapter.states import DiskPart, ReadProgress, StatePart, StoredPart
+from model_check.oracle.adapter.declarations import (
+    HAS_WIDE_LIMITS,
+    SOLE_VOTER_WAITS,
+    require_as_declared,
+)
+from model_check.oracle.adapter.replies import (
+    AnswerPart,
+    AppliedPart,
+    EventReply,
+    ProposeOk,
+    RepeatOk,
+    ResetOk,
+)
+from model_check.oracle.adapter.states import (
+    DiskPart,
+    ReadProgress,
+    ReadsPart,
+    StatePart,
+)
+from model_check.oracle.adapter.stored import durable_state, persistent_state
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
+from model_check.oracle.wire.entries import entry_in
 from model_check.oracle.wire.messages import (
     ForeignMessage,
     MessagePart,
@@ -28,18 +46,16 @@ from model_check.oracle.wire.messages import (
     relayed_read,
     understood,
 )
-from model_check.oracle.wire.values import ConfigurationPart, EntryPart, optional_members
+from model_check.oracle.wire.number_sets import numbers_in
+from model_check.oracle.wire.values import optional_members
 from raft_ref import (
     Apply,
-    Entry,
     Follower,
     Leader,
-    Log,
     NodeId,
     NodeState,
     NotLeader,
     Output,
-    PersistentState,
     ReadLost,
     ReadReady,
     ReadRequest,
@@ -55,8 +71,10 @@ from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.messages import LeaderRequest
 from spec.describe import servers_text
 from spec.extensions.disk.evidence import ReportedState, disk_of
+from spec.observation.answers import ClientAnswer
 from spec.observation.events import HarmlessMessage, ObservedEvent, UnknownMessage
 from spec.observation.observed_step import BARE_ROLES, ShutDown
+from spec.observation.records import monitor_record
 
 NO_READS = ReadProgress(pending=frozenset(), round=0)
 
@@ -79,6 +97,8 @@ class ObservedState(ReportedState):
     """Whether the adapter declares `SOLE_VOTER_WAITS`."""
     harmless_kinds: frozenset[str] = frozenset()
     """As the adapter declares them in `InitOk`."""
+    has_wide_limits: bool = False
+    """Whether the adapter was started with the option `WIDE_LIMITS`."""
 
     @property
     def outstanding_writes(self) -> int:
@@ -95,14 +115,14 @@ def allows_sole_voter(state: NodeState) -> bool:
     return disk_of(state) is None or (isinstance(state, ObservedState) and state.sole_voter_waits)
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class Arrival:
     """A foreign message has arrived."""
 
     message: ForeignMessage
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class ForeignSend:
     """A foreign server made a message, or let one leave."""
 
@@ -113,7 +133,9 @@ class ForeignSend:
 
 
 ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
-ForeignOutput: TypeAlias = ForeignSend | Apply | NotLeader | Restore | ReadReady | ReadLost
+ForeignOutput: TypeAlias = (
+    ForeignSend | Apply | NotLeader | Restore | ReadReady | ReadLost | ClientAnswer
+)
 ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
 ForeignMoment: TypeAlias = Moment[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
 ForeignReplay: TypeAlias = Replay[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
@@ -122,10 +144,10 @@ ForeignReplay: TypeAlias = Replay[ObservedState, ForeignEvent, ForeignOutput, Fo
 # --- states and replies --------------------------------------------------------------------------
 
 
-_STATES: BoundedCache[str, tuple[StatePart, frozenset[str], ObservedState]] = BoundedCache(
-    most=1 << 22
-)
-"""By fingerprint, which is only a hint here: a faulty adapter gives one to several states."""
+_encoded = msgspec.json.Encoder().encode
+# The key of each is the JSON of a part, and what else its translation depends on.
+_STATES: BoundedCache[Hashable, ObservedState] = BoundedCache(most=1 << 23)
+_DISKS: BoundedCache[Hashable, tuple[AsyncDisk, tuple[ForeignMessage, ...]]] = BoundedCache(1 << 22)
 
 
 def observed_state(
@@ -139,36 +161,30 @@ def observed_state(
     Raises:
         AdapterProtocolError: if ``part`` lacks one of them, or has another one.
     """
-    known = _STATES.get(fingerprint)
-    if (
-        known is not None
-        and known[0] == part
-        and (known[1] is provided or known[1] == provided)
-        and known[2].harmless_kinds == harmless_kinds
-    ):
-        return known[2]
-    state = _translated(part, fingerprint, provided, harmless_kinds)
-    size = 500 + len(fingerprint) + len(msgspec.json.encode(part))
-    _STATES.add(fingerprint, (part, provided, state), size)
+    key = _encoded(part), fingerprint, provided, harmless_kinds
+    if (state := _STATES.get(key)) is None:
+        state = _translated(part, fingerprint, provided, harmless_kinds)
+        _STATES.add(key, state, 500 + len(key[0]) + len(fingerprint) + 8 * len(state.log.entries))
     return state
 
 
 def _translated(
     part: StatePart, fingerprint: str, provided: frozenset[str], harmless_kinds: frozenset[str]
 ) -> ObservedState:
-    persistent = _persistent("state", part, provided)
+    persistent = persistent_state("state", part, provided)
     disk, waiting = (None, ()) if isinstance(part.disk, UnsetType) else _disk(part.disk, provided)
     return ObservedState(
         persistent=persistent,
         role=ShutDown() if part.shut_down else _role(part.role, part.in_contact, part.transferee),
-        commit_index=_value_or(part.commit_index, 0),
+        commit_index=part.commit_index or 0,
         fingerprint=fingerprint,
-        reads=_value_or(part.reads, NO_READS),
+        reads=_reads(part.reads),
         members=optional_members(part.members),
-        backlog=_value_or(part.backlog, 0),
+        backlog=part.backlog or 0,
         skips_pre_vote=part.skips_pre_vote,
         sole_voter_waits=SOLE_VOTER_WAITS in provided,
         harmless_kinds=harmless_kinds,
+        has_wide_limits=HAS_WIDE_LIMITS in provided,
         disk=disk,
         waiting=waiting,
     )
@@ -176,14 +192,20 @@ def _translated(
 
 def _disk(part: DiskPart, provided: frozenset[str]) -> tuple[AsyncDisk, tuple[ForeignMessage, ...]]:
     """A disk, and the messages that wait for it."""
+    key = _encoded(part), provided
+    if (known := _DISKS.get(key)) is not None:
+        return known
     writes, waiting = [], []
     for number, write in enumerate(part.writes):
-        stored = _persistent(f"state.disk.writes[{number}].durable", write.durable, provided)
+        stored = durable_state(f"state.disk.writes[{number}].durable", write.durable, provided)
         messages = [foreign_message(each, each.source) for each in write.messages]
         writes.append(Write(stored, tuple(filter(None, map(understood, messages)))))
         waiting += messages
-    durable = _persistent("state.disk.durable", part.durable, provided)
-    return AsyncDisk(durable, tuple(writes)), tuple(waiting)
+    durable = durable_state("state.disk.durable", part.durable, provided)
+    disk = AsyncDisk(durable, tuple(writes)), tuple(waiting)
+    latest = writes[-1].persistent if writes else durable
+    _DISKS.add(key, disk, size=300 + len(key[0]) + 8 * len(latest.log.entries))
+    return disk
 
 
 @lru_cache(maxsize=1 << 8)
@@ -198,47 +220,49 @@ def _role(
     return role
 
 
-def _persistent(name: str, part: StoredPart, provided: frozenset[str]) -> PersistentState:
-    _require_as_declared(name, part, provided)
-    base = part.snapshot_index, part.snapshot_term, part.snapshot_members
-    return _stored(part.current_term, part.voted_for, tuple(part.log or ()), base)
-
-
-_Base: TypeAlias = tuple[int, int, ConfigurationPart | UnsetType]
-
-
-@lru_cache(maxsize=1 << 11)
-def _stored(
-    term: int | UnsetType, vote: NodeId | UnsetType | None, log: tuple[EntryPart, ...], base: _Base
-) -> PersistentState:
-    """Few steps change this part of a state, and identical objects are quick to compare."""
-    return PersistentState(_value_or(term, 0), _value_or(vote, None), _log(log, base))
-
-
-@lru_cache(maxsize=1 << 11)
-def _log(entries: tuple[EntryPart, ...], base: _Base) -> Log:
-    index, term, members = base
-    return Log(tuple(map(_entry, entries)), index, term, optional_members(members))
+@lru_cache(maxsize=1 << 10)
+def _reads(part: ReadsPart | UnsetType) -> ReadProgress:
+    if part is UNSET:
+        return NO_READS
+    return ReadProgress(pending=numbers_in(part.pending), round=part.round, expired=part.expired)
 
 
 def reported_outputs(
     reply: EventReply, provided: frozenset[str]
-) -> tuple[tuple[Apply, ...], NodeId | None, Restore | None, tuple[ReadReady, ...]]:
+) -> tuple[
+    tuple[Apply, ...],
+    NodeId | None,
+    Restore | None,
+    tuple[ReadReady, ...],
+    tuple[ClientAnswer, ...],
+]:
     """The entries that the server applied, the leader that it named to a client, the snapshot that
-    it loaded, and the reads that it answered.
+    it loaded, the reads that it answered, and its answers to writes.
 
     Raises:
         AdapterProtocolError: if ``reply`` lacks a field that the adapter provides, or has one that
             it does not.
     """
-    if isinstance(reply, ResetOk):  # a reset is not an event: nothing is reported of it
-        return (), None, None, ()
-    _require_as_declared("the reply", reply, provided)
+    if isinstance(reply, (ResetOk, RepeatOk)):  # they have only a state
+        return (), None, None, (), ()
+    require_as_declared("the reply", reply, provided)
+    is_proposal = isinstance(reply, ProposeOk)
+    if not (reply.applied or reply.read_ready or reply.restored or reply.answers or is_proposal):
+        return (), None, None, (), ()
     applied = tuple(map(_applied, reply.applied)) if reply.applied else ()
     redirect = _value_or(reply.redirect, None) if isinstance(reply, ProposeOk) else None
     restored = Restore(reply.restored.index, reply.restored.term) if reply.restored else None
     answers = [ReadReady(each.read, each.index) for each in reply.read_ready]
-    return applied, redirect, restored, tuple(answers)
+    if reply.answers and "answers" not in provided:
+        raise AdapterProtocolError(
+            "the reply has the field 'answers', which init_ok does not list in reports"
+        )
+    return applied, redirect, restored, tuple(answers), tuple(map(_answer, reply.answers))
+
+
+def _answer(part: AnswerPart) -> ClientAnswer:
+    members = optional_members(part.members)
+    return ClientAnswer(part.outcome, part.command, members, part.index, part.term)
 
 
 def lost_reads(
@@ -250,12 +274,15 @@ def lost_reads(
         AdapterProtocolError: if it answers or keeps a read that was not pending. Nothing could
             check the answer to such a read.
     """
-    if not (before.reads.pending or after.reads.pending or answers):
-        return (ReadLost(event.id),) if isinstance(event, ReadRequest) else ()
-    left = set() if isinstance(event, Restart) else {*before.reads.pending}
-    if isinstance(event, ReadRequest):
-        left.add(event.id)
-    for read in (*(each.id for each in answers), *after.reads.pending):
+    had, has = (
+        (NO_READS if isinstance(event, Restart) else before.reads).pending,
+        after.reads.pending,
+    )
+    is_new = isinstance(event, ReadRequest) and event.id not in had
+    if not (answers or is_new) and had == has:
+        return ()
+    left = {*(had - has), *([cast(ReadRequest, event).id] if is_new else ())}
+    for read in (*(each.id for each in answers), *(has - had)):
         if read not in left:
             raise AdapterProtocolError(
                 f"read {read} is in read_ready or in state.reads.pending, but it has not begun, or "
@@ -285,47 +312,9 @@ def require_begun_rounds(state: ObservedState, sent: Iterable[ForeignMessage]) -
             )
 
 
-def _require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> None:
-    """Check that ``part`` has exactly those of its declarable fields that the adapter provides.
-
-    Raises:
-        AdapterProtocolError: if it does not.
-    """
-    for field, declared, is_provided in _declarable_fields(type(part), provided):
-        if (is_given := getattr(part, field) is not UNSET) is not is_provided:
-            if field == "snapshot_members":
-                raise AdapterProtocolError(
-                    f"{name} must have the field {field!r} if, and only if, init_ok lists "
-                    "single_server_changes or joint_consensus"
-                )
-            is_basic = field in BASIC_NAMES
-            raise AdapterProtocolError(
-                f"{name} {'has' if is_given else 'lacks'} the field {field!r}, which init_ok "
-                f"{'lists' if is_given == is_basic else 'does not list'} in "
-                f"{'unobservable' if is_basic else 'reports'}"
-                + ("" if declared == field else f" as {declared!r}")
-            )
-
-
-@lru_cache(maxsize=1 << 10)
-def _declarable_fields(
-    part_type: type[Struct], provided: frozenset[str]
-) -> tuple[tuple[str, str, bool], ...]:
-    """The fields whose presence depends on what the adapter declared at ``init``: each with the
-    name that declares it, and whether that is ``provided``."""
-    names = sorted(each.name for each in msgspec.structs.fields(part_type) if each.default is UNSET)
-    declaring = {name: DECLARED_AS.get(name, name) for name in names}
-    return tuple((name, declared, declared in provided) for name, declared in declaring.items())
-
-
-@lru_cache(maxsize=1 << 12)
-def _entry(part: EntryPart) -> Entry:
-    return Entry(part.term, part.command, optional_members(part.members))
-
-
 @lru_cache(maxsize=1 << 12)
 def _applied(part: AppliedPart) -> Apply:
-    return Apply(part.index, _entry(part))
+    return Apply(part.index, entry_in(part))
 
 
 def _value_or(value: T | UnsetType, default: T) -> T:
@@ -373,14 +362,15 @@ def observed_event(event: ForeignEvent, state: NodeState | None = None) -> Obser
 
 def leaving(outputs: Iterable[ForeignOutput]) -> tuple[ForeignMessage, ...]:
     """The messages that leave a server in a step with these outputs."""
-    sends = (each for each in outputs if isinstance(each, ForeignSend))
-    return tuple(each.message for each in sends if each.stage != "waiting")
+    return tuple(
+        [it.message for it in outputs if type(it) is ForeignSend and it.stage != "waiting"]
+    )
 
 
 def as_core_output(output: ForeignOutput) -> Output | None:
     """``output`` as an output of the core; None for a message of an unknown kind, and for one that
     was made in an earlier step."""
     if not isinstance(output, ForeignSend):
-        return output
+        return cast("Output", output)  # the rules pass over a `ClientAnswer`
     message = understood(output.message)
     return None if message is None or output.stage == "released" else Send(message)

@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import IO
 
+from model_check.drive.failures import NO_ANSWER
 from model_check.kernel.node import ExternalFailure
 from model_check.oracle.adapter.replies import AdapterReply, AnyReply, looks_like_reply
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
@@ -35,9 +36,10 @@ STDOUT_IS_FOR_REPLIES = (
     "output, to standard error"
 )
 
-NO_ANSWER = "no answer in"
 
 _CHUNK = 1 << 16
+_BRIEF_POLL = 20
+"""Milliseconds."""
 _LONGEST_POLL = 3600
 """Seconds. The system call takes milliseconds in 32 bits."""
 
@@ -110,10 +112,11 @@ class AdapterProcess:
         self._requests: Sequence[AnyRequest] = ()
         self._exchanged: list[tuple[bytes, bytes]] = []
         """The requests of the last exchange and their replies, as they were written."""
-        self._unwritten = b""
+        self._unwritten = bytearray()
         self._unread = bytearray()
         self._stderr_tail: deque[bytes] = deque([b""], maxlen=STDERR_LINES)
         self._pipes = select.poll()
+        self._only_output = [(self._stdout, select.POLLIN)]
         for pipe in (self._stdout, self._stderr):
             self._pipes.register(pipe, select.POLLIN)
 
@@ -124,12 +127,13 @@ class AdapterProcess:
             AdapterFailed: if a line is not a valid reply to its request.
             Unanswered: if the process ends or times out first. It cannot be used after that.
         """
-        written = [encode_request(request) for request in requests]
+        written = [*map(encode_request, requests)]
         self._requests, self._exchanged = requests, []
         self._write(b"".join(written))
         replies: list[AnyReply] = []
-        for request, text in zip(requests, written, strict=True):
-            line = self._read_line(len(replies), text)
+        for position, request in enumerate(requests):
+            text = written[position]
+            line = self._read_line(position, text)
             self._exchanged.append((text, line))
             try:
                 if is_too_deep(line, MAX_OPAQUE_NESTING):
@@ -164,13 +168,14 @@ class AdapterProcess:
 
     def _write(self, text: bytes) -> None:
         """Write as much as the pipe accepts now; the rest follows while waiting for replies."""
-        was_waiting, self._unwritten = bool(self._unwritten), self._unwritten + text
+        was_waiting = bool(self._unwritten)
+        self._unwritten += text
         try:
-            self._unwritten = self._unwritten[os.write(self._stdin, self._unwritten) :]
+            del self._unwritten[: os.write(self._stdin, self._unwritten)]
         except BlockingIOError:
             pass
         except OSError:  # it has closed its standard input, but may still answer
-            self._unwritten = b""
+            self._unwritten.clear()
         if self._unwritten and not was_waiting:
             self._pipes.register(self._stdin, select.POLLOUT)
         elif was_waiting and not self._unwritten:
@@ -179,6 +184,12 @@ class AdapterProcess:
     def _read_line(self, position: int, request: bytes) -> bytes:
         """The next line of standard output."""
         deadline = time.monotonic() + self._timeout
+        if not self._unread and self._pipes.poll(_BRIEF_POLL) == self._only_output:
+            chunk = os.read(self._stdout, _CHUNK)
+            line, has_ended, rest = chunk.partition(b"\n")
+            if has_ended and not rest:  # nearly always
+                return line.removeprefix(BOM_UTF8)
+            self._unread += chunk
         searched = 0
         while (end := self._unread.find(b"\n", searched)) < 0:
             searched = len(self._unread)

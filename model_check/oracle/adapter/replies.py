@@ -14,8 +14,9 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from model_check.oracle.adapter.declarations import (
     BASIC_EVENTS,
     BASIC_NAMES,
+    CAPABILITIES,
     FEATURE_REPORTS,
-    SOLE_VOTER_WAITS,
+    HAS_WIDE_LIMITS,
     OptionalName,
     StateField,
     check_features,
@@ -27,7 +28,13 @@ from model_check.oracle.wire.events import (
     union_of,
 )
 from model_check.oracle.wire.messages import MESSAGE_TYPES, MessagePart
-from model_check.oracle.wire.values import EntryPart, Natural, NodeNumber, ProtocolPart
+from model_check.oracle.wire.values import (
+    ConfigurationPart,
+    EntryPart,
+    Natural,
+    NodeNumber,
+    ProtocolPart,
+)
 from raft_ref import ClientRequest
 from raft_ref.event_kinds import (
     EVENT_KINDS,
@@ -35,11 +42,12 @@ from raft_ref.event_kinds import (
 )
 from raft_ref.features import MEMBERSHIP, WITH_RULES
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.observation.answers import WriteOutcome
 
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
     "unsupported": BASIC_EVENTS,
-    "reports": (*get_args(OptionalName), *FEATURE_REPORTS, SOLE_VOTER_WAITS),
+    "reports": (*get_args(OptionalName), *FEATURE_REPORTS, *CAPABILITIES),
     "features": WITH_RULES,
     "requires": (UNIQUE_IDS,),
 }
@@ -68,6 +76,32 @@ class AnsweredRead(ProtocolPart, frozen=True, kw_only=True):
 
     read: Natural
     index: Natural
+
+
+class AnswerPart(ProtocolPart, frozen=True, kw_only=True):
+    """What a client is told about its ``command``, or about its change to ``members``."""
+
+    outcome: WriteOutcome
+    command: str | None = None
+    members: ConfigurationPart | None = None
+    index: Natural | None = None
+    term: Natural | None = None
+
+    def __post_init__(self) -> None:
+        """Refuse fields that do not fit together.
+
+        Raises:
+            ValueError: with what to do.
+        """
+        if self.command is not None and self.members is not None:
+            raise ValueError("an answer has both command and members: give that of its request")
+        needed = {"accepted": ("index", "term"), "committed": ("index",)}.get(self.outcome, ())
+        for name in needed:
+            if getattr(self, name) is None:
+                raise ValueError(
+                    f"an answer with the outcome {self.outcome!r} lacks {name!r}: add it, or "
+                    "say 'unknown'"
+                )
 
 
 class AdapterReply(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag_field="type"):
@@ -124,6 +158,15 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
         return (BASIC_NAMES - {*self.unobservable, *self.unsupported}) | {*self.reports, *implied}
 
 
+class WideInitOk(InitOk, frozen=True, kw_only=True, tag="init_ok"):
+    """Stands for the reply of an adapter that was asked for wide limits."""
+
+    @property
+    def provided(self) -> frozenset[str]:
+        """Also `HAS_WIDE_LIMITS`."""
+        return super().provided | {HAS_WIDE_LIMITS}
+
+
 class EventReply(AdapterReply, frozen=True, kw_only=True):
     """The reply to an event: what the server did, and its state afterwards."""
 
@@ -134,6 +177,7 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     """The entries that it has passed to its state machine, in order."""
     restored: RestoredPart | None = None
     read_ready: tuple[AnsweredRead, ...] = ()
+    answers: tuple[AnswerPart, ...] = ()
 
     def all_messages(self) -> list[MessagePart]:
         """The messages that have left the server, and those that wait for its disk."""
@@ -145,6 +189,10 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
 
 class ResetOk(EventReply, frozen=True, kw_only=True, tag="reset_ok"):
     """The server is in its state after `InitRequest`."""
+
+
+class RepeatOk(EventReply, frozen=True, kw_only=True, tag="repeat_ok"):
+    """The state after the repeated events, without their outputs."""
 
 
 class ProposeOk(EventReply, frozen=True, kw_only=True, tag="propose_ok"):
@@ -165,6 +213,7 @@ class CrashOk(AdapterReply, frozen=True, kw_only=True, tag="crash_ok"):
 class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
     """The request failed."""
 
+    NOT_SUPPORTED: ClassVar[int] = 10
     CRASH: ClassVar[int] = 13
     """The code for a failure of the implementation, not of the adapter."""
 
@@ -192,7 +241,7 @@ EVENT_REPLIES = {name: _reply_to(kind) for name, kind in EVENT_KINDS.items()}
 if TYPE_CHECKING:
     AnyEventReply: TypeAlias = EventReply
 else:
-    AnyEventReply = union_of(ResetOk, DeliverOk, *EVENT_REPLIES.values())
+    AnyEventReply = union_of(ResetOk, RepeatOk, DeliverOk, *EVENT_REPLIES.values())
 AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | ErrorReply
 
 

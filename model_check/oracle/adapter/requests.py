@@ -24,7 +24,7 @@ from model_check.oracle.wire.events import (
     union_of,
 )
 from model_check.oracle.wire.messages import message_in
-from model_check.oracle.wire.values import Natural, NodeNumber
+from model_check.oracle.wire.values import AgePart, Natural, NodeNumber
 
 PROTOCOL_VERSION: Literal[1] = 1
 
@@ -56,6 +56,9 @@ class NodeRequest(AdapterRequest, frozen=True, kw_only=True):
 class ResetRequest(NodeRequest, frozen=True, kw_only=True, tag="reset"):
     """Put the server back into its state after `InitRequest`."""
 
+    snapshot: AgePart | UnsetType = UNSET
+    """It begins from this instead. Only for an adapter that lists ``initial_snapshot``."""
+
 
 class DeliverRequest(
     NodeRequest, frozen=True, kw_only=True, tag="deliver", rename={"source": "from"}
@@ -72,11 +75,46 @@ class CrashRequest(NodeRequest, frozen=True, kw_only=True, tag="crash"):
 
 EVENT_REQUESTS = EventTypes(NodeRequest, "Request")
 
+
+class RepeatedEvent(
+    Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag_field="type"
+):
+    """An event in `RepeatRequest`."""
+
+
+class DeliverAgain(
+    RepeatedEvent, frozen=True, kw_only=True, tag="deliver", rename={"source": "from"}
+):
+    """Pass a message to the server."""
+
+    source: NodeNumber
+    payload: str
+
+
+REPEATED_EVENTS = EventTypes(RepeatedEvent, "Again")
+
+if TYPE_CHECKING:
+    _AnyRepeated: TypeAlias = RepeatedEvent
+else:
+    _AnyRepeated = union_of(DeliverAgain, *REPEATED_EVENTS.types.values())
+
+
+class RepeatRequest(NodeRequest, frozen=True, kw_only=True, tag="repeat"):
+    """Take steps that the server has taken before. Here, a restart includes its crash."""
+
+    events: list[_AnyRepeated]
+
+
 if TYPE_CHECKING:
     AnyRequest: TypeAlias = InitRequest | NodeRequest
 else:
     AnyRequest = union_of(
-        InitRequest, ResetRequest, DeliverRequest, CrashRequest, *EVENT_REQUESTS.types.values()
+        InitRequest,
+        ResetRequest,
+        RepeatRequest,
+        DeliverRequest,
+        CrashRequest,
+        *EVENT_REQUESTS.types.values(),
     )
 
 _ENCODER = msgspec.json.Encoder()

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from model_check.drive.configurations import is_requestable
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
-from model_check.oracle.adapter.configurations import is_requestable
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, foreign_message
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.events import (
@@ -22,8 +22,11 @@ from model_check.oracle.wire.events import (
 )
 from model_check.oracle.wire.messages import ForeignMessage, MessagePart
 from model_check.oracle.wire.values import (
+    AgePart,
     NodeNumber,
+    age_part,
 )
+from model_check.raft.age import ClusterAge
 from raft_ref import (
     Members,
     NodeId,
@@ -101,6 +104,7 @@ class SchedulePart(ScheduleValue, frozen=True, kw_only=True):
     schema_version: Literal[1] = 1
     servers: Annotated[int, Meta(ge=1, le=MAX_RUN_SERVERS)]
     voters: NodeNumber | UnsetType = UNSET
+    age: AgePart | UnsetType = UNSET
     options: dict[str, str]
     network: NetworkPart
     finding: str = ""
@@ -212,6 +216,7 @@ class Schedule:
     actions: tuple[ForeignAction, ...]
     voters: int | None = None
     heal: HealPart | None = None
+    age: ClusterAge | None = None
 
 
 def write_schedule(schedule: Schedule) -> str:
@@ -224,6 +229,7 @@ def schedule_part(schedule: Schedule) -> SchedulePart:
     return SchedulePart(
         servers=schedule.servers,
         voters=schedule.voters or UNSET,
+        age=age_part(schedule.age),
         options=schedule.options,
         network=schedule.network,
         finding=schedule.finding,
@@ -247,4 +253,7 @@ def parse_schedule(text: bytes) -> Schedule:
     heal = None if part.heal is UNSET else part.heal
     for node in heal.without if heal else ():
         _require_server(node, part.servers)
-    return Schedule(part.servers, part.options, part.network, part.finding, actions, voters, heal)
+    age = None if part.age is UNSET else ClusterAge(term=part.age.term, index=part.age.index)
+    return Schedule(
+        part.servers, part.options, part.network, part.finding, actions, voters, heal, age
+    )

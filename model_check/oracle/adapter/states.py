@@ -2,34 +2,53 @@
 
 from __future__ import annotations
 
-from itertools import count
+from collections.abc import Set
+from typing import TYPE_CHECKING
 
 from msgspec import UNSET, UnsetType
 
+from model_check.oracle.wire.entries import EntryRun
 from model_check.oracle.wire.messages import MessagePart
+from model_check.oracle.wire.number_sets import NumberRanges, lowest_absent
 from model_check.oracle.wire.values import (
     ConfigurationPart,
-    EntryPart,
     Natural,
     NodeNumber,
     ProtocolPart,
 )
 from raft_ref import RoleName
 
+if TYPE_CHECKING:
+    _Reads = Set[int]
+else:  # for an abstract set, msgspec would decode one that cannot be hashed
+    _Reads = frozenset[Natural]
+
+
+class ReadsPart(ProtocolPart, frozen=True, kw_only=True):
+    """The reads that a server may still answer, and its rounds."""
+
+    pending: NumberRanges
+    round: Natural
+    expired: Natural = 0
+
 
 class ReadProgress(ProtocolPart, frozen=True, kw_only=True):
     """The reads and rounds of a server. They determine which events can happen next."""
 
-    pending: frozenset[Natural]
+    pending: _Reads
     """The reads that it may still answer. One that disappears without an answer is lost."""
     round: Natural
     """The last round that it has begun in its term."""
     expired: Natural = 0
     """The last round of its term whose lease has expired."""
 
+    def as_data(self) -> dict[str, object]:
+        """Its fields, for a description."""
+        return {"pending": sorted(self.pending), "round": self.round, "expired": self.expired}
+
     def free_id(self) -> int:
         """The lowest number that no pending read has."""
-        return next(each for each in count(1) if each not in self.pending)
+        return lowest_absent(self.pending)
 
 
 class StoredPart(ProtocolPart, frozen=True, kw_only=True):
@@ -37,7 +56,7 @@ class StoredPart(ProtocolPart, frozen=True, kw_only=True):
 
     current_term: Natural | UnsetType = UNSET
     voted_for: NodeNumber | UnsetType | None = UNSET
-    log: list[EntryPart] | UnsetType = UNSET
+    log: list[EntryRun] | UnsetType = UNSET
     snapshot_index: Natural = 0
     snapshot_term: Natural = 0
     snapshot_members: ConfigurationPart | UnsetType = UNSET
@@ -69,7 +88,7 @@ class StatePart(StoredPart, frozen=True, kw_only=True):
     disk: DiskPart | UnsetType = UNSET
     in_contact: bool | UnsetType = UNSET
     transferee: NodeNumber | UnsetType | None = UNSET
-    reads: ReadProgress | UnsetType = UNSET
+    reads: ReadsPart | UnsetType = UNSET
     members: ConfigurationPart | UnsetType = UNSET
     backlog: Natural | UnsetType = UNSET
     """The number of items that wait for the thread that applies."""

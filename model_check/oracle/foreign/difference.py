@@ -50,6 +50,7 @@ def _as_reply(step: ForeignStep) -> dict[str, object]:
         "redirect": step.redirect,
         "restored": msgspec.to_builtins(step.restored),
         "read_ready": [{"read": each.id, "index": each.index} for each in step.answers],
+        "answers": [*map(_as_data, step.write_answers)],
         "fingerprint": step.state.fingerprint,
     }
 
@@ -70,7 +71,7 @@ def _as_state(state: ObservedState) -> dict[str, object]:
     if state.skips_pre_vote:
         volatile["skips_pre_vote"] = True
     volatile["backlog"] = state.backlog
-    volatile["reads"] = _as_data(state.reads)
+    volatile["reads"] = _as_data(state.reads.as_data())
     volatile["members"] = _as_data(state.members)
     in_order = dict.fromkeys(get_args(StateField))
     return {**in_order, **_as_stored(state.persistent), **volatile}

@@ -1,4 +1,4 @@
-"""The servers of a running adapter process as nodes of a system."""
+"""The servers of a running adapter process, on which runs are confirmed."""
 
 from __future__ import annotations
 
@@ -6,31 +6,22 @@ from dataclasses import replace
 
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.cluster import Cluster, StepFailed
-from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ForeignOutcome, ObservedState
+from model_check.oracle.adapter.observed import ForeignEvent, ForeignOutcome, ObservedState
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.reader import StepReader
-from model_check.oracle.foreign.servers import ForeignServers
-from model_check.oracle.foreign.step import ForeignStep, can_occur, outcome_of
+from model_check.oracle.foreign.step import ForeignStep, outcome_of
 from raft_ref import NodeId
 
 
-class LiveServers(ForeignServers):
+class LiveServers:
     """Servers that take each step for real.
 
-    Unlike other nodes, they are not pure functions: a step cannot be taken back, and can only begin
-    in the state in which the server is.
+    A step cannot be taken back, and can only begin in the state in which the server is.
     """
 
     def __init__(self, cluster: Cluster, reader: StepReader) -> None:
-        super().__init__(reader)
         self._cluster = cluster
         self._reader = reader
-        self.outcome: ForeignOutcome | None = None
-        """The outcome of the last step."""
-        self.failed: StepFailed | None = None
-        """The last failure."""
-        self.next_event: ForeignEvent | None = None
-        """The only event that may occur next."""
 
     def reset(self) -> None:
         """Put every server back into its initial state.
@@ -38,7 +29,7 @@ class LiveServers(ForeignServers):
         Raises:
             AdapterFailed: if that does not succeed.
         """
-        for node in range(1, self.count + 1):
+        for node in range(1, self._reader.servers + 1):
             try:
                 (reply,) = self._cluster.perform(node, [], from_start=True)
             except StepFailed as failed:
@@ -55,22 +46,11 @@ class LiveServers(ForeignServers):
                     f"a reset of server {node} does not restore its initial state: {changed}", reply
                 )
 
-    def events(self, node: NodeId, state: ObservedState) -> tuple[ForeignEvent, ...]:
-        """The next event, if the environment causes it and the adapter can."""
-        match self.next_event:
-            case None | Arrival():
-                return ()
-            case event:
-                return tuple(self.supported((event,))) if can_occur(event, state) else ()
-
     def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
         """Cause ``event`` at the server."""
         try:
             (reply,) = self._cluster.perform(node, [event], from_start=False)
         except StepFailed as failed:
-            self.failed = failed
-            self.outcome = Outcome(state, failure=failed.description)
-        else:
-            learnt = self._reader.read_from(self._cluster, node, reply)
-            self.outcome = outcome_of(state, event, learnt, self.count)
-        return self.outcome
+            return Outcome(state, failure=failed.description)
+        learnt = self._reader.read_from(self._cluster, node, reply)
+        return outcome_of(state, event, learnt, self._reader.servers)

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Hashable
+from dataclasses import replace
 from typing import get_args
-
-import msgspec
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.configurations import require_initial_voters
 from model_check.oracle.adapter.declarations import OptionalName, StateField
 from model_check.oracle.adapter.observed import (
     NO_READS,
+    Arrival,
+    ForeignEvent,
+    ForeignOutcome,
     ObservedState,
     foreign_message,
     observed_state,
@@ -18,7 +21,8 @@ from model_check.oracle.adapter.observed import (
 )
 from model_check.oracle.adapter.replies import EventReply, InitOk
 from model_check.oracle.describe import describe_log
-from model_check.oracle.foreign.step import ForeignStep
+from model_check.oracle.foreign.step import ForeignStep, monitored_step, outcome_of
+from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
@@ -27,8 +31,13 @@ from raft_ref import (
 )
 from raft_ref.features import MEMBERSHIP, events_of
 from spec.describe import members_text
+from spec.monitor.run import MonitoredStep
 
 _OBSERVABLE = frozenset[str]({*get_args(StateField), *get_args(OptionalName)})
+_TAKEN: BoundedCache[Hashable, tuple[tuple[ForeignOutcome, MonitoredStep], object]] = BoundedCache(
+    most=1 << 20
+)
+"""Translated steps, each with the objects whose `id` is in its key, so that they stay alive."""
 
 
 class StepReader:
@@ -54,7 +63,6 @@ class StepReader:
         self._states: dict[tuple[NodeId, str], ObservedState] = {
             (node, state.fingerprint): state for node, state in enumerate(self.initial, start=1)
         }
-        self._messages: dict[ForeignMessage, ForeignMessage] = {}
 
     @staticmethod
     def of(adapter: Adapter, cluster: Cluster) -> StepReader:
@@ -71,7 +79,8 @@ class StepReader:
                 )
         except AdapterProtocolError as error:
             cluster.close()
-            raise cluster.failed(f"at init: {error}", cluster.init) from None
+            when = "at init" if cluster.age is None else f"at a reset to {cluster.age}"
+            raise cluster.failed(f"{when}: {error}", cluster.init) from None
         except BaseException:
             cluster.close()
             raise
@@ -93,9 +102,12 @@ class StepReader:
                     f"{_describe(known)}, and {_describe(state)}"
                 )
             state = known
-        messages = (foreign_message(part, node) for part in reply.messages)
-        interned = tuple(self._messages.setdefault(each, each) for each in messages)
-        return ForeignStep(state, interned, *reported_outputs(reply, self._provided))
+        messages = self._interned([foreign_message(part, node) for part in reply.messages])
+        return ForeignStep(state, messages, *reported_outputs(reply, self._provided))
+
+    def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
+        """None are kept here, since a long run has many large messages."""
+        return tuple(messages)
 
     def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> ForeignStep:
         """As `read`; ``reply`` is the last one of ``cluster``.
@@ -108,10 +120,36 @@ class StepReader:
         except AdapterProtocolError as error:
             raise cluster.failed(str(error), reply) from None
 
+    def taken(
+        self, cluster: Cluster, node: NodeId, before: ObservedState, event: ForeignEvent
+    ) -> tuple[ForeignOutcome, MonitoredStep]:
+        """Cause ``event``: its outcome, and the step for the rules.
+
+        The server always takes the step. Only the translation of a known reply is recalled.
+
+        Raises:
+            AdapterFailed, StepFailed: as `Cluster.perform`, `read_from` and `outcome_of` do.
+        """
+        (reply,) = cluster.perform(node, (event,), from_start=False)
+        # Replies share their parts only if their lines are equal but for the number.
+        cause = id(event.message) if isinstance(event, Arrival) else event
+        key = self, node, id(before), cause, id(reply.state)
+        if (known := _TAKEN.get(key)) is not None:
+            return known[0]
+        learnt = self.read_from(cluster, node, reply)
+        after = learnt.state
+        if after is not before and after.fingerprint == before.fingerprint and after == before:
+            # A search knows an idle step by identity, which must not depend on a cache.
+            learnt = replace(learnt, state=before)
+        outcome = outcome_of(before, event, learnt, self.servers)
+        both = outcome, monitored_step(node, before, event, outcome.state, outcome.outputs)
+        _TAKEN.add(key, (both, (event, reply.state)), size=128 + len(after.log.entries))
+        return both
+
 
 def _describe(state: ObservedState) -> str:
     role = role_name(state.role)
-    reads = "" if state.reads == NO_READS else f", reads {msgspec.to_builtins(state.reads)}"
+    reads = "" if state.reads == NO_READS else f", reads {state.reads.as_data()}"
     members = "" if state.members is None else f", {members_text(state.members)}"
     return (
         f"{role} of term {state.current_term}, voted for {state.voted_for}, "

@@ -9,14 +9,8 @@ from dataclasses import dataclass
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.foreign.finding import Finding, finding_in, verdict_on
 from model_check.oracle.foreign.reader import StepReader
-from model_check.oracle.setup import (
-    ConformanceVerdict,
-    ForeignSetup,
-    foreign_milestones,
-    judgeable,
-    unjudged,
-)
-from spec.milestones import RaftMilestone
+from model_check.oracle.setup import ConformanceVerdict, ForeignSetup, judgeable, unjudged
+from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.run import RuleViolation
 
 
@@ -53,7 +47,7 @@ class ForeignResult(ABC):
     @property
     def milestones(self) -> tuple[RaftMilestone, ...]:
         """The milestones that were looked for."""
-        return foreign_milestones(self.setup.features, has_disk="disk" not in self.hidden)
+        return reachable_milestones(self.setup.features, has_disk="disk" not in self.hidden)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -77,7 +71,7 @@ class ReplayResult(ForeignResult):
     ) -> ReplayResult:
         """The result of ``run``, in which some steps left the rules in ``undecided`` open."""
         finding = finding_in(run, breach)
-        judged, _ = judgeable(setup.space.chosen_properties, reader.hidden)
+        judged, _ = judgeable(setup.space.run_properties, reader.hidden)
         return cls(
             setup=setup,
             name=reader.init.name,

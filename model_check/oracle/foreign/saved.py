@@ -9,11 +9,11 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TypeVar
 
+from model_check.drive.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.foreign.finding import Finding, cut_after, monitored_steps
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.stall import PROGRESS
 from spec.monitor.run import rule_violations
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID

@@ -21,7 +21,6 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.foreign.memoized_monitor import MOST_STEPS
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import in_core_terms
-from model_check.oracle.setup import foreign_milestones
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup
@@ -34,6 +33,7 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of, from_durable_state
 from spec.extensions.membership.unique_ids import UNIQUE_IDS, UniqueIds
+from spec.milestones import reachable_milestones
 from spec.property_forms import Milestone, Property, Step
 
 ForeignSystem: TypeAlias = System[
@@ -112,7 +112,7 @@ def foreign_system(
     """Foreign servers within the bounds of ``space``, on its network; ``properties`` must hold."""
     network = cast("Network[ForeignMessage, object]", space.network_object())
     has_disk = disk_of(node.initial(1)) is not None
-    of_core = foreign_milestones(space.bounds.features, has_disk=has_disk)
+    of_core = reachable_milestones(space.bounds.features, has_disk=has_disk)
     # `ForeignMonitor` translates each step before a milestone sees it.
     milestones = cast("tuple[ForeignMilestone, ...]", of_core)
     properties = (*properties, *space.bounds.assumptions)

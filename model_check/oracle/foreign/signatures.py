@@ -1,28 +1,20 @@
-"""The signatures of a finished run; see `model_check.oracle.baseline`."""
+"""The signatures of a finished run; see `model_check.drive.baseline`."""
 
 from __future__ import annotations
 
-from typing import NamedTuple
-
+from model_check.drive.baseline.monitor import BaselineMonitor
+from model_check.drive.baseline.signature import RunSignatures, Signature
+from model_check.drive.consequences.causes import earlier_harm
+from model_check.drive.stall import Stall
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import local_event
-from model_check.oracle.baseline.monitor import BaselineMonitor
-from model_check.oracle.baseline.signature import Signature
 from model_check.oracle.foreign.failures import failure_label
+from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.foreign.step import in_core_terms
-from model_check.oracle.stall import Stall
 from model_check.raft.monitored import step_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation, RunMonitor
-
-
-class RunSignatures(NamedTuple):
-    """The signatures in the run of a finding."""
-
-    own: tuple[Signature, ...] = ()
-    """The finding is known if a baseline covers all of these."""
-    breaches: tuple[tuple[RuleViolation, Signature], ...] = ()
 
 
 def signatures_at_end(monitor: BaselineMonitor, violation: Violation) -> list[Signature]:
@@ -56,3 +48,9 @@ def signatures_in(
             own = monitor.of_property(harm[1])
     own = own or [each for _, each in breaches if each.violates == run.violation.property][-1:]
     return RunSignatures((*(own or signatures_at_end(monitor, run.violation)),), (*breaches,))
+
+
+def signatures_of(finding: Finding, checker: RuleChecker) -> RunSignatures:
+    """The signatures of a finding; after `earlier_harm`, those of the cause of that harm."""
+    run = finding.run
+    return signatures_in(run, checker, earlier_harm(run.initial, [*monitored_steps(run)], checker))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from itertools import takewhile
 from typing import TypeVar
 
@@ -43,10 +42,12 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import Released, disk_of
 from spec.monitor.run import MonitoredStep
+from spec.observation.answers import ClientAnswer
+from spec.observation.records import monitor_record
 from spec.property_forms import Step
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class ForeignStep:
     """The effect of an event on a server."""
 
@@ -57,6 +58,7 @@ class ForeignStep:
     """The leader that the server named to a client."""
     restored: Restore | None = None
     answers: tuple[ReadReady, ...] = ()
+    write_answers: tuple[ClientAnswer, ...] = ()
     failure: str | None = None
     """How the server failed, if it did. The step has no other effect then."""
 
@@ -72,6 +74,7 @@ def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
         next(named, None),
         next((output for output in outputs if isinstance(output, Restore)), None),
         tuple(output for output in outputs if isinstance(output, ReadReady)),
+        tuple(output for output in outputs if isinstance(output, ClientAnswer)),
         outcome.failure,
     )
 
@@ -119,19 +122,30 @@ def outcome_of(
         lost = lost_reads(before, event, learnt.state, learnt.answers)
     except AdapterProtocolError as error:
         raise AdapterFailed(str(error)) from None
-    carried = tuple(each for each in learnt.messages if each.destination <= servers)
+    carried = tuple([each for each in learnt.messages if each.destination <= servers])
     redirects = () if learnt.redirect is None else (NotLeader(learnt.redirect),)
     waited = () if isinstance(event, Restart) else before.waiting
-    sent = [ForeignSend(each, "released" if each in waited else "sent") for each in learnt.messages]
-    sent += [ForeignSend(each, "waiting") for each in learnt.state.waiting if each not in waited]
     outputs: tuple[ForeignOutput, ...] = (
-        *sent,
+        *_sends(learnt, waited),
         *_to_state_machine(learnt),
         *redirects,
         *learnt.answers,
         *lost,
+        *learnt.write_answers,
     )
     return Outcome(learnt.state, outputs, carried)
+
+
+def _sends(learnt: ForeignStep, waited: tuple[ForeignMessage, ...]) -> list[ForeignSend]:
+    """The messages that leave, and those that begin to wait."""
+    waiting = learnt.state.waiting
+    if waiting[: len(waited)] == waited:
+        waiting = waiting[len(waited) :]
+    if not (waiting or learnt.messages):
+        return []
+    old = {*waited}
+    sent = [ForeignSend(each, "released" if each in old else "sent") for each in learnt.messages]
+    return sent + [ForeignSend(each, "waiting") for each in waiting if each not in old]
 
 
 def _to_state_machine(learnt: ForeignStep) -> tuple[Apply | Restore, ...]:

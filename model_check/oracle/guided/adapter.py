@@ -1,49 +1,65 @@
-"""The servers behind an adapter, for guided runs."""
+"""The servers behind an adapter, for single runs."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import closing
+from copy import copy
 from dataclasses import replace
 from functools import partial
-from typing import cast
+from random import Random
+from typing import Self, cast
 
+from model_check.drive.ages import OLD_SHARE, draw_age, without_snapshot
+from model_check.drive.run import Run
+from model_check.drive.servers import Checks, Servers, Stepped
 from model_check.kernel.actions import Action
+from model_check.kernel.node import Outcome
 from model_check.oracle.adapter import core as core_adapter
-from model_check.oracle.adapter.cluster import StepFailed
-from model_check.oracle.adapter.declarations import EVENT_TYPES
+from model_check.oracle.adapter.cluster import Cluster, StepFailed
+from model_check.oracle.adapter.declarations import EVENT_TYPES, INITIAL_SNAPSHOT
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
+    ForeignOutcome,
     ForeignReplay,
     ObservedState,
+    allows_sole_voter,
     observed_event,
 )
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.replies import EventReply, InitOk
+from model_check.oracle.adapter.replies import EventReply, InitOk, ResetOk
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.adapter.states import ReadProgress
+from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.failures import failure_label, waste_of
-from model_check.oracle.foreign.finding import Finding, first_rule_violation
+from model_check.oracle.foreign.finding import Finding, finding_in, first_rule_violation
+from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
 from model_check.oracle.foreign.reader import StepReader
-from model_check.oracle.foreign.step import ForeignStep, monitored_step, outcome_of
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.servers import Checks, Servers, Stepped
+from model_check.oracle.foreign.recheck import recheck
+from model_check.oracle.foreign.step import ForeignStep
+from model_check.oracle.guided.process import SharedProcess
 from model_check.oracle.guided.shortcuts import Shortcuts
-from model_check.oracle.play.player import Player
-from model_check.oracle.setup import ForeignSetup, foreign_milestones, judgeable
+from model_check.oracle.setup import ForeignSetup, judgeable
 from model_check.oracle.wire.messages import ForeignMessage
+from model_check.oracle.wire.parts import MOST
+from model_check.raft.age import ClusterAge
 from raft_ref import NodeId, NodeState
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.milestones import reachable_milestones
+from spec.monitor.profiles import ProfileError
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
 from spec.properties import PROPERTY_NAMES
 from spec.property_forms import Step
 from spec.rules import RULES_BY_ID
+
+MOST_DRAWS = 4
+"""A run is new if the adapter has refused so many ages for it."""
 
 
 def provided_events(init: InitOk) -> frozenset[type]:
@@ -53,30 +69,32 @@ def provided_events(init: InitOk) -> frozenset[type]:
 
 
 def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
-    """The violation of ``run``, as a `Player` finds and confirms it on new processes.
+    """The violation of ``run``, as `recheck` finds it on a new process, and another repeats it.
 
     Raises:
         AdapterFailed: if it does not.
     """
-    name = run.violated or ""
+    name, setup = run.violated or "", setup.aged(run.servers.setup.age)
     # In a shortened run, something else may be violated first.
     space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
     baseline = setup.baseline if name in RULES_BY_ID else ()
-    with closing(Player(setup.adapter, space, setup.profile, baseline=baseline)) as player:
-        # A guided run does not keep the outcomes of its steps, which a confirmation compares.
-        played = player.take(each.action for each in run.moves)
-        finding = played.finding
-        if run.stall is not None and finding is None and _ends_in(played.run, run):
-            finding = Finding(replace(played.run, violation=run.stall), None)
-        if finding is None or finding.violation.property != name:
-            raise AdapterFailed(
-                f"the servers are not deterministic: a run violated {name}, but not on a new "
-                "process"
-            )
-        player.confirm(finding.run)
+    with closing(setup.adapter.start()) as cluster:
+        reader = StepReader.of(setup.adapter, cluster)
+        alone = replace(setup, space=space, baseline=baseline).declaring(reader.init.features)
+        servers = LiveServers(cluster, reader)
+        servers.reset()
+        taken, breach, _ = recheck(alone, reader, (it.action for it in run.moves), servers.step)
+    finding = finding_in(taken, breach)
+    if run.stall is not None and finding is None and _ends_in(taken, run):
+        finding = Finding(replace(taken, violation=run.stall), None)
+    if finding is None or finding.violation.property != name:
+        raise AdapterFailed(
+            f"the servers are not deterministic: a run violated {name}, but not on a new process"
+        )
+    confirm(setup.adapter, reader, finding.run)
     if finding.is_broken_rule:
         return finding
-    checker = setup.checker(player.reader.hidden)
+    checker = setup.checker(reader.hidden)
     return Finding(finding.run, first_rule_violation(finding.run, checker))
 
 
@@ -101,18 +119,24 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def __init__(self, setup: ForeignSetup, *, shortcuts: bool = False) -> None:
         self._given, self._adapter = setup, setup.adapter
-        self._cluster = self._adapter.start()
-        self._memoized: MemoizedServers | None = None
-        self._reader = reader = StepReader.of(self._adapter, self._cluster)
-        self._failed: StepFailed | None = None
-        """The last failure in this process."""
-        self.setup, self.initial = setup.space, reader.initial
-        fingerprints = [each.fingerprint for each in reader.initial]
-        self._shortcuts = Shortcuts(fingerprints) if shortcuts else None
+        self.process = SharedProcess(self._adapter)
+        self._memoized: list[MemoizedServers] = []
+        """The last that were asked for, if any. Servers of all ages share the list."""
+        reader = StepReader.of(self._adapter, self._cluster)
+        try:
+            setup = setup.declaring(reader.init.features)
+            checker = setup.checker(reader.hidden)
+        except ProfileError:
+            self._cluster.close()
+            raise
+        self.outcome: ForeignOutcome | None = None
+        """The outcome of the last step that the process has taken."""
+        self.setup = setup.space
+        self._begin(reader, shortcuts=shortcuts)
         self.checks = Checks(
-            checker=setup.checker(reader.hidden),
-            properties=judgeable(setup.space.chosen_properties, reader.hidden)[0],
-            milestones=foreign_milestones(setup.features, has_disk="disk" not in reader.hidden),
+            checker=checker,
+            properties=judgeable(setup.space.run_properties, reader.hidden)[0],
+            milestones=reachable_milestones(setup.features, has_disk="disk" not in reader.hidden),
             baseline=setup.baseline,
             monitor=MemoizedMonitor,
         )
@@ -120,16 +144,59 @@ class AdapterServers(Servers[ForeignMessage]):
         self.has_unique_ids = UNIQUE_IDS in reader.init.requires
         self.is_transparent = self._adapter.command == core_adapter.COMMAND
 
+    def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
+        """Set all that depends on the age, at which the process has just begun."""
+        self.reader, self.initial, self._age = reader, reader.initial, self._cluster.age
+        fingerprints = [each.fingerprint for each in reader.initial]
+        self._shortcuts = Shortcuts(fingerprints) if shortcuts else None
+
+    @property
+    def _cluster(self) -> Cluster:
+        return self.process.cluster
+
+    @property
+    def waste(self) -> int:
+        """That of the runs of all ages."""
+        return self.process.waste
+
     def close(self) -> None:
         """End the processes."""
         self._cluster.close()
-        if self._memoized is not None:
-            self._memoized.close()
+        for each in self._memoized:
+            each.close()
+
+    def drawn(self, chance: Random) -> Self:
+        """Some are old, if the adapter offers that. After a refusal, another age is drawn."""
+        if INITIAL_SNAPSHOT not in self.reader.init.provided or chance.random() >= OLD_SHARE:
+            return self
+        for _ in range(MOST_DRAWS):
+            age = draw_age(chance, MOST)
+            if servers := self.aged(age if self.setup.bounds.snapshots else without_snapshot(age)):
+                return servers
+        return self
+
+    def aged(self, age: ClusterAge | None) -> Self | None:
+        """In the same process."""
+        if age == self.setup.age:
+            return self
+        if (reader := self.process.begin_at(age)) is None:
+            return None
+        other = copy(self)
+        other._given, other.setup = self._given.aged(age), replace(self.setup, age=age)
+        other._begin(reader, shortcuts=self._shortcuts is not None)
+        return other
 
     def memoized(self) -> Servers[ForeignMessage] | None:
-        """In a process of their own; None once they were misled."""
-        self._memoized = self._memoized or MemoizedServers(self._given)
-        return None if self._memoized.is_misled else self._memoized
+        """In a process of their own, until those of another age are asked for; None once they were
+        misled."""
+        if not self._memoized:
+            self._memoized.append(MemoizedServers(self._given))
+        (last,) = self._memoized
+        if last.is_misled or (servers := last.aged(self.setup.age)) is None:
+            last.is_misled = True
+            return None
+        self._memoized[0] = servers
+        return servers
 
     def restore(
         self,
@@ -145,19 +212,7 @@ class AdapterServers(Servers[ForeignMessage]):
                 for node, state in enumerate(cast("Sequence[ObservedState]", states), start=1)
                 for each in self._shortcuts.to(node, state.fingerprint)
             ]
-        self._on_a_sound_process(partial(self._repeat, events, states))
-
-    def _on_a_sound_process(self, repeat: Callable[[], None]) -> None:
-        if self._failed is None or self._failed.is_alive:
-            try:
-                return repeat()
-            except AdapterFailed:
-                if self._failed is None:
-                    raise
-        # A server that has failed may have damaged a process that still runs.
-        self._cluster.close()
-        self._cluster, self._failed = self._adapter.start(), None
-        return repeat()
+        self.process.resetting(self._age, partial(self._repeat, events, states))
 
     def _repeat(
         self, events: Sequence[tuple[NodeId, ForeignEvent]], states: Sequence[NodeState]
@@ -170,16 +225,18 @@ class AdapterServers(Servers[ForeignMessage]):
             self._require_state(node, cast(ObservedState, states[node - 1]), reply)
 
     def _require_state(self, node: NodeId, expected: ObservedState, reply: EventReply) -> None:
-        found = self._reader.read_from(self._cluster, node, reply).state
+        found = self.reader.read_from(self._cluster, node, reply).state
         if self._shortcuts is None:  # nothing else here depends on fingerprints
             found = replace(found, fingerprint=expected.fingerprint)
         if found != expected:
-            raise self._cluster.failed(
-                f"the servers are not deterministic: after a reset and the same events, server "
-                f"{node} is in another state: "
-                f"{difference(ForeignStep(expected), ForeignStep(found))}",
-                reply,
+            fault = (
+                f"a reset of server {node} does not restore its initial state"
+                if isinstance(reply, ResetOk)
+                else "the servers are not deterministic: after a reset and the same events, "
+                f"server {node} is in another state"
             )
+            changed = difference(ForeignStep(expected), ForeignStep(found))
+            raise self._cluster.failed(f"{fault}: {changed}", reply)
 
     def occur(
         self, node: NodeId, state: NodeState, event: EnvironmentEvent
@@ -193,31 +250,32 @@ class AdapterServers(Servers[ForeignMessage]):
         self, node: NodeId, state: ObservedState, event: ForeignEvent
     ) -> Stepped[ForeignMessage]:
         try:
-            (reply,) = self._cluster.perform(node, [event], from_start=False)
+            outcome, step = self.reader.taken(self._cluster, node, state, event)
         except StepFailed as failed:
-            self._failed = failed
-            self.waste += waste_of(failed)
+            self.process.failed = failed
+            self.outcome = Outcome(state, failure=failed.description)
+            self.process.waste += waste_of(failed)
             unchanged: MonitoredStep = Step(node, state, observed_event(event), state, ())
             return Stepped(unchanged, (), failure_label(failed.how))
-        learnt = self._reader.read_from(self._cluster, node, reply)
-        after = learnt.state
-        if after is not state and after.fingerprint == state.fingerprint and after == state:
-            # A search knows an idle step by identity, which must not depend on a cache.
-            learnt = replace(learnt, state=state)
+        self.outcome = outcome
         if self._shortcuts is not None:
-            self._shortcuts.add(node, state.fingerprint, event, learnt.state.fingerprint)
-        outcome = outcome_of(state, event, learnt, len(self.initial))
-        step = monitored_step(node, state, event, outcome.state, outcome.outputs)
+            self._shortcuts.add(node, state.fingerprint, event, outcome.state.fingerprint)
         return Stepped(step, outcome.messages)
 
     def arrival(self, message: ForeignMessage) -> ObservedEvent:
         return observed_event(Arrival(message))
+
+    def allows_sole_voter(self, state: NodeState) -> bool:
+        return allows_sole_voter(state)
 
     def backlog(self, state: NodeState) -> int:
         return cast(ObservedState, state).backlog
 
     def reads(self, state: NodeState) -> ReadProgress:
         return cast(ObservedState, state).reads
+
+    def free_read(self, state: NodeState) -> int:
+        return self.reads(state).free_id()
 
 
 class MemoizedServers(AdapterServers):
@@ -231,6 +289,9 @@ class MemoizedServers(AdapterServers):
 
     def __init__(self, setup: ForeignSetup) -> None:
         super().__init__(setup, shortcuts=True)
+
+    def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
+        super()._begin(reader, shortcuts=shortcuts)
         self._known: dict[tuple[NodeId, str, ForeignEvent], Stepped[ForeignMessage]] = {}
         self._ahead: dict[NodeId, tuple[str, tuple[ForeignEvent, ...]]] = {}
         """A fingerprint, and the events that lead there from where the server in the process is."""
@@ -255,7 +316,7 @@ class MemoizedServers(AdapterServers):
             return stepped
         try:
             if self._ahead.get(node) != (before, ()):
-                self._on_a_sound_process(partial(self._catch_up, node, state))
+                self.process.resetting(self._age, partial(self._catch_up, node, state))
             stepped = self._known[key] = super()._step(node, state, event)
         except AdapterFailed:
             self.is_misled = True
@@ -273,7 +334,7 @@ class MemoizedServers(AdapterServers):
         is_near = end == state.fingerprint and len(missed) <= len(way)
         events = missed if is_near else way
         try:
-            *_, reply = self._cluster.perform(node, events, from_start=not is_near)
+            reply = self._cluster.catch_up(() if is_near else (node,), {node: events})[node]
         except StepFailed as failed:
             raise failed.as_adapters_fault() from None
         self._require_state(node, state, reply)

@@ -5,10 +5,11 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeAlias
 
+from model_check.drive.failures import is_known
 from model_check.kernel.counterexample import replay, replayed
 from model_check.kernel.deadline import REPLAY_GRACE
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
@@ -16,7 +17,7 @@ from model_check.kernel.means import FASTEST, EngineName, Means, explore_system
 from model_check.oracle.adapter.declarations import StateField
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, describe_undelivered
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
-from model_check.oracle.foreign.failures import failure_label, is_known
+from model_check.oracle.foreign.failures import failure_label
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
 from model_check.oracle.foreign.result import ForeignResult
 from model_check.oracle.foreign.servers import ForeignSystem, foreign_system
@@ -242,20 +243,10 @@ class _ConformanceCheck:
         if self._runs or not self._setup.escalates:
             return
         self._confirm()
-        for rule in [
-            each.potential_violation.rule for each in self._witnesses if each.run is not None
-        ]:
-            run = escalation(
-                rule,
-                self._learner,
-                self._space,
-                self._judged,
-                self._checker,
-                self._explore,
-                deadline,
-            )
-            if run is not None:
-                self._runs.append(run)
+        for each in self._witnesses:
+            rule = each.potential_violation.rule
+            if each.run and (harm := escalation(rule, each.run, self._setup, deadline)):
+                self._runs.append(harm.run)
 
     def _find_failure(self, kind: str) -> None:
         """Find a shortest run to a failed step of this kind.
@@ -269,10 +260,8 @@ class _ConformanceCheck:
             self._runs.append(replayed(system, found))
         self._node.failing = None
 
-    def _explore(self, system: ForeignSystem, max_states: int | None = None) -> ForeignExploration:
-        limits = [limit for limit in (self._budget.max_states, max_states) if limit is not None]
-        limited = replace(self._budget, max_states=min(limits, default=None))
-        return explore_system(system, limited, self._means, self._on_progress)
+    def _explore(self, system: ForeignSystem) -> ForeignExploration:
+        return explore_system(system, self._budget, self._means, self._on_progress)
 
     def _runs_in_order(self) -> list[ForeignReplay]:
         """The runs found: violated properties, then broken rules, then failed steps."""

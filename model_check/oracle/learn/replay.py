@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 
+from model_check.drive.stall import Stall
 from model_check.kernel.actions import Deliver, Lose
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.observed import ForeignReplay, leaving
@@ -15,7 +16,6 @@ from model_check.oracle.foreign.servers import foreign_system
 from model_check.oracle.learn.foreign_node import ScheduledNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.setup import ForeignSetup, judgeable
-from model_check.oracle.stall import Stall
 from model_check.oracle.wire.messages import ForeignMessage, understood
 
 
@@ -31,7 +31,7 @@ def replay_schedule(
     with Learner(setup.adapter, workers=1) as learner:
         setup = setup.declaring(learner.table.init.features)
         hidden = learner.table.hidden
-        judged, _ = judgeable(setup.space.chosen_properties, hidden)
+        judged, _ = judgeable(setup.space.run_properties, hidden)
         node = ScheduledNode(learner, setup.space.bounds, schedule.actions)
         system, actions = foreign_system(node, setup.space, judged), [*schedule.actions]
         while (action := _redescribed(run := replay(system, actions))) is not None:

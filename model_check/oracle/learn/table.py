@@ -47,11 +47,15 @@ class Table(StepReader):
 
     def _forget(self) -> None:
         super()._forget()
+        self._messages: dict[ForeignMessage, ForeignMessage] = {}
         self._steps: dict[LocalEvent, ForeignStep] = {}
         self._origins: dict[tuple[NodeId, ObservedState], LocalEvent | None] = dict.fromkeys(
             enumerate(self.initial, start=1)
         )
         self._row_of: dict[tuple[NodeId, ObservedState], int] = dict.fromkeys(self._origins, 0)
+
+    def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
+        return tuple(map(self._messages.setdefault, messages, messages))
 
     @staticmethod
     def of(adapter: Adapter, cluster: Cluster, path: Path | None = None) -> Table:

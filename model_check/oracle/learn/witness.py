@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Protocol, cast
+from typing import TypeAlias, cast
 
 from model_check.kernel.counterexample import replay, replayed
 from model_check.kernel.deadline import Deadline
@@ -26,14 +27,8 @@ from spec.monitor.checker import RuleChecker
 from spec.properties import RaftStep
 from spec.property_forms import StepProperty
 
-
-class Explore(Protocol):
-    """Explores a system within the budget of the check."""
-
-    def __call__(
-        self, system: ForeignSystem, max_states: int | None = None
-    ) -> Exploration[ForeignEvent, ForeignMessage]:
-        """Explore ``system``, at most ``max_states`` of its states if that is given."""
+Explore: TypeAlias = Callable[[ForeignSystem], Exploration[ForeignEvent, ForeignMessage]]
+"""Explores a system within the budget of the check."""
 
 
 @dataclass(frozen=True)

@@ -8,38 +8,30 @@ from __future__ import annotations
 import os
 import time
 from collections import Counter, deque
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, Future, wait
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from model_check.kernel.deadline import REPLAY_GRACE, Deadline
-from model_check.kernel.explore import Budget
-from model_check.kernel.means import Means, explore_system
-from model_check.kernel.shortening import by_halves, omitting, shorten
+from model_check.kernel.deadline import Deadline
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
-from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
+from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ForeignResult
-from model_check.oracle.foreign.servers import ForeignSystem
-from model_check.oracle.learn.escalation import FIRST_LOOK, escalation
-from model_check.oracle.learn.exploration import ForeignExploration
-from model_check.oracle.learn.learner import Learner
-from model_check.oracle.play.plan import Job, Plan, ScheduleKind, jobs, runs_of
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.learn.escalation import escalation
+from model_check.oracle.play.plan import Job, Plan, ScheduleKind, jobs
 from model_check.oracle.play.player import Player
-from model_check.oracle.play.shortening import minimal_finding
+from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.setup import (
     ConformanceVerdict,
     ForeignSetup,
-    foreign_checker,
-    judgeable,
     judged_vacuously,
     unjudged,
 )
-from model_check.raft.system import RaftAction
 from spec.rules import RULES_BY_ID
 
 PLAYING = "playing runs"
@@ -104,9 +96,9 @@ def run_campaign(
     """
     started, deadline = time.monotonic(), deadline or Deadline()
     progress = CampaignProgress()
-    violating: _ViolatingRun | None = None
+    violating: Finding | None = None
     with deadline.phase("starting the adapter"):
-        first = _player(setup)
+        first = player_for(setup)
     with closing(first) as player:
         setup = setup.declaring(player.reader.init.features)
         plan = replace(plan.for_features(setup.features), voters=setup.adapter.voters)
@@ -123,11 +115,11 @@ def run_campaign(
                     pass
         except KeyboardInterrupt as interrupt:
             deadline.interrupted(interrupt)
-        findings = () if violating is None else _findings(setup, plan, player, violating, deadline)
+        findings = () if violating is None else _findings(setup, player, violating, deadline)
     return replace(
         campaign_of(setup, plan, player.reader, progress),
         findings=findings,
-        unconfirmed=violating.finding if violating is not None and not findings else None,
+        unconfirmed=None if findings else violating,
         stopped_by=deadline.ended,
     )
 
@@ -155,22 +147,13 @@ def campaign_of(
 
 
 @dataclass(frozen=True)
-class _ViolatingRun:
-    """A run of the core that led to a violation when it was played."""
-
-    run: tuple[RaftAction, ...]
-    finding: Finding
-    is_known: bool
-
-
-@dataclass(frozen=True)
 class _JobDone:
     """The result of a job, which ends with the first run that violates something."""
 
     kind: ScheduleKind
     runs: int
     coverage: Coverage
-    violating: _ViolatingRun | None
+    violating: Finding | None
 
 
 def _in_order(
@@ -230,7 +213,7 @@ def _set_up(setup: ForeignSetup) -> None:
 def _do(job: Job) -> _JobDone | AdapterFailed:
     try:
         if not _PLAYER:
-            _PLAYER.append(_player(_SETUP[0]))
+            _PLAYER.append(player_for(_SETUP[0]))
         return _play(job, _PLAYER[0])
     except AdapterFailed as failed:
         return failed
@@ -238,111 +221,46 @@ def _do(job: Job) -> _JobDone | AdapterFailed:
 
 def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: None) -> _JobDone:
     coverage, played_runs = Coverage(), 0
-    violating: _ViolatingRun | None = None
-    for run in runs_of(job, len(player.reader.initial)):
+    violating: Finding | None = None
+    for run in job.runs:
         played = player.play(run, before_each, is_known=job.kind == "mutants")
         played_runs += 1
         coverage.add(played.coverage)
         if played.finding is not None:
-            violating = _ViolatingRun(tuple(run), played.finding, job.kind == "mutants")
+            violating = played.finding
             break
     return _JobDone(job.kind, played_runs, coverage, violating)
 
 
-def _player(setup: ForeignSetup) -> Player:
+def player_for(setup: ForeignSetup, kind: type[AdapterServers] = AdapterServers) -> Player:
+    """The player of a campaign, on servers of this ``kind``."""
     return Player(
-        setup.adapter, setup.space, setup.profile, asks_for_leader=True, baseline=setup.baseline
+        setup.adapter,
+        setup.space,
+        setup.profile,
+        asks_for_leader=True,
+        baseline=setup.baseline,
+        kind=kind,
     )
 
 
 # --- what was found ------------------------------------------------------------------------------
 
 
-def confirmed_finding(
-    player: Player,
-    run: Sequence[RaftAction],
-    deadline: Deadline | None = None,
-    *,
-    is_known: bool = False,
-) -> Finding:
-    """Shorten ``run``, which violates something, and confirm it on a new process. For
-    ``is_known``, see `Player.play`.
-
-    When the deadline passes, or on an interrupt, the run stays as short as it is by then.
-    Shortening ends early enough to confirm it.
-
-    Raises:
-        AdapterFailed: if the violation does not occur again.
-        OutOfTime: if there is no time to confirm it.
-    """
-    deadline = deadline or Deadline()
-    began = deadline.left
-    with deadline.finishing(REPLAY_GRACE):
-        played = player.play(run, deadline.check, is_known=is_known)
-    cost = 0.0 if began is None or deadline.left is None else began - deadline.left
-    if (first := played.finding) is None:
-        raise AdapterFailed(
-            "the servers are not deterministic: a run violated something, but not when it was "
-            "played again"
-        )
-
-    def without(longer: _ViolatingRun, places: Collection[int]) -> _ViolatingRun | None:
-        rest = omitting(longer.run, places)
-        found = player.play_in(played.style, rest, partial(deadline.check, cost)).finding
-        return (
-            _ViolatingRun(rest, found, is_known)
-            if found is not None and found.labels == first.labels
-            else None
-        )
-
-    whole = _ViolatingRun(tuple(run), first, is_known)
-    shortest = shorten(
-        whole, without, by_halves, length=lambda each: len(each.run), deadline=deadline
-    )
-    finding = minimal_finding(player, shortest.finding, deadline, cost)
-    with deadline.finishing(REPLAY_GRACE):
-        player.confirm(finding.run, deadline.check)
-    return finding
-
-
 def _findings(
     setup: ForeignSetup,
-    plan: Plan,
     player: Player,
-    violating: _ViolatingRun,
+    violating: Finding,
     deadline: Deadline,
 ) -> tuple[Finding, ...]:
     """The finding, if there is time to confirm it; before it, an escalation, if one is found."""
     finding: Finding | None = None
     try:
-        finding = confirmed_finding(player, violating.run, deadline, is_known=violating.is_known)
+        finding = confirmed_finding(player, violating, deadline)
         if finding.violation.property not in RULES_BY_ID or not setup.escalates:
             return (finding,)
-        return (*_escalations(setup, plan, finding, deadline), finding)
+        harm = escalation(RULES_BY_ID[finding.label], finding.run, setup, deadline)
+        return (finding,) if harm is None else (harm, finding)
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)
         return () if finding is None else (finding,)
-
-
-def _escalations(
-    setup: ForeignSetup, plan: Plan, finding: Finding, deadline: Deadline
-) -> Iterator[Finding]:
-    """A run in which breaking the same rule violates a property, if a short search finds one."""
-    assert finding.breach is not None
-    deadline.check()
-    with Learner(setup.adapter, plan.workers, deadline=deadline) as learner:
-        hidden = learner.table.hidden
-        checker = foreign_checker(replace(setup.space, ignored=frozenset()), setup.profile, hidden)
-        properties, _ = judgeable(setup.space.chosen_properties, hidden)
-
-        def explore(system: ForeignSystem, max_states: int | None = None) -> ForeignExploration:
-            budget = Budget(max_states=max_states or FIRST_LOOK, deadline=deadline)
-            eager = setup.space.network == "replayable"
-            return explore_system(system, budget, Means(workers=plan.workers, eager=eager))
-
-        rule = finding.breach.rule
-        run = escalation(rule, learner, setup.space, properties, checker, explore, deadline)
-        if run is not None:
-            with deadline.finishing(REPLAY_GRACE):
-                learner.confirm(run, deadline.check)
-            yield Finding(run, first_rule_violation(run, checker))

@@ -1,27 +1,37 @@
-"""Playing runs of the core on the servers of one adapter process."""
+"""Playing runs on the servers of one adapter process."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field, replace
-from typing import NamedTuple
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import lru_cache, partial
+from itertools import filterfalse
+from typing import TypeAlias, cast
 
+from model_check.drive.baseline.signature import Baseline
+from model_check.drive.choosers.phases.kinds import SeededRun
+from model_check.drive.consequences.guides import Following, guide_for
+from model_check.drive.goals import RunEnded
+from model_check.drive.judge import PropertyJudge
+from model_check.drive.run import Run
 from model_check.kernel.actions import Occur
-from model_check.oracle.adapter.cluster import Adapter, Cluster
-from model_check.oracle.adapter.observed import ForeignReplay
+from model_check.kernel.counterexample import Replay
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.observed import ForeignMoment, ForeignReplay
 from model_check.oracle.adapter.schedule import ForeignAction
-from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.confirm import confirm
-from model_check.oracle.foreign.failures import waste_of
 from model_check.oracle.foreign.finding import Finding, finding_in
-from model_check.oracle.foreign.live_servers import LiveServers
-from model_check.oracle.foreign.reader import StepReader
-from model_check.oracle.foreign.servers import foreign_system
-from model_check.oracle.play.goals import Steering
-from model_check.oracle.play.live_run import LiveRun
-from model_check.oracle.play.translation import Translation
-from model_check.oracle.setup import foreign_checker, judgeable, with_features
+from model_check.oracle.foreign.memoized_monitor import MOST_STEPS
+from model_check.oracle.foreign.recheck import Rechecked, recheck
+from model_check.oracle.foreign.step import can_occur
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.play.plan import PlannedRun
+from model_check.oracle.play.recording import RecordingDriver
+from model_check.oracle.play.translation import Translation, may_wait
+from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
 from raft_ref import (
@@ -29,22 +39,20 @@ from raft_ref import (
     ClientRequest,
     Compact,
     InstallSnapshot,
-    Leader,
     ReadRequest,
 )
 from raft_ref.events import ExtensionEvent
 from raft_ref.features import events_of
 from raft_ref.messages import BasicMessage, ReadMessage
-from spec.monitor.profiles import Profile, ProfileError
-from spec.monitor.run import RuleViolation
+from spec.extensions.disk.evidence import from_durable_state
+from spec.milestones import RaftMilestone
+from spec.monitor.profiles import Profile
+from spec.monitor.run import MonitoredStep, RuleViolation
+from spec.properties import RaftStep
+from spec.rules import RULES_BY_ID
 
-
-class PlayStyle(NamedTuple):
-    """One of the ways in which a run is played; see `Player.play`."""
-
-    slow_disks: bool = False
-    is_literal: bool = False
-    is_steered: bool = False
+Script: TypeAlias = Callable[[RecordingDriver], None]
+"""Takes the moves of one run."""
 
 
 @dataclass(frozen=True)
@@ -57,7 +65,6 @@ class Played:
     """The first rule that was broken."""
     coverage: Coverage
     """How much of the run could be played, and what it reached."""
-    style: PlayStyle = field(default_factory=PlayStyle)
 
     @property
     def finding(self) -> Finding | None:
@@ -80,6 +87,7 @@ class Player:
         *,
         asks_for_leader: bool = False,
         baseline: Baseline = (),
+        kind: type[AdapterServers] = AdapterServers,
     ) -> None:
         """With ``asks_for_leader``, a client sends a command to each non-leader at the end of a
         run.
@@ -87,40 +95,29 @@ class Player:
         In runs of the core, clients send commands only to leaders, so redirections would never be
         observed.
         """
-        self._adapter = adapter
-        self._asks_for_leader = asks_for_leader
-        self._space = space
-        self._profile, self._baseline = profile, baseline
-        self._cluster: Cluster | None = None
-        self.waste = 0
-        """The time that failures have taken so far, in steps."""
-        self._start()
+        bounds = replace(space.bounds, servers=adapter.servers, voters=adapter.voters)
+        space = replace(space, bounds=bounds)
+        setup = ForeignSetup(adapter=adapter, space=space, profile=profile, baseline=baseline)
+        self._asks_for_leader, self._kind = asks_for_leader, kind
+        self._servers: AdapterServers | None = kind(setup)
+        self.reader = self._servers.reader
+        self.setup = setup.declaring(self.reader.init.features)
+        milestones = self._servers.checks.milestones
+        self.reached_by = lru_cache(MOST_STEPS)(partial(_reached_by, milestones))
+        """The milestones of a step. Played runs repeat most of their steps."""
+        self.initial_violation = self._rechecked(()).run.violation
 
-    def _start(self) -> None:
-        cluster = self._adapter.start()
-        self.reader = StepReader.of(self._adapter, cluster)
-        hidden = self.reader.hidden
-        features = frozenset(self.reader.init.features)
-        self._space = replace(self._space, bounds=with_features(self._space.bounds, features))
-        try:
-            checker = foreign_checker(self._space, self._profile, hidden)
-        except ProfileError:
-            cluster.close()
-            raise
-        self._cluster = cluster
-        self._checker = checker if self._space.rules else None
-        self._servers = LiveServers(cluster, self.reader)
-        judged, _ = judgeable(self._space.chosen_properties, hidden)
-        # A live step cannot be taken back. So leases expire before it: `LiveRun.expiries`.
-        bounds = replace(self._space.bounds, clocks="arbitrary")
-        self._system = foreign_system(self._servers, replace(self._space, bounds=bounds), judged)
-        self._first_term = max(state.current_term for state in self.reader.initial)
+    @property
+    def servers(self) -> AdapterServers:
+        """The servers; after `close`, those of a new process."""
+        self._servers = self._servers or self._kind(self.setup)
+        return self._servers
 
     def close(self) -> None:
         """End the process. A further run would start a new one."""
-        if self._cluster is not None:
-            self._cluster.close()
-            self._cluster = None
+        if self._servers is not None:
+            self._servers.close()
+            self._servers = None
 
     def confirm(self, run: ForeignReplay, before_each: Callable[[], None] = lambda: None) -> None:
         """End the process, and repeat a run that was played on a new one.
@@ -129,77 +126,108 @@ class Player:
             AdapterFailed: if a step has another outcome there.
         """
         self.close()
-        confirm(self._adapter, self.reader, run, before_each)
+        confirm(self.setup.adapter, self.reader, run, before_each)
 
-    def begin(self, before_each: Callable[[], None] = lambda: None) -> LiveRun:
-        """Reset the servers, and begin a run."""
-        if self._cluster is None:
-            self._start()
-        return LiveRun(self._system, self._servers, self._checker, before_each, self._baseline)
+    def drive(
+        self,
+        script: Script,
+        before_each: Callable[[], None] = lambda: None,
+        *,
+        passes_rules: bool = False,
+    ) -> Played:
+        """Reset the servers, and let ``script`` take moves up to a violation; if it
+        ``passes_rules``, up to that of a property."""
+        before_each()
+        run, violated = Run(self.servers).resume(), []
+        if not self.setup.space.rules:
+            run.judge = PropertyJudge(run.servers.checks, run.servers.initial)
+        run.violated = self.initial_violation.property if self.initial_violation else None
+
+        def goes_on(run: Run[ForeignMessage]) -> bool:
+            violated.append(run.violated)
+            return passes_rules and run.violated in RULES_BY_ID
+
+        driver = RecordingDriver(run, before_each, goes_on, self.reached_by)
+        with suppress(RunEnded):
+            script(driver)
+        coverage, moments = driver.coverage, tuple(driver.moments)
+        coverage.known |= run.judge.known.seen
+        if not violated:
+            replay = Replay(self.reader.initial, moments, self.initial_violation, None)
+            return Played(replay, None, coverage)
+        replay, breach, more = self._rechecked(moments)
+        assert replay.violation or breach or more.known, f"a replay does not violate {violated}"
+        coverage.add(more)
+        return Played(replay, breach, coverage)
+
+    def _rechecked(self, moments: Sequence[ForeignMoment]) -> Rechecked:
+        outcomes = (each.outcome for each in moments if each.outcome is not None)
+        actions = (each.action for each in moments)
+        return recheck(self.setup, self.reader, actions, lambda *_: next(outcomes))
 
     def play(
         self,
-        actions: Sequence[RaftAction],
+        run: PlannedRun,
         before_each: Callable[[], None] = lambda: None,
         *,
         is_known: bool = False,
     ) -> Played:
-        """Play a run of the core as closely as the implementation allows, up to a violation.
+        """Take the `scripts` of a run, up to a violation.
+
+        ``before_each`` is called before each action, and may raise an exception.
+        """
+        scripts = self.scripts(run, is_known=is_known)
+        played = self.drive(next(scripts), before_each)
+        coverage = played.coverage
+        while played.finding is None and (script := next(scripts, None)):
+            played = self.drive(script, before_each)
+            coverage.add(played.coverage)
+        return replace(played, coverage=coverage)
+
+    def scripts(self, run: PlannedRun, *, is_known: bool) -> Iterator[Script]:
+        """The ways to play a run; first, as closely as the implementation allows.
 
         Servers with asynchronous disks, or a thread that applies, play it twice: with fast ones,
         then with slow ones. Sticky servers also play a run of Figure 2 literally, in which they
-        must ignore some candidates.
-        A run that ``is_known`` to expose a bug is also steered to its goals (`goals`).
-        ``before_each`` is called before each action, and may raise an exception.
+        must ignore some candidates. A run that ``is_known`` to expose a bug is also followed by its
+        goals: after one no-op more, the same messages achieve something else.
         """
-        is_literal = any(map(_is_of_election_feature, actions))
-        may_lag = not self.reader.init.provided.isdisjoint({"disk", "apply_turn"})
-        styles = [PlayStyle(slow_disks=True, is_literal=is_literal)] if may_lag else []
-        if "contact_lost" in events_of(self._space.bounds.features) and not is_literal:
-            styles.append(PlayStyle(is_literal=True))
-        if is_known:
-            styles.append(PlayStyle(is_literal=is_literal, is_steered=True))
-        style = PlayStyle(is_literal=is_literal)
-        played = self.play_in(style, actions, before_each)
-        coverage = played.coverage
-        while styles and played.finding is None:
-            played = self.play_in(style := styles.pop(0), actions, before_each)
-            # This style takes the servers away from the run, so skipped deliveries are no fault.
-            more = played.coverage
-            coverage.add(Coverage(steps=more.steps, reached=more.reached, undecided=more.undecided))
-            coverage.known |= more.known
-        return replace(played, coverage=coverage, style=style)
+        others: list[Script] = []
+        if isinstance(run, SeededRun):
+            closely = partial(_choose, run)
+        else:
+            is_literal = any(map(_is_of_election_feature, run))
+            closely = partial(_translate, run, is_literal=is_literal)
+            if "contact_lost" in events_of(self.setup.features) and not is_literal:
+                others.append(partial(_translate, run, is_literal=True))
+            if is_known:
+                others.append(partial(_follow, run))
+        if not self.reader.init.provided.isdisjoint({"disk", "apply_turn"}):
+            others.insert(0, partial(_slowly, closely))
+        yield partial(self._completed, closely)
+        yield from (partial(self._varied, each) for each in others)
 
-    def play_in(
-        self, style: PlayStyle, actions: Iterable[RaftAction], before_each: Callable[[], None]
-    ) -> Played:
-        """As `play`, but in one style alone."""
-        slow_disks, is_literal, is_steered = style
-        run = self.begin(before_each)
-        translation = Translation(
-            run, self._first_term, slow_disks=slow_disks, is_literal=is_literal
-        )
-        steering = Steering(run, translation, self._space.bounds) if is_steered else translation
-        for action in actions:
-            run.coverage.actions += 1
-            if not all(run.take(each) for each in steering.actions_for(action)):
-                return self._result(run)
-        nodes = range(1, self._servers.count + 1)
-        due = (each for work in (run.writes, run.apply_turns) for n in nodes for each in work(n))
-        if all(map(run.take, due)) and self._asks_for_leader:
-            all(run.take(each) for each in self._requests_to_non_leaders(run))
-        return self._result(run)
+    def _varied(self, script: Script, driver: RecordingDriver) -> None:
+        """A variation takes the servers away from the run, so skipped deliveries are no fault."""
+        try:
+            self._completed(script, driver)
+        finally:
+            own = driver.coverage
+            driver.coverage = Coverage(
+                steps=own.steps, reached=own.reached, undecided=own.undecided
+            )
 
-    def _requests_to_non_leaders(self, run: LiveRun) -> Iterator[ForeignAction]:
-        """A client's command for each non-leader, if the adapter reports redirections."""
-        if "redirect" in self.reader.hidden or "role" in self.reader.hidden:
-            return
-        request = ClientRequest("v1")
-        if self._servers.unsupported(request) is not None:
-            return
-        for node in range(1, self._servers.count + 1):
-            if not isinstance(run.nodes[node - 1].role, Leader):
-                yield Occur(node, request)
+    def _completed(self, script: Script, driver: RecordingDriver) -> None:
+        """``script``, the work that is left, and a command for each non-leader."""
+        script(driver)
+        for node in driver.run.nodes:
+            driver.complete_writes(node)
+        for node in driver.run.nodes:
+            driver.apply_backlog(node)
+        if self._asks_for_leader and self.reader.hidden.isdisjoint({"redirect", "role"}):
+            for node in filterfalse(driver.leads, driver.run.nodes):
+                for move in driver.run.moves_for(node, ClientRequest("v1")):
+                    driver.take_alone(move)
 
     def take(
         self,
@@ -210,19 +238,51 @@ class Player:
     ) -> Played:
         """Take exactly these actions, as far as they are enabled, up to a violation. If it
         ``expires_leases``, also those that bounded clock drift demands."""
-        run = self.begin(before_each)
-        for action in actions:
-            if not all(map(run.take, (*(run.expiries(action) if expires_leases else ()), action))):
-                break
-        return self._result(run)
 
-    def _result(self, run: LiveRun) -> Played:
-        replay = run.so_far()
-        failed, self._servers.failed = self._servers.failed, None
-        if failed is not None and not failed.is_alive:
-            self.waste += waste_of(failed)
-            self.close()
-        return Played(replay, run.breach, run.coverage)
+        def script(driver: RecordingDriver) -> None:
+            for move in filter(None, map(driver.move_of, actions)):
+                if move.event is None:
+                    driver.take_alone(move)
+                elif can_occur(move.event, driver.state(move.node)):
+                    for each in driver.run.moves_for(move.node, move.event):
+                        if type(each.event) is type(move.event):
+                            driver.take_alone(move)
+                        elif expires_leases:
+                            driver.take_alone(each)
+
+        return self.drive(script, before_each)
+
+
+def _reached_by(milestones: Iterable[RaftMilestone], step: MonitoredStep) -> list[str]:
+    visible = cast(RaftStep, from_durable_state(step))
+    return [each.name for each in milestones if each.reached_by(visible)]
+
+
+def _slowly(script: Script, driver: RecordingDriver) -> None:
+    driver.writes_wait, driver.applies_wait = may_wait, True
+    script(driver)
+
+
+def _choose(run: SeededRun, driver: RecordingDriver) -> None:
+    chooser = run.chooser(driver.run)
+    for move in chooser.moves():
+        driver.coverage.actions += 1
+        driver.take(move)
+    driver.coverage.unsupported.update(filter(None, map(driver.unsupported, chooser.unsupported)))
+
+
+def _translate(actions: Iterable[RaftAction], driver: RecordingDriver, *, is_literal: bool) -> None:
+    translation = Translation(driver, is_literal=is_literal)
+    for action in actions:
+        driver.coverage.actions += 1
+        translation.take(action)
+
+
+def _follow(actions: Sequence[RaftAction], driver: RecordingDriver) -> None:
+    guide = guide_for(tuple(actions))
+    following = Following(driver, driver.others, is_literal=guide.is_literal)
+    for cue in guide.cues:
+        following.take(cue)
 
 
 def _is_of_election_feature(action: RaftAction) -> bool:

@@ -1,29 +1,77 @@
-"""Shortening the run that an implementation has taken.
-
-One action of the core, or one line of a schedule, may become several actions of an implementation.
-So a run may have needless actions although all that was played is needed.
-"""
+"""Shortening and confirming the run of a finding that a player has made."""
 
 from __future__ import annotations
 
-from collections.abc import Collection
-from functools import partial
+from collections.abc import Collection, Iterator
+from typing import cast
 
-from model_check.kernel.deadline import Deadline
+from model_check.drive.run import Run
+from model_check.drive.shorten import shortened
+from model_check.kernel.actions import Action
+from model_check.kernel.deadline import REPLAY_GRACE, Deadline
 from model_check.kernel.shortening import in_sweeps, omitting, shorten
+from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.player import Player
+from model_check.oracle.wire.messages import ForeignMessage
+from raft_ref.event_kinds import EnvironmentEvent
 
 
-def minimal_finding(
-    player: Player, finding: Finding, deadline: Deadline, spare: float = 0.0
+def confirmed_finding(player: Player, found: Finding, deadline: Deadline | None = None) -> Finding:
+    """Shorten the run that a player has ``found``, and confirm it on a new process.
+
+    When the deadline passes, or on an interrupt, the run stays as short as it is by then.
+    Shortening ends early enough to confirm it.
+
+    Raises:
+        AdapterFailed: if the violation does not occur again.
+        OutOfTime: if there is no time to confirm it.
+    """
+    deadline = deadline or Deadline()
+    began = deadline.left
+    with deadline.finishing(REPLAY_GRACE):
+        run = Run.of(player.servers, _in_time(found, deadline), only=found.violation.property)
+    cost = 0.0 if began is None or deadline.left is None else began - deadline.left
+    if run.violated != found.violation.property:
+        raise AdapterFailed(
+            "the servers are not deterministic: a run violated something, but not when it was "
+            "played again"
+        )
+    with deadline.sparing(3 * cost):
+        finding = _shortened(player, run, found, deadline)
+    with deadline.finishing(REPLAY_GRACE):
+        player.confirm(finding.run, deadline.check)
+    return finding
+
+
+def _in_time(
+    finding: Finding, deadline: Deadline
+) -> Iterator[Action[EnvironmentEvent, ForeignMessage]]:
+    for moment in finding.run.moments:
+        deadline.check()
+        yield cast("Action[EnvironmentEvent, ForeignMessage]", moment.action)
+
+
+def _shortened(
+    player: Player, run: Run[ForeignMessage], found: Finding, deadline: Deadline
 ) -> Finding:
-    """``finding`` with a run of which no single action can be left out; or as it is ``spare``
-    seconds before the deadline."""
+    moves = shortened(run, deadline).moves
+    if len(moves) == _length(found):
+        return found
+    with deadline.finishing(REPLAY_GRACE):
+        shortest = player.take((each.action for each in moves), deadline.check).finding
+    if shortest is not None and shortest.labels == found.labels:
+        return shortest
+    # That run has another cause, which may be a known one.
+    return minimal_finding(player, found, deadline)
+
+
+def minimal_finding(player: Player, finding: Finding, deadline: Deadline) -> Finding:
+    """``finding`` with a run of which no single action can be left out, all else being equal."""
 
     def without(longer: Finding, places: Collection[int]) -> Finding | None:
         rest = omitting((each.action for each in longer.run.moments), places)
-        found = player.take(rest, partial(deadline.check, spare), expires_leases=True).finding
+        found = player.take(rest, deadline.check, expires_leases=True).finding
         if found is None or found.labels != finding.labels or _length(found) > len(rest):
             return None
         return found

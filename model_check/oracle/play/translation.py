@@ -20,8 +20,8 @@ In a run of Figure 2, pre-votes count among these messages. And a server with a 
 the candidates of such a run, so its timers end that contact first. A run of a core that has these
 features itself is played *literally*, without either.
 
-A snapshot may take other steps than in the core, too; see `catch_up`. Before a server times out,
-the leases expire that depend on it.
+A snapshot may take other steps than in the core, too: a leader may need more refusals before it
+sends one, or send it in chunks. Before a server times out, the leases expire that depend on it.
 
 Runs of the core say nothing about asynchronous disks. A *fast* disk completes its writes after each
 action, so that the servers follow the core most closely. A *slow* one completes them only when a
@@ -31,14 +31,14 @@ thread that applies is as fast as the disk; a slow one takes its turns only at t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable
 from dataclasses import replace
-from functools import partial
+from operator import attrgetter
 
+from model_check.drive.stabilize import never
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.schedule import ForeignAction, local_event
-from model_check.oracle.play.catch_up import catch_up
-from model_check.oracle.play.live_run import LiveRun
+from model_check.oracle.adapter.observed import ObservedState
+from model_check.oracle.play.recording import RecordingDriver
 from model_check.oracle.play.similarity import Similarity, most_similar, shifted
 from model_check.oracle.play.terms import TermMap
 from model_check.oracle.wire.messages import (
@@ -53,206 +53,186 @@ from raft_ref import (
     AppendEntriesReply,
     ClientRequest,
     Compact,
-    ContactLost,
     ElectionTimeout,
-    Follower,
     HeartbeatTimeout,
     InstallSnapshot,
-    Leader,
-    LeaseExpired,
+    Log,
     Message,
     NodeId,
     PreVote,
-    QuorumCheck,
     ReadIndex,
     ReadIndexReply,
     ReadRequest,
     Receive,
     RequestVote,
-    Term,
 )
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.tracing import kind_name
+from spec.extensions.disk.evidence import holds_base
 
 MOST_UNKNOWN = 4
 """How many messages of unknown kinds are delivered at most to get the wanted one, times the number
 of servers: a request to every other server and its answer, twice."""
+MOST_TURNS = 16
+"""How often a leader's messages are delivered at most, since it may never send a snapshot."""
 MOST_REFUSALS = 8
 """How many refusals by a follower a leader is made to answer at most, until the follower
 acknowledges its entries."""
 
 
 class Translation:
-    """Translates the actions of a run of the core for one run on an implementation.
+    """Takes the actions of a run of the core in one run of an implementation."""
 
-    Each method yields actions that depend on the effects of those before, so each action must be
-    taken before the next one is asked for.
-    """
-
-    def __init__(
-        self, run: LiveRun, first_term: Term, *, slow_disks: bool = False, is_literal: bool = False
-    ) -> None:
-        """``first_term`` is the term in which the implementation starts; the core starts in 0."""
-        self._run = run
-        self._first_term = first_term
-        self._first_index = run.servers.initial(1).log.last_index
+    def __init__(self, driver: RecordingDriver, *, is_literal: bool = False) -> None:
+        self._driver = driver
+        self._first_term = max(each.current_term for each in driver.run.states)
+        self._first_index = driver.state(1).log.last_index
         self._terms = TermMap()
-        self._slow_disks = slow_disks
         self._is_literal = is_literal
 
-    def actions_for(self, action: RaftAction) -> Iterator[ForeignAction]:
-        """The actions that correspond to ``action``, each followed by the writes that are due."""
+    def take(self, action: RaftAction) -> None:
+        """Take the moves that correspond to ``action``."""
         if isinstance(action, Deliver):
             self._terms.note_delivery(action.message)
         if not isinstance(action, Occur):
             action = type(action)(self._terms.translated(action.message))
         if self._first_index and not isinstance(action, Occur):
             action = type(action)(shifted(action.message, self._first_index))
-        for each in self._events_for(action):
-            yield from self._run.expiries(each)
-            yield each
-            happened = local_event(each)
-            if happened is not None:
-                yield from self._run.writes(happened[0], partial(self._may_wait, happened[0]))
-                if not self._slow_disks:
-                    yield from self._run.apply_turns(happened[0])
+        self._take_renumbered(action)
 
-    def _may_wait(self, node: NodeId) -> bool:
-        """Whether the writes of a server can be left until one of its messages is wanted."""
-        waiting = self._run.nodes[node - 1].waiting
-        return self._slow_disks and all(each.kind in FIGURE_2_KINDS for each in waiting)
-
-    def _until_released(self, wanted: Message) -> Iterator[ForeignAction]:
+    def _until_released(self, wanted: Message) -> None:
         """Writes of the sender, until no better message than those in flight can wait for them."""
 
-        def has_left() -> bool:
+        def has_left(state: ObservedState) -> bool:
             found = self._most_similar(wanted)
-            waiting = self._run.nodes[wanted.source - 1].waiting
-            held = most_similar(wanted, waiting, self._first_term)
+            held = most_similar(wanted, state.waiting, self._first_term)
             if found is None or not _has_same_effect(found):
                 return False
-            return held is None or held[1] < found[1]
+            return may_wait(state) and (held is None or held[1] < found[1])
 
-        return self._run.writes(wanted.source, has_left)
+        self._driver.complete_writes(wanted.source, has_left)
 
-    def _events_for(self, action: RaftAction) -> Iterator[ForeignAction]:
+    def _take_renumbered(self, action: RaftAction) -> None:
         match action:
             case Occur(node, event):
                 assert not isinstance(event, Receive), "a message arrives by a delivery"
-                unsupported = self._run.servers.unsupported(event)
+                unsupported = self._driver.unsupported(event)
                 if unsupported is not None:
-                    self._run.coverage.unsupported[unsupported] += 1
+                    self._driver.coverage.unsupported[unsupported] += 1
                     return
-                yield from self._occurrences(node, event)
+                self._occurrences(node, event)
             case Deliver(InstallSnapshot() as snapshot):
-                self._run.coverage.deliveries += 1
-                start = len(self._run.moments)
-                yield from self._until_released(snapshot)
-                yield from catch_up(self._run, snapshot, self._first_term)
-                if len(self._run.moments) == start:
+                self._driver.coverage.deliveries += 1
+                start = self._driver.now
+                self._until_released(snapshot)
+                self._snapshot(snapshot)
+                if self._driver.now == start:
                     self._skip(snapshot)
             case Deliver(ReadIndex() | ReadIndexReply() as wanted) if self._has_own_kinds(wanted):
                 link = wanted.source, wanted.destination
-                yield from self._unknown_until(
-                    lambda: False,
+                self._unknown_until(
+                    never,
                     lambda each, _: (
                         (each.source, each.destination) == link and not understood(each)
                     ),
                 )
             case Deliver(message):
-                yield from self._deliveries(message)
+                self._deliveries(message)
             case Lose(message):
                 found = self._most_similar(message)
-                if found is not None:
-                    yield Lose(found[0])
-                else:
-                    self._run.coverage.left_out += 1
+                if found is None:
+                    self._driver.coverage.left_out += 1
+                elif loss := self._driver.move_of(Lose(found[0])):
+                    self._driver.take(loss)
 
-    def _occurrences(self, node: NodeId, event: EnvironmentEvent) -> Iterator[ForeignAction]:
+    def _occurrences(self, node: NodeId, event: EnvironmentEvent) -> None:
         """The event with the numbers of the implementation, and what must follow it."""
-        start, before = len(self._run.moments), self._run.nodes[node - 1]
-        match event:
-            case Compact(index):
-                yield from self._compaction(node, index)
-            case ReadRequest():
-                yield Occur(node, ReadRequest(before.reads.free_id()))
-                if not self._leads(node):
-                    yield from self._unknown_until(
-                        lambda: False, lambda each, sent: sent > start and not understood(each)
-                    )
-            case LeaseExpired(number):
-                yield Occur(node, LeaseExpired(min(number, before.reads.round)))
-            case _:
-                yield Occur(node, event)
+        start, before = self._driver.now, self._driver.state(node)
+        if isinstance(event, Compact):
+            event = Compact(event.index + self._first_index)
+        self._driver.occur(node, event)
+        if isinstance(event, ReadRequest) and not self._driver.leads(node):
+            self._unknown_until(never, lambda each, sent: sent > start and not understood(each))
         if isinstance(event, ElectionTimeout):
-            states = before, self._run.nodes[node - 1]
+            states = before, self._driver.state(node)
             self._terms.note_timeout(node, *(it.current_term - self._first_term for it in states))
-            yield from self._until_votes_requested(node, start)
-        if isinstance(event, ClientRequest) and not self._leads(node):
-            yield from self._unknown_until(lambda: False, lambda _, sent: sent == start + 1)
+            self._until_votes_requested(node, start)
+        if isinstance(event, ClientRequest) and not self._driver.leads(node):
+            self._unknown_until(never, lambda _, sent: sent == start + 1)
 
     def _has_own_kinds(self, wanted: Message) -> bool:
         """Whether the implementation has sent nothing of this kind, but may have kinds for it."""
-        sent = self._run.coverage.sent
+        sent = self._driver.coverage.sent
         return kind_name(type(wanted)) not in sent and not sent.keys() <= MESSAGE_TYPES.keys()
 
-    def _compaction(self, node: NodeId, index: int) -> Iterator[ForeignAction]:
-        """A compaction up to the core's ``index``, counted from the initial log."""
-        log = self._run.nodes[node - 1].log
-        index = min(index + self._first_index, log.last_index)
-        yield Occur(node, Compact(index))
+    def _snapshot(self, wanted: InstallSnapshot) -> None:
+        """Messages between the two servers, until the follower has the snapshot. The last answer
+        stays in flight: the run of the core decides whether it arrives."""
+        driver, leader, follower = self._driver, wanted.source, wanted.destination
+        found, log = self._most_similar(wanted), driver.state(leader).log
+        snapshot = understood(found[0]) if found else None
+        # All chunks of that snapshot; if there is none, the messages that may be one.
+        requests = [it for it in dict.fromkeys(driver.sent_since(0)) if understood(it) == snapshot]
+        if isinstance(snapshot, InstallSnapshot):
+            log = Log((), snapshot.last_included_index, snapshot.last_included_term)
+        for _ in range(MOST_TURNS):
+            start = driver.now
+            self._on_link(requests, leader, follower)
+            term, receiver = driver.state(leader).current_term, driver.state(follower)
+            leads = driver.leads(leader) and term == wanted.term + self._first_term
+            if not leads or receiver.current_term > term or holds_base(receiver.log, log):
+                return
+            driver.complete_writes(follower)
+            self._on_link([*driver.sent_since(start)], follower, leader)
+            if not any(each.destination == follower for each in driver.sent_since(start)):
+                driver.occur(leader, HeartbeatTimeout())
+            driver.complete_writes(leader)
+            requests = [*driver.sent_since(start)]
+
+    def _on_link(self, messages: Iterable[ForeignMessage], *link: NodeId) -> None:
+        for sending in map(self._driver.sending_of, messages):
+            if sending is not None and sending.link == link:
+                self._driver.deliver(sending)
 
     def _skip(self, wanted: Message) -> None:
-        coverage = self._run.coverage
+        coverage = self._driver.coverage
         coverage.left_out += 1
         coverage.deliveries_left_out += 1
-        was_sent = most_similar(wanted, self._run.sent, self._first_term) is not None
+        was_sent = most_similar(wanted, self._driver.sent_since(0), self._first_term) is not None
         coverage.deliveries_gone += was_sent
 
-    def _deliveries(self, wanted: Message) -> Iterator[ForeignAction]:
+    def _deliveries(self, wanted: Message) -> None:
         """The delivery of the most similar message, after what may cause its sender to send it."""
-        self._run.coverage.deliveries += 1
-        yield from self._until_released(wanted)
+        self._driver.coverage.deliveries += 1
+        self._until_released(wanted)
         found = self._most_similar(wanted)
         if not _has_same_effect(found):
             if isinstance(wanted, AppendEntries):
-                yield Occur(wanted.source, HeartbeatTimeout())
-                yield from self._until_released(wanted)
+                self._driver.occur(wanted.source, HeartbeatTimeout())
+                self._until_released(wanted)
             ends = {wanted.source, wanted.destination}
-            yield from self._unknown_until(
+            self._unknown_until(
                 lambda: _has_same_effect(self._most_similar(wanted)),
                 lambda message, _: {message.source, message.destination} == ends,
             )
             if isinstance(wanted, AppendEntriesReply) and wanted.match_index:
-                yield from self._until_acknowledged(wanted)
+                self._until_acknowledged(wanted)
             found = self._most_similar(wanted)
         if found is not None:
-            yield from self._delivery(found[0])
+            self._delivery(found[0])
         else:
             self._skip(wanted)
 
-    def _delivery(self, message: ForeignMessage) -> Iterator[ForeignAction]:
-        yield from self._run.before_delivery(message)
-        request = understood(message)
-        if isinstance(request, RequestVote | PreVote) and not self._is_literal:
-            yield from self._end_contact(request.destination, request.term)
-        yield Deliver(message)
+    def _delivery(self, message: ForeignMessage) -> None:
+        driver, request, node = self._driver, understood(message), message.destination
+        is_ballot = isinstance(request, RequestVote | PreVote) and (
+            driver.state(node).current_term < request.term
+        )
+        if is_ballot and not self._is_literal:
+            driver.end_contact(node)
+        self._on_link([message], message.source, node)
 
-    def _end_contact(self, node: NodeId, term: Term) -> Iterator[ForeignAction]:
-        """The timers after which a server listens to a candidate for ``term``, if it has them."""
-        state, supported = self._run.nodes[node - 1], self._run.servers.supported
-        if state.current_term >= term:
-            return
-        if isinstance(state.role, Follower):
-            yield from (Occur(node, each) for each in supported([ContactLost()]))
-        for check in supported([QuorumCheck()] * 2):  # the first may still find a quorum
-            if self._leads(node):
-                yield Occur(node, check)
-
-    def _leads(self, node: NodeId) -> bool:
-        return isinstance(self._run.nodes[node - 1].role, Leader)
-
-    def _until_acknowledged(self, wanted: AppendEntriesReply) -> Iterator[ForeignAction]:
+    def _until_acknowledged(self, wanted: AppendEntriesReply) -> None:
         """The delivery of refusals and of the leader's next attempts, until entries are
         acknowledged.
 
@@ -267,21 +247,20 @@ class Translation:
                 or _has_same_effect(self._most_similar(wanted))
             ):
                 return
-            yield from self._run.before_delivery(found[0])
-            start = len(self._run.moments)
-            yield Deliver(found[0])
-            yield from self._run.writes(wanted.destination)
+            start = self._driver.now
+            self._delivery(found[0])
+            self._driver.complete_writes(wanted.destination)
             requests = [
                 each
-                for each in self._run.sent_since(start)
+                for each in self._driver.sent_since(start)
                 if (each.kind, each.destination) == ("AppendEntries", wanted.source)
             ]
-            if not requests or requests[-1] not in self._run.in_flight(wanted.destination):
+            if not requests or not self._driver.sending_of(requests[-1]):
                 return
-            yield from self._delivery(requests[-1])
-            yield from self._until_released(wanted)
+            self._delivery(requests[-1])
+            self._until_released(wanted)
 
-    def _until_votes_requested(self, candidate: NodeId, start: int) -> Iterator[ForeignAction]:
+    def _until_votes_requested(self, candidate: NodeId, start: int) -> None:
         """The delivery of messages that an election timeout caused, until the server asks for
         votes.
 
@@ -291,10 +270,10 @@ class Translation:
         def has_requested() -> bool:
             return any(
                 message.kind == "RequestVote" and message.source == candidate
-                for message in self._run.sent_since(start)
+                for message in self._driver.sent_since(start)
             )
 
-        return self._unknown_until(
+        self._unknown_until(
             has_requested,
             lambda message, sent: (
                 sent > start and candidate in (message.source, message.destination)
@@ -303,34 +282,37 @@ class Translation:
 
     def _unknown_until(
         self, is_done: Callable[[], bool], is_wanted: Callable[[ForeignMessage, int], bool]
-    ) -> Iterator[ForeignAction]:
+    ) -> None:
         """The delivery of messages of unknown kinds that ``is_wanted`` selects, until ``is_done``.
 
         The oldest comes first, and each is delivered at most once. ``is_wanted`` also gets the
         number of actions before the message was sent. Servers may answer each other for ever, so
         the number of deliveries is limited.
         """
-        unknown = self._run.unknown
-        for _ in range(MOST_UNKNOWN * self._run.servers.count):
-            if not unknown or is_done():
-                return
-            message = next(
-                (
-                    each
-                    for each, sent in unknown.items()
-                    if is_wanted(each, sent)
-                    and each in self._run.in_flight(each.source)
-                    and not (self._is_literal and understood(each))
-                ),
-                None,
+        driver = self._driver
+        for _ in range(MOST_UNKNOWN * len(driver.run.nodes)):
+            wanted = (
+                each
+                for each, sent in driver.unknown.items()
+                if is_wanted(each, sent)
+                and driver.sending_of(each)
+                and not (self._is_literal and understood(each))
             )
-            if message is None:
+            if (message := next(wanted, None)) is None or is_done():
                 return
-            yield from self._delivery(message)
-            unknown.pop(message, None)
+            self._delivery(message)
 
     def _most_similar(self, wanted: Message) -> tuple[ForeignMessage, Similarity] | None:
-        return most_similar(wanted, self._run.in_flight(wanted.source), self._first_term)
+        run, link = self._driver.run, (wanted.source, wanted.destination)
+        in_flight = [each.message for each in (*run.delivered, *run.pending) if each.link == link]
+        if run.network != "fifo":  # a tie must not depend on what was delivered before
+            in_flight.sort(key=attrgetter("fields", "payload"))
+        return most_similar(wanted, in_flight, self._first_term)
+
+
+def may_wait(state: ObservedState) -> bool:
+    """Whether the writes of a server can be left until one of its messages is wanted."""
+    return all(each.kind in FIGURE_2_KINDS for each in state.waiting)
 
 
 def _has_same_effect(found: tuple[ForeignMessage, Similarity] | None) -> bool:

@@ -3,5 +3,5 @@
 A line describes a message instead of containing it, so one schedule fits many implementations. In
 reading order: `steps` has the lines as types, `parser` reads them, `mailbox` finds the message that
 a line describes, `interpreter` plays a schedule, and `writer` turns a run into one.
-`episodes` makes random ones.
+`healing` adds the moves of a healing phase.
 """

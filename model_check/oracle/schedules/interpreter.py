@@ -11,17 +11,19 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
-from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.adapter.schedule import ForeignAction
+from model_check.drive.goals import RunEnded
+from model_check.drive.run import RunMove
+from model_check.drive.stall import Stall
+from model_check.kernel.actions import Deliver, Lose
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.step import can_occur
-from model_check.oracle.guided.replay import foreign_healing
-from model_check.oracle.play.live_run import LiveRun
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.recording import RecordingDriver
 from model_check.oracle.play.translation import MOST_UNKNOWN
+from model_check.oracle.schedules.healing import foreign_healing
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
     APPLIES,
@@ -37,14 +39,12 @@ from model_check.oracle.schedules.steps import (
     TextSchedule,
 )
 from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.stall import Stall
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from raft_ref import (
     ApplyTurn,
     ChangeRequest,
     ElectionTimeout,
     HeartbeatTimeout,
-    Leader,
     ReadRequest,
 )
 from raft_ref.disk import WriteCompleted
@@ -72,7 +72,7 @@ class PlayedSchedule:
 
 
 class _EndOfRun(Exception):
-    def __init__(self, verdict: ScheduleVerdict, reason: str = "") -> None:
+    def __init__(self, verdict: ScheduleVerdict, reason: str) -> None:
         super().__init__(verdict, reason)
         self.verdict, self.reason = verdict, reason
 
@@ -102,63 +102,77 @@ def play_on(
     schedule: TextSchedule,
     before_each: Callable[[], None] = lambda: None,
 ) -> PlayedSchedule:
-    """As `play_once`, on a running process, which must not be used again after a failed step.
+    """As `play_once`, on a running process.
 
     ``before_each`` is called before each action, and may raise an exception.
     """
-    verdict: ScheduleVerdict = "played"
-    number, reason, skipped = None, "", []
     setup = setup.declaring(player.reader.init.features)
-    live = player.begin(before_each)
-    interpreter = _Interpreter(live, schedule, player.reader, setup)
-    for line in schedule.lines:
-        if interpreter.is_foreign(line.step):
-            skipped.append(line.number)
-            continue
-        try:
-            for _ in range(line.times):
-                interpreter.play(line.step)
-        except _EndOfRun as end:
-            verdict, number = end.verdict, line.number
-            reason = end.reason and f"line {number}, {line.text}: {end.reason}"
-            break
-    run = live.so_far()
-    run = replace(run, violation=run.violation or interpreter.stall)
-    replay = ReplayResult.of(setup, player.reader, run, live.breach, live.coverage.undecided)
+    it = _Interpreter(schedule, player.reader, setup)
+    played = player.drive(it.play_all, before_each, passes_rules=True)
+    run, verdict = replace(played.run, violation=played.run.violation or it.stall), it.verdict
+    replay = ReplayResult.of(setup, player.reader, run, played.breach, played.coverage.undecided)
     for finding in replay.findings:
         verdict = "failed-step" if finding.is_failure else "violates"
     return PlayedSchedule(
         replay=replay,
-        coverage=live.coverage,
+        coverage=played.coverage,
         verdict=verdict,
-        line=number,
-        reason=reason,
-        skipped=tuple(skipped),
+        line=it.line,
+        reason=it.reason,
+        skipped=tuple(it.skipped),
     )
 
 
 class _Interpreter:
-    """Takes the steps of one run, and raises `_EndOfRun` where it cannot go on."""
+    """Takes the steps of one run, and notes how it has ended; see `PlayedSchedule`."""
 
-    def __init__(
-        self, run: LiveRun, schedule: TextSchedule, reader: StepReader, setup: ForeignSetup
-    ) -> None:
-        self._setup = setup
-        self.stall: Stall | None = None
-        self._run, self._manual, self._features = run, schedule.manual, reader.init.features
-        self._mailbox = Mailbox(schedule.network)
+    _driver: RecordingDriver
+
+    def __init__(self, schedule: TextSchedule, reader: StepReader, setup: ForeignSetup) -> None:
+        self._setup, self._lines, self._manual = setup, schedule.lines, schedule.manual
+        self._features = reader.init.features
         self._hidden = reader.hidden | ({"read", "members"} - reader.init.provided)
+        self._box, self._recorded = Mailbox(schedule.network), 0
+        self.verdict: ScheduleVerdict = "played"
+        self.line: int | None = None
+        self.reason, self.skipped = "", list[int]()
+        self.stall: Stall | None = None
 
-    def is_foreign(self, step: ScheduleStep) -> bool:
+    @property
+    def _mailbox(self) -> Mailbox:
+        """The messages after all moves so far."""
+        for each in self._driver.moments[self._recorded :]:
+            self._box.record(each.action, each.outcome.messages if each.outcome else ())
+        self._recorded = self._driver.now
+        return self._box
+
+    def play_all(self, driver: RecordingDriver) -> None:
+        self._driver, driver.applies_wait = driver, APPLIES in self._manual
+        driver.writes_wait = lambda _: WRITES in self._manual
+        for number, text, step, times in self._lines:
+            self.line = number
+            if self._is_foreign(step):
+                self.skipped.append(number)
+                continue
+            try:
+                for _ in range(times):
+                    self._play(step)
+            except _EndOfRun as end:
+                self.verdict = end.verdict
+                self.reason = f"line {number}, {text}: {end.reason}"
+                return
+        self.line = None
+
+    def _is_foreign(self, step: ScheduleStep) -> bool:
         """Whether a step is about something that only another implementation has."""
         if isinstance(step, MessageStep):
-            return step.kind in self._manual and step.kind not in self._run.coverage.sent
+            return step.kind in self._manual and step.kind not in self._driver.coverage.sent
         if isinstance(step, EventStep) and isinstance(step.event, ApplyTurn):
-            return self._run.servers.unsupported(step.event) is not None
+            return self._driver.unsupported(step.event) is not None
         is_write = isinstance(step, EventStep) and isinstance(step.event, WriteCompleted)
         return is_write and "disk" in self._hidden
 
-    def play(self, step: ScheduleStep) -> None:
+    def _play(self, step: ScheduleStep) -> None:
         match step:
             case EventStep():
                 self._cause(step)
@@ -173,50 +187,49 @@ class _Interpreter:
                 field, observe = OBSERVATIONS[test.name]
                 if field in self._hidden:
                     raise _EndOfRun("inconclusive", f"{field} cannot be observed")
-                found = observe(self._run.nodes[node - 1])
+                found = observe(self._driver.state(node))
                 if not test.accepts(found):
                     raise _EndOfRun("unexpected", f"S{node} has {test.name} {json.dumps(found)}")
 
     def _cause(self, step: EventStep) -> None:
-        run, node, start = self._run, step.node, len(self._run.moments)
-        if name := run.servers.unsupported(step.event):
+        driver, node, start = self._driver, step.node, self._driver.now
+        if name := driver.unsupported(step.event):
             raise _EndOfRun("inconclusive", f"the adapter does not support {name}")
-        if isinstance(step.event, WriteCompleted) and not run.nodes[node - 1].outstanding_writes:
+        if isinstance(step.event, WriteCompleted) and not driver.state(node).outstanding_writes:
             raise _EndOfRun("inconclusive", f"S{node} has no outstanding write")
-        event = step.event_at(run.nodes[node - 1], self._features)
-        if run.reuses_id(node, event):
-            raise _EndOfRun("inconclusive", "it adds a removed server, and ids must be unique")
-        if not can_occur(event, run.nodes[node - 1]):
+        event = step.event_at(driver.state(node), self._features)
+        if not can_occur(event, driver.state(node)):
             if isinstance(event, ReadRequest):
                 raise _EndOfRun("inconclusive", f"read {event.id} is still pending at S{node}")
             if isinstance(event, ChangeRequest):
                 raise _EndOfRun("inconclusive", "asynchronous disks need at least 2 voters")
             return  # no such entry to compact, lease or backlog: the event has no effect
-        for expiry in () if LEASES in self._manual else run.expiries(Occur(node, event)):
-            self._take(expiry)
-        self._take(Occur(node, event))
+        if isinstance(event, ChangeRequest) and not any(driver.run.moves_for(node, event)):
+            raise _EndOfRun("inconclusive", "it adds a removed server, and ids must be unique")
+        for move in () if LEASES in self._manual else driver.run.moves_for(node, event):
+            if type(move.event) is not type(event):  # a lease that must expire first
+                driver.take(move)
+        driver.take(RunMove(node, event))
         if isinstance(step.event, ElectionTimeout):
             self._deliver_other_kinds(
-                lambda each: node in link_of(each) and each in run.sent_since(start),
-                lambda: any(each.kind == "RequestVote" for each in run.sent_since(start)),
+                lambda each: node in link_of(each) and each in driver.sent_since(start),
+                lambda: any(each.kind == "RequestVote" for each in driver.sent_since(start)),
             )
 
     def _messages(self, step: MessageStep) -> list[ForeignMessage]:
         """The messages of a step, after what may make their sender send them."""
-        mailbox, link = self._mailbox, (step.source, step.destination)
+        link = step.source, step.destination
         if step.position is None:
-            return mailbox.selected(step)
-        if step.verb == "deliver" and not mailbox.selected(step):
-            beats = self._run.servers.unsupported(HeartbeatTimeout()) is None
-            leads = isinstance(self._run.nodes[step.source - 1].role, Leader)
-            if step.kind == "AppendEntries" and leads and beats:
-                self._take(Occur(step.source, HeartbeatTimeout()))
+            return self._mailbox.selected(step)
+        if step.verb == "deliver" and not self._mailbox.selected(step):
+            if step.kind == "AppendEntries" and self._driver.leads(step.source):
+                self._driver.occur(step.source, HeartbeatTimeout())
             self._deliver_other_kinds(
-                lambda each: {*link_of(each)} == {*link}, lambda: bool(mailbox.selected(step))
+                lambda each: {*link_of(each)} == {*link}, lambda: bool(self._mailbox.selected(step))
             )
-        if found := mailbox.selected(step):
+        if found := self._mailbox.selected(step):
             return found
-        others = [each for each in mailbox.pending if link_of(each) == link]
+        others = [each for each in self._mailbox.pending if link_of(each) == link]
         newest = "; ".join(map(describe_message, others[-3:])) or "none"
         raise _EndOfRun("inconclusive", f"no such message; the newest on that link: {newest}")
 
@@ -226,7 +239,7 @@ class _Interpreter:
         def is_automatic(each: ForeignMessage) -> bool:
             return each.kind not in FIGURE_2_KINDS | self._manual and is_wanted(each)
 
-        for message in self._oldest(is_automatic, MOST_UNKNOWN * self._run.servers.count):
+        for message in self._oldest(is_automatic, MOST_UNKNOWN * len(self._driver.run.nodes)):
             if is_done():
                 return
             self._carry(message)
@@ -242,15 +255,16 @@ class _Interpreter:
 
     def _heal(self, down: frozenset[int]) -> None:
         """Another process finds the actions of the phase; here they are checked like any other."""
-        before = [each.action for each in self._run.moments]
+        before = [each.action for each in self._driver.moments]
         healing = foreign_healing(self._setup, before, down)
         for move in healing.run.moves[len(before) :]:
-            self._take_alone(move.action)
+            if own := self._driver.move_of(move.action):
+                self._driver.take_alone(own)
         if healing.undecided is not None:
             raise _EndOfRun("inconclusive", healing.undecided)
         if healing.stall is not None:
             self.stall = healing.stall
-            raise _EndOfRun("violates")
+            raise RunEnded
         for message in () if self._mailbox.is_fifo else [*self._mailbox.pending]:
             self._mailbox.record(Lose(message))
 
@@ -265,27 +279,12 @@ class _Interpreter:
             yield message
 
     def _carry(self, message: ForeignMessage, *, is_lost: bool = False) -> None:
-        if message not in self._run.in_flight(message.source):
+        driver = self._driver
+        if (sending := driver.sending_of(message)) is None:
             raise _EndOfRun("inconclusive", "this network delivers a message only once")
-        for action in self._run.before_delivery(message):
-            self._take(action)
-        if is_lost and not self._mailbox.is_fifo:  # the others lose by never delivering
+        while head := driver.run.links.ahead_of(sending):
+            driver.take(RunMove(message.destination, None, head, self._setup.space.loss))
+        if move := driver.move_of(Lose(message) if is_lost else Deliver(message)):
+            driver.take(move)
+        else:  # the network loses it by never delivering it
             self._mailbox.record(Lose(message))
-        else:
-            self._take(Lose(message) if is_lost else Deliver(message))
-
-    def _take(self, action: ForeignAction) -> None:
-        self._take_alone(action)
-        node = self._run.moments[-1].node
-        if node is not None and WRITES not in self._manual:
-            for write in self._run.writes(node):
-                self._take_alone(write)
-        if node is not None and APPLIES not in self._manual:
-            for turn in self._run.apply_turns(node):
-                self._take_alone(turn)
-
-    def _take_alone(self, action: ForeignAction) -> None:
-        start = len(self._run.moments)
-        if not self._run.take(action) and self._run.so_far().violation is not None:
-            raise _EndOfRun("violates")
-        self._mailbox.record(action, self._run.sent_since(start))

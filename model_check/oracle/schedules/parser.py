@@ -6,10 +6,11 @@ import json
 import re
 from functools import partial
 
-from model_check.oracle.adapter.configurations import is_requestable
+from model_check.drive.configurations import is_requestable
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
     APPLIES,
+    BURST_END,
     EVENT_WORDS,
     GROUPS,
     OBSERVATIONS,
@@ -27,6 +28,7 @@ from model_check.oracle.schedules.steps import (
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, MESSAGE_FIELDS
 from model_check.oracle.wire.parts import MOST
 from model_check.oracle.wire.spelling import word_among
+from model_check.raft.age import ClusterAge
 from raft_ref import ChangeRequest, Members
 from raft_ref.event_kinds import (
     EventKind,
@@ -45,6 +47,7 @@ _CHANGE = re.compile(r"(towards )?voters ([\d ]+)(?:outgoing ([\d ]+))?(?:learne
 _SETTINGS = {
     "servers": "3",
     "voters": "3",
+    "age": "term TERM [index INDEX]",
     "network": "replayable|once|fifo [CAPACITY] [lossless]",
     "option": "NAME=VALUE",
     "core": "NAME=VALUE",
@@ -130,9 +133,28 @@ def _add(schedule: TextSchedule, number: int, text: str, words: list[str]) -> No
         raise ValueError(f"{words[0]} needs the line 'manual {setting}' before the first step")
     if words[0] == "lose" and not schedule.network.loss:
         raise ValueError("a lossless network loses nothing")
+    if words[0] in ("request", "read") and words[3:4] == ["to"]:
+        room = MAX_TIMES - len(schedule.lines)
+        steps = (_step([*words[:2], each], schedule.servers) for each in _burst(words, room))
+        schedule.lines += (ScheduleLine(number, text, each, 1) for each in steps)
+        return
     is_repeated = re.fullmatch(r"x\d+", words[-1]) and words[-2] != "="
     times = _number(words.pop()[1:], "a repetition", MAX_TIMES) if is_repeated else 1
     schedule.lines.append(ScheduleLine(number, text, _step(words, schedule.servers), times))
+
+
+def _burst(words: list[str], room: int) -> list[str]:
+    """The commands or the reads of a line such as ``request 1 v3 to v67``."""
+    ends = [re.fullmatch(BURST_END, each) for each in words[2::2]]
+    first, last = ends[0], ends[-1]
+    if len(words) != 5 or not first or not last or first[1] != last[1]:
+        raise ValueError("write a burst as: request 1 v3 to v67, or read 1 1 to 64")
+    numbers = range(int(first[2]), int(last[2]) + 1)
+    if not numbers:
+        raise ValueError(f"a burst counts up: write {last[0]} to {first[0]}")
+    if len(numbers) > room:
+        raise ValueError(f"with this burst it has over {MAX_TIMES:,} steps; make it smaller")
+    return [f"{first[1]}{each}" for each in numbers]
 
 
 def _set(schedule: TextSchedule, words: list[str]) -> None:
@@ -141,6 +163,8 @@ def _set(schedule: TextSchedule, words: list[str]) -> None:
             schedule.servers = _number(count, "servers", MAX_RUN_SERVERS)
         case ["voters", count]:
             schedule.voters = _number(count, "voters", MAX_RUN_SERVERS)
+        case ["age", *_]:
+            schedule.age = _age(words)
         case ["network", "replayable" | "once" as name]:
             schedule.network = NetworkPart(name=name)
         case ["network", "fifo", *rest] if rest[1:] in ([], ["lossless"]):
@@ -157,6 +181,18 @@ def _set(schedule: TextSchedule, words: list[str]) -> None:
             schedule.manual.update(map(_text, names))
             if not schedule.manual.isdisjoint(FIGURE_2_KINDS):
                 raise ValueError("messages of Figure 2 are always manual: leave them out")
+        case _:
+            raise _wrong_form(words)
+
+
+def _age(words: list[str]) -> ClusterAge:
+    match words:
+        case [_, "term", term] | [_, "term", term, "index", "0"]:
+            return ClusterAge(term=_number(term, "a term", MOST))
+        case [_, "term", term, "index", index] | [_, "index", index, "term", term]:
+            return ClusterAge(
+                term=_number(term, "a term", MOST), index=_number(index, "an index", MOST)
+            )
         case _:
             raise _wrong_form(words)
 

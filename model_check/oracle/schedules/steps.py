@@ -8,11 +8,12 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
-from model_check.oracle.adapter.configurations import change_towards
+from model_check.drive.configurations import change_towards
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.oracle.wire.spelling import kind_spelt
+from model_check.raft.age import ClusterAge
 from raft_ref import (
     ChangeRequest,
     Compact,
@@ -39,6 +40,8 @@ WRITES = "writes"
 """In the setting ``manual``: writes are completed only where the schedule says so."""
 APPLIES = "applies"
 """In the setting ``manual``: a thread that applies takes a turn only where the schedule says so."""
+BURST_END = r"([A-Za-z_]{0,20})([1-9][0-9]{0,17})"
+"""The first or the last command of a burst, or read: a prefix and a number."""
 GROUPS = ("voters", "outgoing", "learners")
 """The fields of `Members`, as the words of ``change`` and ``expect``."""
 
@@ -189,3 +192,4 @@ class TextSchedule:
     finding: str = field(default="", compare=False)
     """The comment in the first line, which names the finding of a saved run."""
     lines: list[ScheduleLine] = field(default_factory=list)
+    age: ClusterAge | None = None

@@ -13,12 +13,16 @@ from dataclasses import replace
 from itertools import groupby
 from typing import cast
 
+from model_check.drive.bursts import bursts_in, counted_texts
+from model_check.drive.configurations import voters_at_start
+from model_check.drive.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import Arrival, ForeignReplay, ObservedState
 from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
     APPLIES,
+    BURST_END,
     CRASH,
     GROUPS,
     LEASES,
@@ -27,9 +31,9 @@ from model_check.oracle.schedules.steps import (
     MessageStep,
     fields_of,
 )
-from model_check.oracle.setup import ForeignSetup, voters_at_start
-from model_check.oracle.stall import Stall
+from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
+from model_check.raft.age import age_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
 from raft_ref import (
@@ -50,7 +54,8 @@ from spec.extensions.disk.evidence import disk_of
 
 def schedule_text(setup: ForeignSetup, run: ForeignReplay) -> str:
     """A run of an implementation as a schedule."""
-    options = (f"option {_word(name)}={_word(value)}" for name, value in setup.adapter.options)
+    adapter = setup.widened(run.initial[0].has_wide_limits).adapter
+    options = (f"option {_word(name)}={_word(value)}" for name, value in adapter.options)
     return _text(setup.space, options, run)
 
 
@@ -62,11 +67,13 @@ def core_schedule_text(setup: Setup, run: RaftReplay) -> str:
 
 
 def cluster_settings(space: Setup) -> tuple[str, ...]:
-    """The lines for the servers, the voters and the network."""
+    """The lines for the servers, the voters, the age and the network."""
     of_fifo = f"fifo {space.max_in_flight}{'' if space.loss else ' lossless'}"
     network = of_fifo if space.network == "fifo" else space.network
     voters = [f"voters {space.bounds.voters}"] if space.bounds.voters else []
-    return f"servers {space.bounds.servers}", *voters, f"network {network}"
+    age = space.age
+    old = [f"age term {age.term}" + (f" index {age.index}" if age.index else "")] if age else []
+    return f"servers {space.bounds.servers}", *voters, *old, f"network {network}"
 
 
 def members_words(members: Members) -> str:
@@ -83,8 +90,9 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
     if any(isinstance(each, ObservedState) and each.backlog for each in states):
         manual.add(APPLIES)
     manual |= {LEASES} if space.bounds.clocks == "arbitrary" else set()
-    for action, sent in _actions(run):
-        steps.append(_line(action, mailbox))
+    in_bursts = {at for each in bursts_in(it.action for it in run.moments) for at in each.places}
+    for place, (action, sent) in enumerate(_actions(run)):
+        steps.append(_line(action, mailbox, is_in_burst=place in in_bursts))
         mailbox.record(action, sent)
         manual |= {each.kind for each in sent if each.kind not in FIGURE_2_KINDS}
     if isinstance(stall := run.violation, Stall):
@@ -92,7 +100,9 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         steps[stall.begins :] = [" ".join(["heal", *down])]
     # The rungs of a ladder differ in their servers.
     space = replace(
-        space, bounds=Bounds(servers=len(run.initial), voters=voters_at_start(run.initial))
+        space,
+        bounds=Bounds(servers=len(run.initial), voters=voters_at_start(run.initial)),
+        age=space.age or age_of(run.initial),
     )
     lines = [*cluster_settings(space), *settings]
     if run.violation is not None:  # escaped: it may be anything that a failing server printed
@@ -100,9 +110,24 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         lines.insert(0, f"# {finding[1:-1]}")
     if manual:
         lines.append(f"manual {' '.join(map(_word, sorted(manual)))}")
-    counted = ((line, len([*equal])) for line, equal in groupby(steps))
+    counted = ((line, len([*equal])) for line, equal in groupby(_with_bursts(steps)))
     lines += ["", *(line if times == 1 else f"{line} x{times}" for line, times in counted)]
     return "\n".join(lines) + "\n"
+
+
+def _with_bursts(steps: list[str]) -> Iterator[str]:
+    """``steps`` with one line for many requests or reads that count up."""
+
+    def asked(line: str) -> str | None:
+        found = re.fullmatch(rf"((?:request|read) \d+) {BURST_END}", line)
+        return found[1] if found else None
+
+    for start, lines in groupby(steps, asked):
+        if start is None:
+            yield from lines
+            continue
+        for first, last, times in counted_texts([*lines]):
+            yield from [first] * times if first == last else [f"{first} to {last.split()[-1]}"]
 
 
 def _actions(
@@ -142,24 +167,24 @@ def event_words(node: NodeId, event: EnvironmentEvent) -> str:
             return f"{start} {_word(str(argument))}"
 
 
-def _line(action: ForeignAction, mailbox: Mailbox) -> str:
+def _line(action: ForeignAction, mailbox: Mailbox, *, is_in_burst: bool) -> str:
     if isinstance(action, Occur):
         assert not isinstance(action.event, Arrival)
         return event_words(action.node, action.event)
-    step = _describing(action, mailbox)
+    step = _describing(action, mailbox, is_in_burst=is_in_burst)
     words = [step.verb, _position(step.position or 0), _word(action.message.kind)]
     return " ".join([*words, f"{step.source} -> {step.destination}", *map(str, step.tests)])
 
 
 def _describing(
-    action: Deliver[ForeignMessage] | Lose[ForeignMessage], mailbox: Mailbox
+    action: Deliver[ForeignMessage] | Lose[ForeignMessage], mailbox: Mailbox, *, is_in_burst: bool
 ) -> MessageStep:
     """A step that selects the message of ``action``."""
     message, fields = action.message, fields_of(action.message)
     effect = [name for name in ("term", "vote_granted", "success") if name in fields]
     tests = (FieldTest(name, "=", fields[name]) for name in effect)
     has_entries = FieldTest("entries", ">", 0)
-    is_pending = message in mailbox.pending
+    is_pending = mailbox.is_pending(message)
     step = MessageStep(
         "lose" if isinstance(action, Lose) else "deliver" if is_pending else "redeliver",
         0 if mailbox.is_fifo else -1,
@@ -167,6 +192,8 @@ def _describing(
         *link_of(message),
         (*tests, *([has_entries] if has_entries.accepts(fields.get("entries")) else [])),
     )
+    if is_in_burst and mailbox.selected(oldest := replace(step, position=0)) == [message]:
+        return oldest  # the same line then serves for all messages that arrive in order
     while (found := mailbox.selected(step)) != [message]:
         other = fields_of(found[0])
         name = next((each for each in fields if fields[each] != other.get(each)), None)

@@ -6,17 +6,17 @@ a reset, then the other servers, then the way to a state. So the first that fail
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
 from typing import Literal, TypeAlias
 
+from model_check.drive.configurations import last_members
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
-from model_check.oracle.adapter.configurations import last_members
-from model_check.oracle.adapter.declarations import EVENT_TYPES
+from model_check.oracle.adapter.declarations import EVENT_TYPES, REPEAT
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import AdapterReply, InitOk
@@ -24,6 +24,7 @@ from model_check.oracle.describe import describe_event
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep
+from model_check.oracle.self_test.old_cluster import try_old_start
 from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, step_in
 from model_check.oracle.wire.messages import understood
 from raft_ref import (
@@ -53,6 +54,7 @@ _NOT_DETERMINISTIC = (
 )
 _NOT_RESET = "a reset leaves something behind: reset the disk and global variables, too"
 _NOT_ISOLATED = "a server depends on the others in the process: let them share no variable or file"
+_NOT_REPEATED = "repeat leads to another state than its events do one by one"
 _UNSTABLE = "the same events lead to another fingerprint: leave out addresses, times and statistics"
 _INCOMPLETE = "two different states have the same fingerprint: add what distinguishes them"
 
@@ -120,7 +122,7 @@ def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
         result = replace(result, shortfalls=failed or tuple(_shortfalls(result)))
         with closing(adapter.start()) as cluster:
             repeater = _Repeater(cluster, reader.initial, check_time)
-            for name in repeater.checks(StepReader.of(adapter, cluster).initial, runs):
+            for name in repeater.checks(adapter, runs):
                 result = replace(result, passed=(*result.passed, name))
             return replace(result, warnings=tuple(_endless_fingerprints(cluster, result.steps)))
     except AdapterFailed as failure:
@@ -221,9 +223,10 @@ class _Repeater:
         """The first difference of fingerprints alone, which only the last check reports."""
 
     def checks(
-        self, initial: Sequence[ObservedState], runs: Sequence[Sequence[RecordedStep]]
+        self, adapter: Adapter, runs: Sequence[Sequence[RecordedStep]]
     ) -> Iterator[AdapterCheck]:
-        """The checks as they are passed. ``initial`` are the states of the new process."""
+        """The checks as they are passed."""
+        initial = StepReader.of(adapter, self._cluster).initial
         for node, state in enumerate(initial, start=1):
             pair = self._initial[node], ForeignStep(state)
             self._compare(*pair, f"{_NOT_DETERMINISTIC}. At init", self._cluster.init)
@@ -232,6 +235,7 @@ class _Repeater:
             for node in self._initial:
                 self._cluster.perform(node, [], from_start=True)
         yield "determinism"
+        try_old_start(adapter, self._cluster, [*chain(*runs)])
         for run in runs:
             for node in self._initial:
                 self._reset(node)
@@ -241,6 +245,9 @@ class _Repeater:
             for node in self._initial:
                 self._reset(node)
                 self._repeat([step for step in run if step.node == node], _NOT_ISOLATED)
+        if REPEAT in self._cluster.init.provided:
+            for run in runs:
+                self._repeat_at_once({step.node: step for step in run}.values())
         yield "isolation"
         self._exchange_histories([*chain(*runs)])
         yield "fingerprint"
@@ -255,6 +262,12 @@ class _Repeater:
             (reply,) = self._cluster.perform(step.node, step.history[-1:], from_start=False)
             now = step_in(reply, step.node, self._cluster)
             self._compare(step.result, now, f"{fault}. {_when(step)}", reply)
+
+    def _repeat_at_once(self, last_steps: Iterable[RecordedStep]) -> None:
+        for step in last_steps:
+            reply = self._cluster.catch_up([step.node], {step.node: step.history})[step.node]
+            now = ForeignStep(step_in(reply, step.node, self._cluster).state)
+            self._compare(ForeignStep(step.result.state), now, _NOT_REPEATED, reply)
 
     def _compare(
         self, then: ForeignStep, now: ForeignStep, fault: str, reply: AdapterReply

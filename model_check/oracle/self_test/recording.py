@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from random import Random
 from typing import NamedTuple
 
+from model_check.drive.configurations import change_towards, last_members
 from model_check.oracle.adapter.cluster import Cluster
-from model_check.oracle.adapter.configurations import change_towards, last_members
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,

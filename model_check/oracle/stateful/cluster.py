@@ -1,26 +1,43 @@
-"""The cluster of one example: a guided run whose moves hypothesis chooses."""
+"""The cluster of one example: a run whose moves hypothesis chooses.
+
+Single random moves rarely complete an election or a replication. The episodes do. Unlike
+`model_check.drive.goals`, they look only at roles and at the addresses of messages, so they also
+suit an adapter that shows little.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple, cast
 
-from model_check.oracle.adapter.configurations import change_towards, last_members
+from model_check.drive.configurations import change_towards, last_members
+from model_check.drive.run import NEW_COMMAND, Run, RunMove, Sending
+from model_check.drive.servers import Servers
+from model_check.drive.stabilize import Stabilized, deliveries, never, take_moves
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import AnyReplay
-from model_check.oracle.guided.run import Run, RunMove, Sending
-from model_check.oracle.guided.servers import Servers
 from model_check.oracle.stateful.failure import add_evidence, failure_of
-from model_check.raft.strategies.cluster import CheckedCluster, NumberedMessage
-from raft_ref import ChangeRequest, Leader, Members, NodeId, NodeState
-from raft_ref.disk import ServerEvent
+from raft_ref import (
+    ChangeRequest,
+    ContactLost,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    Leader,
+    Members,
+    NodeId,
+    NodeState,
+)
+from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits, rules_behind
 from spec.monitor.profiles import Profile, profile_named
 from spec.properties import RaftStep
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
+
+MOST_HOPS, MOST_MOVES = 24, 10_000
+"""An exchange ends after so many, even if the servers still answer each other."""
 
 
 class Source(NamedTuple):
@@ -35,43 +52,18 @@ class Source(NamedTuple):
     """A run is not accused as long as these clear it."""
 
 
-class _NumberedRun:
-    """A run whose sendings have numbers, which mean the same if it is taken again."""
+class CheckedCluster:
+    """The servers that ``source`` gives. Call `close` at the end.
 
-    def __init__(self, servers: Servers[Any]) -> None:
-        self.run: Run[Any] = Run(servers)
-        self.sendings: list[Sending[Any]] = []
-        self.envelopes: dict[Sending[Any], NumberedMessage] = {}
-        self.steps: list[RaftStep] = []
-
-    def take(self, move: RunMove[Any]) -> None:
-        if (step := self.run.take(move)) is not None:
-            self.steps.append(cast(RaftStep, step))
-        pending, last = self.run.pending, len(self.run.moves) - 1
-        first = len(pending)
-        while first and pending[first - 1].origin == last:
-            first -= 1
-        for sending in pending[first:]:
-            self.envelopes[sending] = NumberedMessage(len(self.sendings), *sending.link)
-            self.sendings.append(sending)
-
-    def follow(self, other: _NumberedRun) -> None:
-        """Take the moves of ``other``, up to a violation."""
-        for move in other.run.moves:
-            if self.run.violated is None:
-                own = move.sending and self.sendings[other.envelopes[move.sending].number]
-                self.take(move._replace(sending=own))
-
-
-class RunCluster(CheckedCluster):
-    """A `CheckedCluster` of the servers that ``source`` gives. Call `close` at the end."""
+    A move that violates a property or a rule raises `AssertionError`.
+    """
 
     def __init__(self, source: Source) -> None:
         self._source = source
         self._choice = FallbackChoice(profile_named(source.profile), source.fallbacks)
         self._started = [source.servers(source.profile)]
-        self._now = _NumberedRun(self._started[0])
-        run = self._now.run
+        self._steps: list[RaftStep] = []
+        self.run = run = Run(self._started[0])
         self.servers, self.events = run.nodes, run.servers.events
         self.keeps_order = run.network == "fifo"
         self.unobserved = run.servers.checks.checker.unobserved
@@ -79,82 +71,167 @@ class RunCluster(CheckedCluster):
 
     @property
     def states(self) -> Sequence[NodeState]:
-        return tuple(self._now.run.states)
+        """The state of server ``i`` is at ``i - 1``."""
+        return tuple(self.run.states)
 
     @property
-    def sent(self) -> int:
-        return len(self._now.sendings)
+    def now(self) -> int:
+        """The place of the next move."""
+        return len(self.run.moves)
 
     def may_lead(self, server: NodeId) -> bool:
-        role = self._now.run.states[server - 1].role
-        return isinstance(role, Leader) or "role" in self.unobserved
+        """Whether it believes that it leads, or its role cannot be observed."""
+        return isinstance(self.run.states[server - 1].role, Leader) or "role" in self.unobserved
 
-    def under_way(self) -> list[NumberedMessage]:
-        return [self._now.envelopes[each] for each in self._now.run.deliverable()]
-
-    def repeatable(self) -> list[NumberedMessage]:
-        return [self._now.envelopes[each] for each in self._now.run.delivered]
+    def leaders(self) -> list[NodeId]:
+        """All servers that may lead, deposed or not."""
+        return [*filter(self.may_lead, self.servers)]
 
     def reached(self) -> list[str]:
-        milestones, steps = self._now.run.servers.checks.milestones, self._now.steps
-        return [each.name for each in milestones if any(map(each.reached_by, steps))]
+        """The names of the milestones that the run has reached."""
+        milestones = self.run.servers.checks.milestones
+        return [each.name for each in milestones if any(map(each.reached_by, self._steps))]
 
-    def occur(self, server: NodeId, event: ServerEvent) -> bool:
-        taken, is_possible = self._now, False
-        for move in taken.run.moves_for(server, cast(EnvironmentEvent, event)):
+    def close(self) -> None:
+        """End the servers."""
+        while self._started:
+            self._started.pop().close()
+
+    # --- single moves --------------------------------------------------------------------------
+
+    def occur(self, server: NodeId, event: EnvironmentEvent) -> None:
+        """Cause the event, or the nearest one that is possible, if any."""
+        for move in self.run.moves_for(server, event):
             self._take(move)
-            is_possible = True
-            if self._now is not taken and type(move.event) is not type(event):
-                return self.occur(server, event)  # a fallback has taken over among the timers
-        return is_possible
 
     def change(self, server: NodeId, goal: Members, *, at_once: bool) -> None:
+        """Ask a server for the next change on the way to ``goal``, or for ``goal`` itself."""
         log = self.states[server - 1].log
         if at_once or not last_members(log).voters:
             self.occur(server, ChangeRequest(goal))
         else:
             self.occur(server, change_towards(goal, log, self._features))
 
-    def deliver(self, envelope: NumberedMessage) -> None:
-        self._take(RunMove(envelope.destination, None, self._now.sendings[envelope.number]))
+    def deliver(self, sending: Sending[Any]) -> None:
+        """Deliver a message, perhaps again."""
+        self._take(RunMove(sending.link[1], None, sending))
 
-    def lose(self, envelope: NumberedMessage) -> None:
-        sending = self._now.sendings[envelope.number]
-        self._take(RunMove(envelope.destination, None, sending, is_loss=True))
+    def lose(self, sending: Sending[Any]) -> None:
+        """Lose the first message of a link that keeps the order."""
+        self._take(RunMove(sending.link[1], None, sending, is_loss=True))
 
-    def close(self) -> None:
-        while self._started:
-            self._started.pop().close()
+    # --- episodes ------------------------------------------------------------------------------
+
+    def exchange(
+        self,
+        absent: Collection[NodeId],
+        *,
+        since: int = 0,
+        hops: int | None = None,
+        until: Callable[[], bool] = never,
+    ) -> Stabilized:
+        """Deliver the messages between all but the ``absent`` servers, and then their answers, for
+        so many ``hops``. Those sent before ``since`` stay under way, unless links keep the order.
+        """
+        present = [each for each in self.servers if each not in absent]
+        moves = self._hops(present, 0 if self.keeps_order else since, hops or MOST_HOPS)
+        return take_moves(self.run, moves, limit=MOST_MOVES, until=until, take=self._take)
+
+    def _hops(self, among: Sequence[NodeId], since: int, count: int) -> Iterator[RunMove[Any]]:
+        """Disks finish before each hop. Apply threads lag: they have a rule of their own."""
+        for _ in range(count):
+            for server in among:
+                while write := next(self.run.moves_for(server, WriteCompleted()), None):
+                    yield write
+            start = self.now
+            yield from deliveries(self.run, among, partial(_is_sent_in, range(since, start)))
+            if self.now == start:
+                return
+
+    def elect(self, candidate: NodeId, absent: Collection[NodeId]) -> None:
+        """The servers that are not ``absent`` lose contact with their leader, and ``candidate``
+        times out. Its first messages as leader stay under way."""
+        absent = {*absent} - {candidate}
+        for server in self.servers:
+            if server not in absent and server != candidate:
+                self.occur(server, ContactLost())
+        since, has_led = self.now, self.may_lead(candidate)
+        self.occur(candidate, ElectionTimeout())
+        self.exchange(absent, since=since, until=lambda: self.may_lead(candidate) and not has_led)
+
+    def replicate(
+        self, leader: NodeId, requests: int, absent: Collection[NodeId], hops: int | None = None
+    ) -> None:
+        """``leader`` gets some requests, and sends a round of heartbeats."""
+        for _ in range(requests):
+            self.request(leader)
+        since = self.now
+        self.occur(leader, HeartbeatTimeout())
+        if not any(
+            each.origin >= since for each in self.run.pending[-1:]
+        ):  # it relies on what it has sent before
+            since = 0
+        self.exchange({*absent} - {leader}, since=since, hops=hops)
+
+    def settle(self) -> None:
+        """Without faults: the server with the most up-to-date log stands for election if none leads
+        in the latest term, and the leader commits an entry of its term."""
+        states = dict(zip(self.servers, self.states, strict=True))
+        term = max(each.current_term for each in states.values())
+        latest = [each for each in self.leaders() if states[each].current_term == term]
+        logs = {
+            server: (each.log.last_term, each.log.last_index) for server, each in states.items()
+        }
+        leader = max(latest or self.servers, key=logs.__getitem__)
+        if not latest:
+            self.elect(leader, ())
+        state = self.states[leader - 1]
+        self.replicate(leader, int(state.log.last_term < state.current_term), ())
+
+    def request(self, server: NodeId) -> None:
+        """A client sends a command that is new in the run."""
+        self.occur(server, NEW_COMMAND)
+
+    # --- checking ------------------------------------------------------------------------------
 
     def _take(self, move: RunMove[Any]) -> None:
+        run = self.run
         try:
-            self._now.take(move)
-            if self._now.run.violated is not None and not self._falls_back():
-                raise AssertionError(failure_of(self._now.run, self._source.repeated))
+            if (step := run.take(move)) is not None:
+                self._steps.append(cast(RaftStep, step))
+            if run.violated is None:
+                return
+            again = self._with_fallbacks(run)
+            if again.violated is not None:
+                raise AssertionError(failure_of(again, self._source.repeated))
         except AdapterFailed as failed:
             add_evidence(failed)
             raise
+        # An episode may be under way, so the run keeps its identity and its messages.
+        run.servers, run.judge, run.violated = again.servers, again.judge, None
+        run.states[:] = again.states
 
-    def _falls_back(self) -> bool:
-        """Go on with fallbacks that the whole run obeys, if there are any."""
-        while (name := self._now.run.violated) is not None:
-            profile, tried = self._choice.profile, {self._choice.profile: self._now}
-            self._choice.clears(Accusation(name, partial(self._is_cleared, self._now, tried)))
+    def _with_fallbacks(self, run: Run[Any]) -> Run[Any]:
+        """``run`` with fallbacks that it obeys; without any, the run to report."""
+        while (name := run.violated) is not None:
+            profile, tried = self._choice.profile, {self._choice.profile: run}
+            self._choice.clears(Accusation(name, partial(self._is_cleared, name, tried)))
             if self._choice.profile == profile:
                 # Shortening must not turn the fault into a harmless one.
-                wider = (each for each in [*tried.values()][1:] if each.run.violated == name)
-                self._now = next(wider, self._now)
-                return False
-            self._now = tried[self._choice.profile]
-        return True
+                return next((it for it in [*tried.values()][1:] if it.violated == name), run)
+            run = tried[self._choice.profile]
+        return run
 
-    def _is_cleared(
-        self, failed: _NumberedRun, tried: dict[Profile, _NumberedRun], profile: Profile
-    ) -> bool:
+    def _is_cleared(self, name: str, tried: dict[Profile, Run[Any]], profile: Profile) -> bool:
         if not fits(profile, self._features, self.unobserved):
             return False
         if profile not in tried:
-            self._started.append(self._source.servers(profile.name))
-            tried[profile] = _NumberedRun(self._started[-1])
-            tried[profile].follow(failed)
-        return tried[profile].run.violated not in rules_behind(failed.run.violated or "", profile)
+            self._started.append(servers := self._source.servers(profile.name))
+            tried[profile] = Run.of(servers, (each.action for each in self.run.moves), only=None)
+        again = tried[profile]
+        is_repeated = again.violated is not None or len(again.moves) == self.now
+        return is_repeated and again.violated not in rules_behind(name, profile)
+
+
+def _is_sent_in(moves: range, sending: Sending[Any]) -> bool:
+    return sending.origin in moves

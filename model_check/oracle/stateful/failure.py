@@ -8,11 +8,11 @@ from typing import Any
 from hypothesis import currently_in_test_context
 from hypothesis.control import current_build_context
 
+from model_check.drive.run import Run
+from model_check.drive.shorten import shortened
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import AnyMoment, AnyReplay, describe_action
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.shortening import shortened
 from model_check.oracle.state_changes import changes
 from spec.rules import RULES_BY_ID
 

@@ -1,4 +1,4 @@
-"""A step function or an adapter as a `model_check.raft.strategies.cluster.Implementation`."""
+"""A step function or an adapter as a `model_check.oracle.stateful.rules.Implementation`."""
 
 from __future__ import annotations
 
@@ -11,27 +11,27 @@ from dataclasses import dataclass, fields, replace
 from functools import cached_property
 from typing import Any
 
+from model_check.drive.core import CoreServers, Swarm
+from model_check.drive.run import Run
+from model_check.drive.servers import Servers
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import AnyReplay
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
-from model_check.oracle.guided.core import CoreServers, Swarm
-from model_check.oracle.guided.run import Run
-from model_check.oracle.guided.servers import Servers
 from model_check.oracle.setup import ForeignSetup, unjudged
-from model_check.oracle.stateful.cluster import RunCluster, Source
+from model_check.oracle.stateful.cluster import CheckedCluster, Source
 from model_check.oracle.stateful.failure import add_evidence
+from model_check.oracle.stateful.rules import RaftMachine
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
-from model_check.raft.strategies.machines import RaftMachine
 from model_check.raft.system import RaftNode, StepFunction
 from raft_ref import Config, Event, Message, NodeState, Transition
 from raft_ref.features import EXCLUSIVE, MEMBERSHIP
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import profile_named
-from spec.properties import FIGURE_3, PROPERTY_NAMES, properties_of
+from spec.properties import FIGURE_3, PROPERTY_NAMES, RUN_PROPERTIES, properties_of
 from spec.rules import RULES_BY_ID, rules_of
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
@@ -60,7 +60,9 @@ class _Implementation(ABC):
         """The state machine that tests it."""
         return type(RaftMachine.__name__, (RaftMachine,), {"implementation": self})
 
-    def start(self, servers: int, spare: int, batch: int, features: Collection[str]) -> RunCluster:
+    def start(
+        self, servers: int, spare: int, batch: int, features: Collection[str]
+    ) -> CheckedCluster:
         """A new cluster. Before the first one, a test that could find nothing is refused."""
         voters = max(servers - spare, min(servers, 2))  # one voter alone may commit in memory
         shape = Bounds(servers=servers, voters=voters, max_entries=batch)
@@ -73,13 +75,13 @@ class _Implementation(ABC):
             add_evidence(failed)
             raise
 
-    def _cluster(self, shape: Bounds, features: Collection[str]) -> RunCluster:
+    def _cluster(self, shape: Bounds, features: Collection[str]) -> CheckedCluster:
         def servers(profile: str) -> Servers[Any]:
             setup = replace(self.setup, bounds=shape, profile=profile)
             return self._servers(setup, frozenset(features))
 
         fallbacks = fallbacks_for(None if self.is_tolerant else profile_named(self.setup.profile))
-        return RunCluster(Source(servers, self._repeated, self.setup.profile, fallbacks))
+        return CheckedCluster(Source(servers, self._repeated, self.setup.profile, fallbacks))
 
     def _try_out(self) -> None:
         """Servers that do nothing violate nothing. So see that they commit without faults."""
@@ -102,13 +104,14 @@ class _Implementation(ABC):
             )
 
     @abstractmethod
-    def _check_observed(self, cluster: RunCluster) -> None:
+    def _check_observed(self, cluster: CheckedCluster) -> None:
         """Tell the user about properties and rules that cannot be checked."""
 
 
 def _require_some(setup: Setup, features: frozenset[str], lacking: Collection[str] = ()) -> None:
     """Refuse a choice of properties and rules of which none can be checked."""
     names = {each.name for each in properties_of(features)} | {it.id for it in rules_of(features)}
+    names.update(each.name for each in RUN_PROPERTIES)
     if not names - setup.ignored - {*lacking}:
         raise ValueError(
             "nothing is left to assert: only and ignore leave no property or rule that applies "
@@ -182,7 +185,7 @@ class OfStep(_Implementation):
             )
         return repeated
 
-    def _check_observed(self, cluster: RunCluster) -> None:
+    def _check_observed(self, cluster: CheckedCluster) -> None:
         """Everything of a step function is observed."""
 
 
@@ -214,7 +217,7 @@ class OfAdapter(_Implementation):
     def _repeated(self, run: Run[Any]) -> AnyReplay:
         return confirmed(self._foreign(run.servers.setup), run).run
 
-    def _check_observed(self, cluster: RunCluster) -> None:
+    def _check_observed(self, cluster: CheckedCluster) -> None:
         hidden = cluster.unobserved
         if "disk" not in hidden and self.sizes[0] == 1:
             raise ValueError("servers: with an asynchronous disk, give at least 2")

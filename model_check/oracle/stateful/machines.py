@@ -19,7 +19,7 @@ from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
 if TYPE_CHECKING:
-    from model_check.raft.strategies.machines import RaftMachine
+    from model_check.oracle.stateful.rules import RaftMachine
 
 SIZES = (3, 4, 5)
 MOST_SERVERS = 9

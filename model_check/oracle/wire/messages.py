@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from functools import lru_cache
 
 import msgspec
 from msgspec import Struct
 
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import decode_strictly
+from model_check.oracle.wire.entries import entry_in
 from model_check.oracle.wire.parts import Format, value_of
 from model_check.oracle.wire.values import (
     ConfigurationPart,
@@ -65,8 +65,15 @@ MESSAGE_FIELDS: Mapping[str, type[Struct]] = {
 implementation sends hints."""
 
 
+class _WithMeaning:
+    """Room for the result of `understood`, which is no field, and lives as long as its message."""
+
+    __slots__ = ("meaning",)
+    meaning: Message | None
+
+
 @dataclass(frozen=True, slots=True, eq=False)
-class ForeignMessage:
+class ForeignMessage(_WithMeaning):
     """A message between foreign servers."""
 
     source: NodeId
@@ -100,10 +107,9 @@ def _with_sorted_keys(text: str) -> bytes | str:
         return text
 
 
-_MESSAGES: BoundedCache[tuple[NodeId, str], tuple[MessagePart, ForeignMessage]] = BoundedCache(
-    most=1 << 22
-)
-"""By destination and payload."""
+_MESSAGES: BoundedCache[bytes, ForeignMessage] = BoundedCache(most=1 << 23)
+"""By their JSON."""
+_encoded = msgspec.json.Encoder().encode
 
 
 def message_in(part: MessagePart) -> ForeignMessage:
@@ -112,30 +118,31 @@ def message_in(part: MessagePart) -> ForeignMessage:
     Raises:
         AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.
     """
-    key = part.destination, part.payload
-    known = _MESSAGES.get(key)
-    if known is not None and known[0] == part:
-        return known[1]
+    key = _encoded(part)
+    if (known := _MESSAGES.get(key)) is not None:
+        return known
     # Normalised, so that equal fields are equal texts, however the adapter writes its JSON.
-    text = msgspec.json.format(msgspec.json.encode(part.fields), indent=-1).decode()
+    text = msgspec.json.format(_encoded(part.fields), indent=-1).decode()
     message = ForeignMessage(part.source, part.destination, part.kind, text, part.payload)
     if understood(message) is None:
         relayed_read(message)
-    # A `Raw` would keep its whole line alive.
-    kept = msgspec.structs.replace(part, fields={k: v.copy() for k, v in part.fields.items()})
-    _MESSAGES.add(key, (kept, message), size=500 + len(text) + len(part.payload))
+    _MESSAGES.add(key, message, size=500 + 2 * len(key))
     return message
 
 
-@lru_cache(maxsize=1 << 16)
 def understood(message: ForeignMessage) -> Message | None:
     """``message`` as a message of the core; None if its kind is unknown.
 
     Raises:
         AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.
     """
-    fields = message.fields.encode()
-    return decoded_message(message.source, message.destination, message.kind, fields)
+    try:
+        return message.meaning
+    except AttributeError:
+        fields = message.fields.encode()
+    meaning = decoded_message(message.source, message.destination, message.kind, fields)
+    object.__setattr__(message, "meaning", meaning)
+    return meaning
 
 
 def relayed_read(message: ForeignMessage) -> ReadIndex | None:
@@ -156,7 +163,10 @@ def decoded_message(source: NodeId, destination: NodeId, kind: str, text: bytes)
     if message_type is None:
         return None
     fields = decode_strictly(text, _FIELD_DECODERS[kind])
-    found: Message = value_of(message_type, fields, source=source, destination=destination)
+    known: dict[str, object] = {"source": source, "destination": destination}
+    if entries := getattr(fields, "entries", None):
+        known["entries"] = tuple(map(entry_in, entries))
+    found: Message = value_of(message_type, fields, **known)
     return found
 
 

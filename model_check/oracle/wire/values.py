@@ -5,9 +5,10 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Annotated
 
-from msgspec import Meta, Struct, UnsetType
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.oracle.wire.parts import MOST
+from model_check.raft.age import ClusterAge
 from raft_ref import Members
 
 Natural = Annotated[int, Meta(ge=0, le=MOST)]
@@ -15,7 +16,7 @@ Natural = Annotated[int, Meta(ge=0, le=MOST)]
 NodeNumber = Annotated[int, Meta(ge=1, le=MOST)]
 
 
-class ProtocolPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class ProtocolPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, gc=False):
     """A part of a reply, or of a message."""
 
 
@@ -33,6 +34,18 @@ class EntryPart(ProtocolPart, frozen=True, kw_only=True):
     term: Natural
     command: str | None
     members: ConfigurationPart | None = None
+
+
+class AgePart(ProtocolPart, frozen=True, kw_only=True):
+    """The snapshot and the term in which an old cluster begins. Index 0 means no snapshot."""
+
+    index: Natural
+    term: Annotated[int, Meta(ge=1, le=MOST)]
+
+
+def age_part(age: ClusterAge | None) -> AgePart | UnsetType:
+    """``age`` as a field that may be missing."""
+    return UNSET if age is None else AgePart(index=age.index, term=age.term)
 
 
 def configuration_part(members: Members) -> ConfigurationPart:

@@ -22,6 +22,7 @@ from model_check.present.json.report import (
     exploration_report,
     part_from,
 )
+from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import bounds_in_file
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.json_actions import ReportError, decode_action, encode_action
@@ -103,6 +104,8 @@ class CheckReport(ExplorationReport, frozen=True, kw_only=True):
     """Properties and rules that were left out, since a ladder was looking for others."""
     any_events: bool = False
     """Whether the run may have events that no exploration within the bounds has."""
+    age: ClusterAge | None = None
+    """If the run begins in an old cluster, its term and the index of its snapshot."""
     vacuous: Names
     """Properties that nothing within the bounds could have violated, each with the milestones that
     were not reached."""
@@ -224,6 +227,7 @@ def _setup_of(found: CheckReport) -> Setup:
             profile=found.profile,
             ignored=frozenset(found.ignored),
             any_events=found.any_events,
+            age=found.age,
             **{name: value for name, value in of_fifo.items() if value is not UNSET},
         )
     except ValueError as error:

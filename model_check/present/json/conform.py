@@ -8,6 +8,7 @@ from typing import Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
+from model_check.drive.baseline.signature import Baseline
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import (
     ScheduledAction,
@@ -15,7 +16,6 @@ from model_check.oracle.adapter.schedule import (
     encode_action,
     schedule_part,
 )
-from model_check.oracle.baseline.signature import Baseline
 from model_check.oracle.coverage import Shortfall
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ReplayResult

@@ -21,6 +21,7 @@ _FORMER_LEADER = "voting at once for the former leader"
 _NON_MEMBERS = "refusing candidates that are no voters"
 _AFTER_SNAPSHOT = "voting right after a snapshot"
 _BY_VOTE = "learning commits from vote messages"
+_SUCCESSOR = "a departing leader waking a successor that may lag"
 _LEADER_AS_VOTE = "recording the elected leader as the vote"
 
 ALLOWED: Mapping[str, str] = {
@@ -67,6 +68,7 @@ ALLOWED: Mapping[str, str] = {
     "refuses-pre-votes-of-strangers": _NON_MEMBERS,
     "refuses-strangers": _NON_MEMBERS,
     "removed-leader-stays": "leading after removal",
+    "removed-leader-wakes-a-successor": _SUCCESSOR,
     "retries-without-pre-vote": "retrying an election without pre-vote",
     "rolls-back-a-joint-configuration": "rolling back a joint configuration",
     "sole-voter-commits-older-entries": "a sole voter committing old entries",
@@ -75,6 +77,7 @@ ALLOWED: Mapping[str, str] = {
     "vote-confirms-the-log": _BY_VOTE,
     "votes-after-a-snapshot": _AFTER_SNAPSHOT,
     "votes-for-its-former-leader": _FORMER_LEADER,
+    "wakes-a-successor": _SUCCESSOR,
 }
 """By the id of a built-in deviation: the behaviour that it allows."""
 

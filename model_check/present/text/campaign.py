@@ -81,7 +81,7 @@ def coverage_rows(cover: Coverage) -> Iterator[tuple[str, str]]:
     skipped = f"{cover.deliveries_left_out - cover.deliveries_gone:,} skipped: no matching message"
     gone = f"; {cover.deliveries_gone:,} skipped: the message is not in flight any more"
     rest = gone if cover.deliveries_gone else ""
-    yield "deliveries", f"{cover.deliveries:,}, of which {skipped}{rest}"
+    yield "deliveries", f"{cover.deliveries:,}, of which {skipped}{rest}" * bool(cover.deliveries)
     unsupported = (f"{number:,} {name}" for name, number in sorted(cover.unsupported.items()))
     yield "unsupported", ", ".join(unsupported)
     yield "other kinds", ", ".join(f"{cover.sent[kind]:,} {kind}" for kind in cover.unknown)

@@ -6,17 +6,18 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
+from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
+from model_check.drive.cost import CONSEQUENCES, DAMAGE, THROWS, Cost
+from model_check.drive.stall import Stall
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.oracle.baseline.conditions import LEADER_WITHOUT_VOTE, essential
-from model_check.oracle.cost import CONSEQUENCES, DAMAGE, THROWS, Cost
 from model_check.oracle.describe import AnyReplay
-from model_check.oracle.stall import Stall
 from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.crashes import brief_crash_line, crash_line, harm_of_failure
 from model_check.present.text.severity import risk_of, rule_row, severity_of
 from model_check.present.text.story import joined, story
 from model_check.present.text.summary import count, statement_of
 from model_check.present.text.wording import plain
+from model_check.raft.age import age_of
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
@@ -116,6 +117,8 @@ class ExplainedRun:
             yield rule_row(rules[0])
         elif violation.property != TOTALITY:
             yield "property", " ".join(statement_of(violation.property).split("\n\n")[0].split())
+        if age := age_of(self.run.initial):
+            yield "start", f"all servers begin in {age}"
         yield from (("also breaks", name) for name in rules[1:])
         if violation.property == TOTALITY:
             yield from (("output", it.strip()) for it in violation.explanation.splitlines()[1:])
@@ -124,7 +127,10 @@ class ExplainedRun:
 
     def _needs(self) -> str:
         needs = sorted(essential(frozenset(self.cost.needs))) if self.cost else ()
-        words = {LEADER_WITHOUT_VOTE: "leader that is removed or demoted"}
+        words = {
+            LEADER_WITHOUT_VOTE: "leader that is removed or demoted",
+            OLD_CLUSTER: "high term or index",
+        }
         return joined([f"a {words.get(each, each)}" for each in needs])
 
     def _search(self) -> str:

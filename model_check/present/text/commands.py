@@ -8,7 +8,7 @@ from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.libraries.catalogue import arguments_of, choice_of
 from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup
 from spec.monitor.profiles import PAPER
-from spec.properties import WITHOUT_REDIRECTS
+from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 
 
 def explore_command(setup: ForeignSetup, file: str) -> Iterator[str]:
@@ -44,4 +44,5 @@ def chosen_properties(setup: ForeignSetup) -> tuple[str, ...]:
     names = setup.space.properties
     replaced = setup.profile.replaced_properties if setup.space.rules else ()
     usual = set(WITHOUT_REDIRECTS).difference(JUDGED_AS_RULES, replaced)
+    usual.update(each.name for each in RUN_PROPERTIES)
     return () if set(names) - setup.profile.needed_properties == usual else names

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from model_check.drive.cost import Cost, rank
 from model_check.kernel.actions import Deliver
-from model_check.oracle.cost import Cost, rank
 from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.schedules.writer import schedule_text

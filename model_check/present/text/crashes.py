@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 
+from model_check.drive.cost import CONSEQUENCES, SURVIVED, THROWS
+from model_check.drive.failures import NO_ANSWER
 from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.adapter.process import NO_ANSWER
-from model_check.oracle.cost import CONSEQUENCES, SURVIVED, THROWS
 from model_check.oracle.foreign.step import kind_of_failure
 
 _PLACE = re.compile(

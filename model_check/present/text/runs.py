@@ -4,24 +4,24 @@ implementations."""
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Literal, NamedTuple, TypeAlias
 
 from rich.table import Table
 from rich.text import Text
 
+from model_check.drive.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.describe import (
     AnyMessage,
-    AnyMoment,
     AnyReplay,
-    describe_action,
     describe_event,
     describe_message,
     describe_outputs,
 )
-from model_check.oracle.stall import Stall
 from model_check.oracle.state_changes import changes
+from model_check.present.folding import ShownMove, describe_move, shown_moves
+from model_check.raft.age import age_of
 from raft_ref.files.text import abridged
 
 Rendering: TypeAlias = Literal["table", "mermaid", "pytest"]
@@ -34,44 +34,51 @@ MOST_LINES = 20
 
 
 class RunRow(NamedTuple):
-    """An action: the event, the fields that it changes, and the outputs of the server."""
+    """A move: the event, the fields that it changes, and the outputs of the server."""
 
     happens: str
     changes: list[str]
     outputs: list[str]
+    move: ShownMove
 
 
 def as_table(run: AnyReplay, most: int | None = None) -> Table:
-    """A run with one row for each action; of more than ``most``, only for those at both ends."""
+    """A run with one row for each move; of more than ``most``, only for those at both ends."""
     columns = ("", "what happens", "what changes", "what the server puts out")
     table = Table(*columns, show_lines=True)
-    count = len(run.moments)
+    if age := age_of(run.initial):
+        table.add_row("", Text(f"all servers begin in {age}"))
+    rows = [*rows_of(run)]
+    count = len(rows)
     omitted = range(0) if most is None else range(most // 2 + 1, count - most // 2 + 1)
-    for number, row in enumerate(rows_of(run), start=1):
+    for number, row in enumerate(rows, start=1):
         if len(omitted) > 1 and number in omitted:
             if number == omitted[0]:
-                words = f"... actions {number} to {omitted[-1]}; --html and --json have all"
+                first, last = row.move.numbers[0], rows[omitted[-1] - 1].move.numbers[-1]
+                words = f"... actions {first} to {last}; --html and --json have all"
                 table.add_row("", Text(words))
             continue
         cells = (row.happens, "\n".join(row.changes), "\n".join(row.outputs))
-        table.add_row(str(number), *map(Text, cells))
+        table.add_row(row.move.place, *map(Text, cells))
     return table
 
 
-def rows_of(run: AnyReplay) -> Iterator[RunRow]:
-    """One row for each action."""
-    moments: tuple[AnyMoment, ...] = run.moments
+def rows_of(run: AnyReplay, marked: Collection[int] = ()) -> Iterator[RunRow]:
+    """One row for each of the `shown_moves`."""
     stall = run.violation if isinstance(run.violation, Stall) else None
     notes = {stall.cycle: "cycle: ", stall.begins: "healing: "} if stall else {}
     if stall and stall.cycle == stall.begins:
         notes[stall.begins] = "healing, cycle: "
-    for place, moment in enumerate(moments):
-        changed, outputs = [], []
+    for move in shown_moves(run, marked):
+        moment, changed, outputs = move.moment, [], []
         if moment.before is not None and moment.outcome is not None:
             changed = changes(moment.before, moment.outcome.state)
             outputs = list(describe_outputs(moment.outcome))
             outputs += _describe_failure(moment.outcome.failure)
-        yield RunRow(notes.get(place, "") + describe_action(moment.action), changed, outputs)
+        if move.summary and outputs:
+            outputs.insert(0, "in the last of these steps:")
+        note = notes.get(move.numbers[0] - 1, "")
+        yield RunRow(note + describe_move(move), changed, outputs, move)
 
 
 def _describe_failure(failure: str | None) -> list[str]:
@@ -89,9 +96,8 @@ def as_mermaid(run: AnyReplay) -> str:
     """A run as a Mermaid sequence diagram: arrows for messages that arrive, notes for changes."""
     lines = ["sequenceDiagram"]
     lines += [f"    participant S{node}" for node in range(1, len(run.initial) + 1)]
-    moments: tuple[AnyMoment, ...] = run.moments
-    for moment in moments:
-        lines += [f"    {line}" for line in _diagram_lines(moment)]
+    for move in shown_moves(run):
+        lines += [f"    {line}" for line in _diagram_lines(move)]
     if run.violation is not None:
         over = f"S1,S{len(run.initial)}" if len(run.initial) > 1 else "S1"
         text = _in_diagram(f"{run.violation.property} is violated: {run.violation.explanation}")
@@ -99,9 +105,13 @@ def as_mermaid(run: AnyReplay) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _diagram_lines(moment: AnyMoment) -> Iterator[str]:
-    notes: list[str] = []
+def _diagram_lines(move: ShownMove) -> Iterator[str]:
+    moment, notes = move.moment, list[str]()
     match moment.action:
+        case Lose(message) if move.summary:
+            yield f"{_way(message, '-x')}: {_in_diagram(describe_move(move))}"
+        case _ if move.summary:
+            notes = [describe_move(move)]
         case Deliver(message):
             yield f"{_way(message, '->>')}: {_in_diagram(describe_message(message))}"
         case Lose(message):

@@ -10,6 +10,9 @@ from model_check.present.text.rows import as_line
 from model_check.present.text.summary import as_rows
 from model_check.present.text.verdict_text import describe_command
 
+_HIDDEN_WITHOUT = {"answers": "wrong answers to clients' writes"}
+"""The cost of lacking a report that no bug of the catalogue needs."""
+
 
 def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
     """The verdict, the checks, and the cost of what the adapter lacks."""
@@ -44,4 +47,5 @@ def _costs(visible: Visibility) -> Iterator[tuple[str, str]]:
     yield "can show", f"{shown} of the {visible.known} known bugs, given the run that exposes each"
     for name, bugs in visible.costs.items():
         examples = f", such as {bugs[0]}" if bugs else ""
-        yield "lacks", f"{name}, which hides {len(bugs) or 'none'} of them{examples}"
+        hidden = f"{len(bugs) or 'none'} of them{examples}"
+        yield "lacks", f"{name}, which hides {_HIDDEN_WITHOUT.get(name, hidden)}"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+from model_check.drive.cost import SAFETY, risks_no_data
+from model_check.drive.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.cost import SAFETY, risks_no_data
-from model_check.oracle.stall import PROGRESS
 from model_check.present.text.answer import AnswerRow, Severity
 from model_check.present.text.worst_cases import at_worst
 from spec.rules import RULES_BY_ID

@@ -10,8 +10,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from model_check.drive.cost import ANSWERS, DAMAGE
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.cost import DAMAGE
 from model_check.oracle.describe import (
     AnyMessage,
     AnyMoment,
@@ -21,6 +21,7 @@ from model_check.oracle.describe import (
     server_name,
 )
 from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.present.folding import describe_move, shown_moves
 from model_check.present.text.answer import KeyStep
 from raft_ref import (
     NOOP,
@@ -53,10 +54,13 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.files.text import shortened
 from spec.describe import members_text
 from spec.monitor.run import RuleViolation
+from spec.observation.answers import answers_in
 
 NOISE, MINOR, USUAL, MAJOR = 0, 2, 4, 7
 FEW_STEPS = 5
 """So many steps are told even if they are noise."""
+MOST_LISTED = 3
+"""More reads or commands in one step are only counted."""
 
 
 class _Clause(NamedTuple):
@@ -85,12 +89,20 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
     sent = {origins[at]: moments[at - 1].action for at in marks if at in origins}
     is_harm = run.violation is not None and run.violation.property in DAMAGE
     steps, at_stake = [], _last_commit(moments) if is_harm else None
-    for number, moment in enumerate(moments, start=1):
+    for move in shown_moves(run, [*marks, *([breach.action] if breach else [])]):
+        moment, number = move.moment, move.numbers[-1]
         if moment.outcome is None:
-            steps.append(KeyStep(str(number), describe_action(moment.action)))
+            steps.append(KeyStep(move.place, describe_move(move)))
             continue
         clauses = _clauses(moment, is_marked=number in marks, is_repeat=number in repeats)
-        if isinstance(delivery := sent.get(number), Deliver):
+        if move.summary:
+            clauses = [_Clause(move.summary, 2 * MAJOR), *_effects(moment)]
+        elif run.violation is not None and run.violation.property == ANSWERS:
+            clauses += _answers_to_writes(moment)
+        delivery = next((it for at, it in sent.items() if at in move.numbers), None)
+        if isinstance(delivery, Deliver) and (
+            not move.summary or delivery.message.source == moment.node
+        ):
             clauses.append(_sending(delivery.message))
         elif breach and number == breach.action and "outputs" in breach.rule.observes:
             clauses += map(_sending, moment.outcome.messages[:2])
@@ -100,7 +112,7 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
             weight += bool(weight) and moment.node == breach.node
         weight += 2 * MAJOR * (number == at_stake)
         text = f"{server_name(moment.node)} {joined([each.text for each in clauses])}"
-        steps.append(KeyStep(str(number), text, marks.get(number, ""), weight))
+        steps.append(KeyStep(move.place, text, marks.get(number, ""), weight))
     noise = [each for each in steps if not each.weight and not each.mark]
     dropped = {*noise[: max(0, len(steps) - FEW_STEPS)]}
     return [each for each in steps if each not in dropped]
@@ -150,6 +162,14 @@ def _clauses(moment: AnyMoment, *, is_marked: bool, is_repeat: bool) -> list[_Cl
         requests = ElectionTimeout | ClientRequest | ChangeRequest | Compact | WriteCompleted
         is_implied = isinstance(moment.action.event, requests)
     return effects if effects and is_implied and not is_marked else [trigger, *effects]
+
+
+def _answers_to_writes(moment: AnyMoment) -> Iterator[_Clause]:
+    assert moment.outcome is not None
+    event = moment.action.event if isinstance(moment.action, Occur) else None
+    answers = answers_in(event, moment.outcome.state, moment.outcome.outputs)
+    for each in [*dict.fromkeys(answers)][-MOST_LISTED:]:
+        yield _Clause(f"answers that {each}", MAJOR if each.outcome == "accepted" else 2 * MAJOR)
 
 
 def _sending(message: AnyMessage) -> _Clause:
@@ -216,9 +236,10 @@ def _effects(moment: AnyMoment) -> Iterator[_Clause]:
         yield _Clause(f"commits {entries}", weight, "commit apply")
     elif applied := [each.index for each in outcome.outputs if isinstance(each, Apply)]:
         yield _Clause(f"applies {_entries(applied[0], applied[-1])}")
-    for each in outcome.outputs:
-        if isinstance(each, ReadReady):
-            yield _Clause(describe_output(each), MAJOR)
+    answers = [describe_output(each) for each in outcome.outputs if isinstance(each, ReadReady)]
+    if len(answers) > MOST_LISTED:
+        answers = [f"answers {len(answers):,} reads"]
+    yield from (_Clause(each, MAJOR) for each in answers)
 
 
 def _of_elections(before: NodeState, after: NodeState, node: int | None) -> Iterator[_Clause]:
@@ -260,6 +281,8 @@ def _of_log(before: NodeState, after: NodeState) -> Iterator[_Clause]:
     elif last.members is not None:
         text = f"appends {entries} (new members: {members_text(last.members)})"
         yield _Clause(text, MAJOR, "membership")
+    elif len(new) - kept > MOST_LISTED:
+        yield _Clause(f"appends {entries}", USUAL, "log append commit")
     else:
         content = "no-op" if last.payload is NOOP else f"command {shortened(str(last.payload), 20)}"
         yield _Clause(f"appends {entries} ({content})", USUAL, "log append commit")

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
+from model_check.drive import stall
 from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import M
-from model_check.oracle import stall
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.describe import describe_action, server_name
 from model_check.present.text.departures import describe_departures, notes_on_departures

@@ -9,9 +9,9 @@ from itertools import repeat, zip_longest
 
 import click
 
+from model_check.drive.cost import Cost
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.cost import Cost
 from model_check.oracle.describe import server_name
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult, ReplayResult

@@ -55,6 +55,12 @@ _NOTES = (
         r"fewer on a \1 network",
     ),
     (
+        r"note: no run had (high terms or indexes): the adapter lacks (\S+)",
+        "limits",
+        r"no \1: the adapter lacks \2",
+        r"no \2",
+    ),
+    (
         r"(?s)warning: (.*, the fingerprint is new .* may never end).*",
         "warning",
         r"\1",

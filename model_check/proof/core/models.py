@@ -83,11 +83,6 @@ class ModelSearch:
         """The numbers among the inputs."""
         return [each for each in self._unknowns if isinstance(each, Sym) and not each.is_bool]
 
-    @property
-    def has_short_texts(self) -> Sym:
-        """Whether no command has more than a few characters."""
-        return conjunction(TEXT_LENGTH(each.number) <= 9 for each in self._texts())
-
     def small(self) -> Iterator[Sym]:
         """The wishes that all numbers are small, and all commands short."""
         numbers = self.numbers

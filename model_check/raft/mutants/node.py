@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import cast
 
 from model_check.kernel.node import Outcome
+from model_check.raft.age import aged
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.system import RaftNode, RaftOutcome
@@ -33,8 +34,9 @@ class MutantNode(RaftNode):
     def initial(self, node: NodeId) -> NodeState:
         first, own = super().initial(node).persistent, self.mutant.initial
         if self.mutant.crash_leaves is not None:
-            return BeforeSync(first, durable=first)
-        return own.with_log(replace(own.log, snapshot_members=first.log.snapshot_members))
+            return aged(BeforeSync(first, durable=first), self.age)
+        log = replace(own.log, snapshot_members=first.log.snapshot_members)
+        return aged(own.with_log(log), self.age)
 
     def step(self, node: NodeId, state: NodeState, event: Event) -> RaftOutcome:
         if isinstance(state, BeforeSync):

@@ -8,7 +8,7 @@ They need the extra ``strategies``. Most strategies take the `Config` of a serve
         state, event = data.draw(situations(config))
         assert my_step(config, state, event) == step(config, state, event)
 
-For runs of a whole cluster, see `model_check.step_machine`; `machines` has its rules.
+For runs of a whole cluster, see `model_check.step_machine`.
 
 Terms, indexes and lengths are small, so that values are often equal, in conflict, or one apart: the
 cases that Raft's rules are about. ``max_term`` and ``max_length`` set other limits. Server numbers

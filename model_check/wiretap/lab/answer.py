@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 
 from model_check.present.text.advice import next_step
@@ -33,7 +34,7 @@ _SEVERITIES: Mapping[str, Severity] = {
 }
 _ADVICE = {
     "no server sends": "start an election timer in Make, and send RequestVote when it fires",
-    "nobody is elected": "check that votes are granted and counted, and that the winner sends "
+    "no leader is elected": "check that votes are granted and counted, and that the winner sends "
     "heartbeats; raft-ref explore --wire FILE shows the recording",
     "persists nothing": "persist the term, the vote and the log; until then, add --no-restarts",
     "no command reaches": "check that a lagging server gets entries or a snapshot, and applies "
@@ -60,8 +61,10 @@ def lab_answer(report: LabReport, command: Sequence[str], fields: str | None) ->
         if run.failure.kind == "deadlock":  # it explains what the messages only hint at
             details.add("hint")
     runs = f"{report.runs:,} of {report.planned:,} runs in {report.time} time"
+    # A student would take a bare line number for a line of the source.
+    of_file = " of the recording" if re.search(r"at line \d+$", report.reason) else ""
     return ShortAnswer(
-        headline=f"{report.verdict}: {report.reason}",
+        headline=f"{report.verdict}: {report.reason}{of_file}",
         is_pass=is_pass,
         causes=causes,
         checked=f"{report.package}: {runs}, {describe_reached(report.reached)}" * bool(report.time),

@@ -207,10 +207,12 @@ class LabPlan:
             self._notes["this run had no faults: first check how the fields are read"] = None
         elif "stall" in notes and not wire.reading:
             self._count(run)
-            return self._report("inconclusive", "no server sends a request: nobody is elected", run)
+            return self._report(
+                "inconclusive", "no server sends a request: no leader is elected", run
+            )
         elif "stall" in notes and not wire.reasons and not wire.reached["leaders"]:
             self._count(run)
-            return self._report("inconclusive", "nobody is elected on a calm network", run)
+            return self._report("inconclusive", "no leader is elected on a calm network", run)
         elif "stall" in notes:
             self._settings["AGREES"] = 0  # its elections can still be judged
         if "forgetful" in notes and self._options.has_restarts and not run.faults:

@@ -29,8 +29,7 @@ class IndexedLog(Log):
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Log) and _content(self) == _content(other)
 
-    def __hash__(self) -> int:
-        return hash(_content(self))
+    __hash__ = Log.__hash__
 
     def configuration_index(self, until: Index) -> Index:
         """As in `Log`."""

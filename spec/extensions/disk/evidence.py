@@ -104,6 +104,8 @@ def from_durable_state(step: Step[NodeState, E, O]) -> Step[NodeState, E, O]:
 
 def last_common_index(log: Log, other: Log) -> Index:
     """The last index up to which two logs are known to be the same."""
+    if log is other:
+        return log.last_index
     if not (holds_base(log, other) and holds_base(other, log)):
         return min(log.snapshot_index, other.snapshot_index)
     first = next(differences(log, other), None)

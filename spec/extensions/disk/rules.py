@@ -39,10 +39,10 @@ _OF_LEADERS: tuple[type[AppendEntries | InstallSnapshot], ...] = (AppendEntries,
 )
 def vote_durable(step: ObservedStep) -> Mismatch | None:
     """A granted vote leaves a server only once the term and the vote are durable."""
-    for reply, _ in step.leaving(RequestVoteReply):
+    for reply, _ in step.maybe_leaving(RequestVoteReply):
         if reply.vote_granted:
             mismatch = _forgotten_vote(step.after.durable, reply.term, reply.destination)
-            if mismatch is not None:
+            if mismatch is not None and step.has_left(reply):
                 return mismatch
     return None
 
@@ -61,18 +61,19 @@ def vote_request_durable(step: ObservedStep) -> Mismatch | None:
     # The log need not be: a server that restarts can only be elected in a later term, with the log
     # that it then has. And a leader does not count itself for entries that it has not written.
     durable, own = step.after.durable, step.after.id
-    for request, made_in in step.leaving(RequestVote):
+    for request, made_in in step.maybe_leaving(RequestVote):
         members = made_in.log.members_at(made_in.log.last_index)
         abstains = made_in.voted_for != own and members is not None and not members.is_voter(own)
         if abstains and durable.current_term >= request.term:
             continue
         mismatch = _forgotten_vote(durable, request.term, request.source)
-        if mismatch is not None:
+        if mismatch is not None and step.has_left(request):
             return mismatch
     # A sole voter leads before any RequestVote has left. If a crash took its term or its vote, it
     # could send other entries of that term to its learners.
-    for sent, made_in in chain.from_iterable(map(step.leaving, _OF_LEADERS)):
-        if made_in.voted_for == own and (mismatch := _forgotten_vote(durable, sent.term, own)):
+    for sent, made_in in chain.from_iterable(map(step.maybe_leaving, _OF_LEADERS)):
+        mismatch = _forgotten_vote(durable, sent.term, own) if made_in.voted_for == own else None
+        if mismatch is not None and step.has_left(sent):
             return mismatch
     return None
 
@@ -91,12 +92,15 @@ def ack_durable(step: ObservedStep) -> Mismatch | None:
     entries, unless it knows them to be committed."""
     # An answer to a heartbeat may confirm a read. It says that the server has not voted in a later
     # term, and no crash makes that false.
-    for reply, made_in in step.leaving(AppendEntriesReply):
+    for reply, made_in in step.maybe_leaving(AppendEntriesReply):
         if not reply.success or not reply.match_index:
             continue
-        if step.after.durable.current_term < reply.term:
-            return _forgotten_term(step.after.durable, reply.term)
-        if mismatch := _unwritten_entry(step.after, reply, made_in):
+        mismatch = (
+            _forgotten_term(step.after.durable, reply.term)
+            if step.after.durable.current_term < reply.term
+            else _unwritten_entry(step.after, reply, made_in)
+        )
+        if mismatch is not None and step.has_left(reply):
             return mismatch
     return None
 
@@ -112,22 +116,14 @@ def ack_durable(step: ObservedStep) -> Mismatch | None:
 def vote_stored_with_term(step: ObservedStep) -> Mismatch | None:
     """A disk stores a vote together with its term: it never replaces the one before the other. Only
     a new term without a vote may be stored first."""
-    current, disk = step.after.state, step.before.disk
-    # A compaction may change the logs of outstanding writes. Their votes have been judged.
-    outstanding = (disk.durable, *(each.persistent for each in disk.writes)) if disk else ()
-    judged = {*pairwise(map(_term_and_vote, outstanding))}
-    for before, stored in step.stored:
-        if (_term_and_vote(before), _term_and_vote(stored)) in judged:
+    for before, stored in step.maybe_stored:
+        if (mismatch := _torn_vote(before, stored, step.after.state.persistent)) is None:
             continue
-        allowed = {before.voted_for} if stored.current_term == before.current_term else {None}
-        if stored.current_term == current.current_term:  # VOTE-ONCE judges a change in memory
-            allowed |= {current.voted_for}
-        if stored.current_term < before.current_term:
-            return _forgotten_term(stored, before.current_term)
-        if stored.voted_for not in allowed:
-            votes = " or ".join(sorted(map(candidate_text, allowed)))
-            where = f"the vote stored with term {stored.current_term}"
-            return Mismatch(where, votes, candidate_text(stored.voted_for))
+        # A compaction may change the logs of outstanding writes. Their votes have been judged.
+        known = step.before.stages
+        judged = pairwise(map(_term_and_vote, known))
+        if stored not in known and (_term_and_vote(before), _term_and_vote(stored)) not in judged:
+            return mismatch
     return None
 
 
@@ -178,6 +174,22 @@ def _unwritten_entry(
         return Mismatch("the snapshot on disk", base_text(made), base_text(durable))
     held = f"{entry_text(acknowledged)}, as acknowledged"
     return Mismatch(f"entry {first} on disk", held, entry_at(durable, first))
+
+
+def _torn_vote(
+    before: PersistentState, stored: PersistentState, current: PersistentState
+) -> Mismatch | None:
+    """Why a disk must not replace the term and vote ``before`` by those of ``stored``."""
+    allowed = {before.voted_for} if stored.current_term == before.current_term else {None}
+    if stored.current_term == current.current_term:  # VOTE-ONCE judges a change in memory
+        allowed |= {current.voted_for}
+    if stored.current_term < before.current_term:
+        return _forgotten_term(stored, before.current_term)
+    if stored.voted_for in allowed:
+        return None
+    votes = " or ".join(sorted(map(candidate_text, allowed)))
+    where = f"the vote stored with term {stored.current_term}"
+    return Mismatch(where, votes, candidate_text(stored.voted_for))
 
 
 def _term_and_vote(state: PersistentState) -> tuple[Term, NodeId | None]:

@@ -7,7 +7,6 @@ value of one field of `spec.observation.evidence.Evidence`, and returns its valu
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
 
 from raft_ref.events import (
     ContactLost,
@@ -20,9 +19,11 @@ from raft_ref.events import (
 from raft_ref.messages import AppendEntries, Message, PreVoteReply, TimeoutNow
 from raft_ref.types import Follower, Leader, NodeId, NodeState, PreCandidate, Term
 from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.records import monitor_record
 
 
-class ElectionStep(NamedTuple):
+@monitor_record
+class ElectionStep:
     """The part of a step on which this evidence depends."""
 
     event: ObservedEvent
@@ -96,7 +97,7 @@ def sent_timeout_now(value: bool, step: ElectionStep) -> bool:
     change that may have taken the target's vote: etcd then abandons the transfer."""
     if not isinstance(step.after.role, Leader) or step.removes_target:
         return False
-    if any(isinstance(message, TimeoutNow) for message in step.sent):
+    if TimeoutNow in map(type, step.sent):
         return True
     if isinstance(step.event, UnknownMessage) and step.after.role.transferee is None:
         return False  # it may be a request that another server has forwarded

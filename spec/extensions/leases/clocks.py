@@ -8,6 +8,7 @@ assumption only orders timers.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from operator import itemgetter
 
 from raft_ref.events import ContactLost, ElectionTimeout, Event, LeaseExpired, Output, Receive
 from raft_ref.messages import AppendEntries, InstallSnapshot
@@ -30,6 +31,9 @@ class LeaseTimers:
     """The servers that have timed out too early. In a fact, the server that times out."""
 
 
+_NO_FACT = LeaseTimers()
+
+
 class BoundedClockDrift(Assumption[NodeState, Event, Output, LeaseTimers, LeaseTimers]):
     """The lease of a round expires at the leader before the minimum election timeout expires at any
     server that has received that round (dissertation §6.4.1)."""
@@ -38,7 +42,7 @@ class BoundedClockDrift(Assumption[NodeState, Event, Output, LeaseTimers, LeaseT
         return LeaseTimers()
 
     def fact(self, step: RaftStep) -> LeaseTimers | None:
-        fact, term = LeaseTimers(), step.after.current_term
+        fact, term = _NO_FACT, step.after.current_term
         match step.event:
             case LeaseExpired(number) if isinstance(step.after.role, Leader):
                 fact = LeaseTimers(expired=frozenset({(term, number)}))
@@ -51,16 +55,17 @@ class BoundedClockDrift(Assumption[NodeState, Event, Output, LeaseTimers, LeaseT
         if isinstance(step.before.role, Leader) and not stays_leader(step.before, step.after):
             # Its timers no longer fire. To assume nothing about them only allows more runs.
             fact = replace(fact, expired=frozenset({(step.before.current_term, ALL_ROUNDS)}))
-        return None if fact == LeaseTimers() else fact
+        return None if fact is _NO_FACT else fact
 
     def remember(self, memory: LeaseTimers, fact: LeaseTimers) -> LeaseTimers:
         expired = dict(sorted(memory.expired | fact.expired))
-        received = frozenset(
-            (server, term, number)
-            for server, term, number in memory.received | fact.received
-            if number > expired.get(term, 0)
-        )
-        early = fact.timed_out & {server for server, _, _ in received}
+        # Thousands of rounds may be running, and they end only if a lease expires.
+        running, unchecked = memory.received, fact.received
+        if fact.expired:
+            running, unchecked = frozenset(), running | unchecked
+        new = [each for each in unchecked if each[2] > expired.get(each[1], 0)]
+        received = running.union(new) if new else running
+        early = fact.timed_out and fact.timed_out.intersection(map(itemgetter(0), received))
         return LeaseTimers(frozenset(expired.items()), received, memory.timed_out | early)
 
     def violation(self, memory: LeaseTimers) -> str | None:

@@ -7,14 +7,20 @@ what the leader has done by the time that the answers arrive. Only departures re
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 
-from raft_ref.events import ReadReady, ReadRequest, Receive
+from raft_ref.events import ReadLost, ReadReady, ReadRequest, Receive
 from raft_ref.messages import AppendEntriesReply, Message
 from raft_ref.types import Index, Leader, Members, NodeId, ReadId, Round, Term
 from spec.extensions.reads.evidence import ReadEvidence, ReadStep
 from spec.observation.changed import changed
+from spec.observation.sequences import (
+    first_where,
+    id_of,
+    mapped_between,
+    places_of,
+    without_ids,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,15 +54,31 @@ class BegunRead:
 
 def begun_after(
     begun: tuple[BegunRead, ...], step: ReadStep, before: ReadEvidence, after: ReadEvidence
-) -> Iterator[BegunRead]:
+) -> tuple[BegunRead, ...]:
     """``begun`` after a step that changes the evidence from ``before`` to ``after``."""
-    event, known = step.event, {each.id: each for each in begun}
-    for pending in after.pending:
-        if read := known.get(pending.id):
-            if isinstance(event, Receive) and read.counts(event.message):
-                read = changed(read, confirmers=read.confirmers | {event.message.source})
-            yield read
-        elif event == ReadRequest(pending.id) and isinstance(step.after.role, Leader):
+    if not after.pending:
+        return ()
+    event, ended = step.event, (it for it in step.outputs if isinstance(it, (ReadReady, ReadLost)))
+    begun = without_ids(begun, {*map(id_of, ended)})
+    if isinstance(event, Receive) and isinstance(event.message, AppendEntriesReply):
+        return _with_answer(begun, event.message)
+    if isinstance(event, ReadRequest) and isinstance(step.after.role, Leader):
+        for place in () if places_of(begun, {event.id}) else places_of(after.pending, {event.id}):
             term, own = step.after.current_term, frozenset({step.id})
-            index = max(pending.commit_index, after.inherited_index or 0)
-            yield BegunRead(pending.id, term, before.sent, index, step.members, own)
+            index = max(after.pending[place].commit_index, after.inherited_index or 0)
+            begun += (BegunRead(event.id, term, before.sent, index, step.members, own),)
+    return begun
+
+
+def _with_answer(begun: tuple[BegunRead, ...], reply: AppendEntriesReply) -> tuple[BegunRead, ...]:
+    """Terms and rounds ascend, and a server that confirms a read confirms the earlier ones of its
+    term."""
+
+    def counted(read: BegunRead) -> BegunRead:
+        confirmers = read.confirmers | {reply.source}
+        return changed(read, confirmers=confirmers) if read.counts(reply) else read
+
+    term, source = reply.term, reply.source
+    start = first_where(begun, lambda it: (it.term, source not in it.confirmers) >= (term, True))
+    end = first_where(begun, lambda it: (it.term, it.round) >= (term, reply.round), start)
+    return mapped_between(begun, start, end, counted)

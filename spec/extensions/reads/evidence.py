@@ -8,8 +8,9 @@ for an index is noted in the same way, as a read that begins when the request fi
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
-from typing import NamedTuple
+from dataclasses import field, replace
+from itertools import compress
+from operator import not_
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import (
@@ -46,8 +47,33 @@ from raft_ref.types import (
     Round,
     Term,
 )
+from spec.extensions.reads.pending import (
+    PendingRead,
+    PendingRequest,
+    begun_anew,
+    given,
+    requests_of,
+    with_confirmed,
+    with_unknown,
+)
 from spec.observation.changed import changed
-from spec.observation.events import ObservedEvent, UnknownMessage, may_bring_evidence
+from spec.observation.events import ObservedEvent, may_bring_evidence
+from spec.observation.records import monitor_record
+from spec.observation.sequences import (
+    first_where,
+    id_of,
+    without_ids,
+)
+
+__all__ = [
+    "ALL_ROUNDS",
+    "MOST_PASSED",
+    "LeaseEvidence",
+    "PendingRead",
+    "PendingRequest",
+    "ReadEvidence",
+    "ReadStep",
+]
 
 ALL_ROUNDS: Round = 2**53
 """Above every round that a message can name."""
@@ -55,7 +81,8 @@ MOST_PASSED = 16
 """How many requests of a follower are remembered before the last one that has got a reply."""
 
 
-class ReadStep(NamedTuple):
+@monitor_record
+class ReadStep:
     """The part of a step on which this evidence depends."""
 
     id: NodeId
@@ -68,7 +95,7 @@ class ReadStep(NamedTuple):
     sent: Sequence[Message]
 
 
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class LeaseEvidence:
     """The part that a server has in leases: as a leader, and as a voter."""
 
@@ -109,29 +136,23 @@ class LeaseEvidence:
 
     def updated(self, step: ReadStep) -> LeaseEvidence:
         """The evidence after a step."""
-        expired, is_transferee, term = self.expired, self.is_transferee, step.after.current_term
-        match step.event:
-            case LeaseExpired(number) if isinstance(step.after.role, Leader):
-                expired = max(expired, number)
-            case Receive(TimeoutNow() as request):
-                is_transferee |= step.before.current_term <= request.term == term - 1
-            case _:
-                pass
-        has_led = isinstance(step.before.role, Leader) and step.before.current_term == term
-        if has_led and not isinstance(step.after.role, Leader):
+        event, term = step.event, step.after.current_term
+        expired, is_transferee, transfers = self.expired, self.is_transferee, self.has_transferred
+        if isinstance(event, Receive) and isinstance(request := event.message, TimeoutNow):
+            is_transferee |= step.before.current_term <= request.term == term - 1
+        if isinstance(step.after.role, Leader):
+            if isinstance(event, LeaseExpired):
+                expired = max(expired, event.round)
+        elif isinstance(step.before.role, Leader) and step.before.current_term == term:
             expired = ALL_ROUNDS
-        transfers = any(isinstance(each, TimeoutNow) for each in step.sent)
-        promised = self._promised_after(step)
-        replies = (each for each in step.sent if isinstance(each, AppendEntriesReply))
-        answers = any(each.round and each.term == promised for each in replies)
-        return changed(
-            self,
-            expired=expired,
-            has_transferred=self.has_transferred or transfers,
-            is_transferee=is_transferee,
-            promised_term=promised,
-            is_unanswered=self.awaits_answer(promised, answers=answers),
-        )
+        promised, answers = self._promised_after(event, term), False
+        for each in step.sent:
+            transfers |= isinstance(each, TimeoutNow)
+            if isinstance(each, AppendEntriesReply) and each.round and each.term == promised:
+                answers = True
+        awaits = self.awaits_answer(promised, answers=answers)
+        new = LeaseEvidence(expired, transfers, is_transferee, promised, awaits)
+        return self if new == self else new
 
     def is_released_by(self, message: Message) -> bool:
         """Whether a message ends the promise, because it shows a transfer or a later leader."""
@@ -143,63 +164,15 @@ class LeaseEvidence:
             case _:
                 return isinstance(message, TimeoutNow) and message.term >= self.promised_term
 
-    def _promised_after(self, step: ReadStep) -> Term | None:
-        term = step.after.current_term
-        match step.event:
-            case Receive(AppendEntries() | InstallSnapshot() as it) if it.round and it.term == term:
-                return term
-            case Receive(message) if self.is_released_by(message):
-                return None
-            case ContactLost() | ElectionTimeout():
-                return None
-            case _:
-                return self.promised_term
+    def _promised_after(self, event: ObservedEvent, term: Term) -> Term | None:
+        if not isinstance(event, Receive):
+            return None if isinstance(event, (ContactLost, ElectionTimeout)) else self.promised_term
+        if isinstance(it := event.message, LeaderRequest) and it.round and it.term == term:
+            return term
+        return None if self.is_released_by(it) else self.promised_term
 
 
-@dataclass(frozen=True, slots=True)
-class PendingRead:
-    """A read that has begun at a server, and is not answered yet."""
-
-    id: ReadId
-    round: Round = 0
-    """The last round of this term that was sent before it began."""
-    commit_index: Index = 0
-    """The highest index that the server had committed as leader of this term before it began."""
-    inherited_index: Index | None = None
-    """The last index of the earlier terms in the leader's log; None if the server has not led."""
-    is_confirmed: bool = False
-    """Whether, since it began, the server has been the leader and could know that no later one
-    exists. From then on the fields above do not change, whatever the term."""
-    last_request: ReadRequestId = 0
-    """The last request for an index that the server had sent before the read began."""
-    given_index: Index | None = None
-    """The lowest index in a reply to a later request; None if none has arrived."""
-    unknown_messages: frozenset[UnknownMessage] = frozenset()
-    """Those that have arrived since, while the server did not lead. Any may have given an index."""
-
-    def in_next_term(self) -> PendingRead:
-        """The read when the term changes. Unless it is confirmed, it needs a new round."""
-        return (
-            self
-            if self.is_confirmed
-            else changed(self, round=0, commit_index=0, inherited_index=None)
-        )
-
-    def is_forwarded(self, answer: ReadReady) -> bool:
-        """Whether an index from a leader justifies ``answer``."""
-        return self.given_index is not None and answer.index >= self.given_index
-
-
-@dataclass(frozen=True, slots=True)
-class PendingRequest:
-    """A follower's request for a read index that has arrived at a server."""
-
-    follower: NodeId
-    read: PendingRead
-    """As a read that began at the first arrival; its id is that of the request."""
-
-
-@dataclass(frozen=True, slots=True)
+@monitor_record
 class ReadEvidence:
     """The rounds of the current term at a server, and its pending reads."""
 
@@ -227,17 +200,23 @@ class ReadEvidence:
     """The requests that have arrived, in that order. A request that arrives after a later one of
     its follower is left out: it was sent first, so the later one stands for it."""
 
+    def __hash__(self) -> int:
+        """As for `raft_ref.Log`, in constant time."""
+        rounds = self.sent, self.received, self.answered, self.confirmed, self.confirmed_at_change
+        indexes = self.commit_index, self.inherited_index, self.last_request
+        return hash((rounds, indexes, self.pending[-8:], self.asked[-8:]))
+
     def in_next_term(self) -> ReadEvidence:
         """The evidence when the term changes: unconfirmed reads begin anew."""
         return ReadEvidence(
-            pending=tuple(each.in_next_term() for each in self.pending),
+            pending=self.pending and begun_anew(self.pending),
             last_request=self.last_request,
-            asked=tuple(changed(each, read=each.read.in_next_term()) for each in self.asked),
+            asked=self.asked and begun_anew(self.asked),
         )
 
     def with_begun(self, event: ObservedEvent) -> ReadEvidence:
         """The evidence with the read or request that begins with ``event``, if one does."""
-        if isinstance(event, ReadRequest) and all(each.id != event.id for each in self.pending):
+        if isinstance(event, ReadRequest) and event.id not in map(id_of, self.pending):
             return changed(self, pending=(*self.pending, self._beginning(event.id)))
         request = event.message if isinstance(event, Receive) else None
         if isinstance(request, ReadIndex) and not self.requested(request.source, request.id):
@@ -250,8 +229,9 @@ class ReadEvidence:
 
     def requested(self, follower: NodeId, number: ReadRequestId) -> PendingRead | None:
         """The read that stands for a request of a follower; None if no such request has arrived."""
-        own = (each.read for each in self.asked if each.follower == follower)
-        return next((each for each in own if each.id >= number), None)
+        own = requests_of(self.asked, follower)
+        place = first_where(own, lambda each: each.read.id >= number)
+        return own[place].read if place < len(own) else None
 
     def includes(self, other: ReadEvidence) -> bool:
         """Whether it allows a server at least what ``other`` allows, now and later."""
@@ -259,10 +239,12 @@ class ReadEvidence:
 
     def updated(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
         """The evidence after a step; ``lease`` is None if leases do not count."""
-        evidence = self
-        if step.before.current_term == step.after.current_term:  # it may be first seen as leader
-            evidence = evidence._as_leader(step.before)
-        evidence = evidence._with_event(step)._as_leader(step.after)
+        evidence, before, after = self, step.before, step.after
+        if isinstance(before.role, Leader) and before.current_term == after.current_term:
+            evidence = evidence._as_leader(before)  # it may be first seen as leader
+        evidence = evidence._with_event(step)
+        if isinstance(after.role, Leader):
+            evidence = evidence._as_leader(after)
         members, earlier = step.members, step.members_before
         if members is not earlier and members.halves != earlier.halves:
             evidence = evidence._with_new_voters(step, lease)
@@ -271,21 +253,28 @@ class ReadEvidence:
                 evidence = changed(evidence, sent=message.round)
             elif isinstance(message, ReadIndex) and message.id > evidence.last_request:
                 evidence = changed(evidence, last_request=message.id)
-        if evidence.asked:
-            evidence = evidence._with_asked(step, lease)
-        if not evidence.pending:
+        if not (evidence.pending or evidence.asked):
             return evidence
-        ended = {each.id for each in step.outputs if isinstance(each, ReadReady | ReadLost)}
-        pending = (
-            evidence._advanced(each, step, lease)
-            for each in evidence.pending
-            if each.id not in ended
-        )
-        return changed(evidence, pending=tuple(pending))
+        return evidence._with_waiting(step, lease)
+
+    def _with_waiting(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
+        ended = {each.id for each in step.outputs if isinstance(each, (ReadReady, ReadLost))}
+        pending, asked = without_ids(self.pending, ended), self.asked
+        if isinstance(step.after.role, Leader):
+            is_alone = step.members.is_quorum(frozenset({step.id}))
+            below = ALL_ROUNDS if is_alone or (lease and self._holds(lease)) else self.confirmed
+            pending = pending and with_confirmed(pending, below, self.inherited_index)
+            asked = asked and with_confirmed(asked, below, self.inherited_index)
+        if len(asked) > MOST_PASSED:
+            replies = (each for each in step.sent if isinstance(each, ReadIndexReply))
+            replied = sorted(((each.destination, each.id) for each in replies), reverse=True)
+            for follower, first in dict(replied).items():
+                asked = _without_passed(asked, follower, first)
+        if pending is self.pending and asked is self.asked:
+            return self
+        return changed(self, pending=pending, asked=asked)
 
     def _as_leader(self, state: NodeState) -> ReadEvidence:
-        if not isinstance(state.role, Leader):
-            return self
         inherited = self.inherited_index
         if inherited is None:
             inherited = state.log.last_index_of(state.current_term - 1)
@@ -299,34 +288,13 @@ class ReadEvidence:
         if isinstance(event, Receive):
             return self._with_message(event.message, step)
         if may_bring_evidence(event) and not isinstance(step.after.role, Leader):
-            pending = (
-                changed(each, unknown_messages=each.unknown_messages | {event})
-                for each in self.pending
-            )
-            return changed(self, pending=tuple(pending))
+            return changed(self, pending=with_unknown(self.pending, event))
         if isinstance(event, Restart):  # a follower's reads go on, so its requests may be kept
             return changed(self, pending=())
         return self.with_begun(event)
 
-    def _with_asked(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
-        asked = [changed(each, read=self._advanced(each.read, step, lease)) for each in self.asked]
-        if len(asked) > MOST_PASSED:
-            replies = (each for each in step.sent if isinstance(each, ReadIndexReply))
-            replied = sorted(((each.destination, each.id) for each in replies), reverse=True)
-            for follower, first in dict(replied).items():
-                passed = [it for it in asked if it.follower == follower and it.read.id < first]
-                for each in passed[:-MOST_PASSED]:
-                    asked.remove(each)
-        return changed(self, asked=tuple(asked))
-
     def _with_reply(self, reply: ReadIndexReply) -> ReadEvidence:
-        def noted(read: PendingRead) -> PendingRead:
-            is_lower = read.given_index is None or reply.index < read.given_index
-            is_new = reply.id > read.last_request
-            return changed(read, given_index=reply.index) if is_new and is_lower else read
-
-        asked = tuple(changed(each, read=noted(each.read)) for each in self.asked)
-        return changed(self, pending=tuple(map(noted, self.pending)), asked=asked)
+        return changed(self, pending=given(self.pending, reply), asked=given(self.asked, reply))
 
     def _with_message(self, message: Message, step: ReadStep) -> ReadEvidence:
         if not isinstance(message, (AppendEntries, AppendEntriesReply, InstallSnapshot)):
@@ -347,22 +315,20 @@ class ReadEvidence:
         return (aged if lease else self)._counted(step.id, step.members)
 
     def _counted(self, own: NodeId, members: Members) -> ReadEvidence:
-        last = max([self.sent, *self.answered.values()])
-        confirmed = max(self.confirmed, members.reached_by_quorum({**self.answered, own: last}))
+        answered = dict(self.answered.pairs)
+        last = max([self.sent, *answered.values()])
+        confirmed = max(self.confirmed, members.reached_by_quorum({**answered, own: last}))
         later = tuple(pair for pair in self.answered.pairs if pair[1] > confirmed)
         return changed(self, answered=IndexMap(later), confirmed=confirmed)
 
     def _holds(self, lease: LeaseEvidence) -> bool:
         return self.confirmed > max(lease.expired, self.revoked) and not lease.has_transferred
 
-    def _advanced(
-        self, read: PendingRead, step: ReadStep, lease: LeaseEvidence | None
-    ) -> PendingRead:
-        if read.is_confirmed or not isinstance(step.after.role, Leader):
-            return read
-        is_confirmed = (
-            self.confirmed > read.round
-            or step.members.is_quorum(frozenset({step.id}))
-            or (lease is not None and self._holds(lease))
-        )
-        return changed(read, inherited_index=self.inherited_index, is_confirmed=is_confirmed)
+
+def _without_passed(
+    asked: tuple[PendingRequest, ...], follower: NodeId, replied: ReadRequestId
+) -> tuple[PendingRequest, ...]:
+    own = requests_of(asked, follower)
+    passed = own[: first_where(own, lambda each: each.read.id >= replied)]
+    old = {*map(id, passed[:-MOST_PASSED])}
+    return tuple(compress(asked, map(not_, map(old.__contains__, map(id, asked)))))

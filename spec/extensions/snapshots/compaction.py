@@ -8,6 +8,7 @@ from raft_ref.events import Apply, Receive
 from raft_ref.messages import AppendEntries
 from raft_ref.types import Log
 from spec.observation.events import ObservedEvent, may_bring_evidence
+from spec.observation.long_log import indexed
 from spec.observation.shared_log import SharedLog
 
 
@@ -24,16 +25,15 @@ def before_compaction(
         return None
     if isinstance(after, SharedLog) and after.chain.term_at(first - 1) == before.snapshot_term:
         return SharedLog(after.chain, first - 1)  # it has only hidden them
-    known = dict(enumerate(before.between(0, last), start=first))
-    if before.term_at(last) != after.snapshot_term:
-        known = {each.index: each.entry for each in outputs if isinstance(each, Apply)} | known
-        if isinstance(event, Receive) and isinstance(request := event.message, AppendEntries):
-            known |= enumerate(request.entries, start=request.prev_log_index + 1)
+    if before.term_at(last) == after.snapshot_term:
+        entries = before.between(0, last) + after.entries
+        return indexed(Log(entries, *before.base, before.snapshot_members))
+    known = {each.index: each.entry for each in outputs if isinstance(each, Apply)}
+    known |= enumerate(before.between(0, last), start=first)
+    if isinstance(event, Receive) and isinstance(request := event.message, AppendEntries):
+        known |= enumerate(request.entries, start=request.prev_log_index + 1)
     indexes = range(first, last + 1)
-    if not all(index in known for index in indexes) or known[last].term != after.snapshot_term:
+    if not all(map(known.__contains__, indexes)) or known[last].term != after.snapshot_term:
         return None
-    return Log(
-        (*(known[index] for index in indexes), *after.entries),
-        *before.base,
-        before.snapshot_members,
-    )
+    entries = (*map(known.__getitem__, indexes), *after.entries)
+    return indexed(Log(entries, *before.base, before.snapshot_members))

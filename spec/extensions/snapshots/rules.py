@@ -202,8 +202,9 @@ def without_discarded_heartbeats(step: ObservedStep) -> ObservedStep:
 
 def _lost_on_disk(step: ObservedStep) -> Mismatch | None:
     """A write that deletes entries of the log, and stores no snapshot that covers them."""
-    for earlier, stored in step.stored:
-        if stored.log.last_index < last_common_index(earlier.log, step.before.state.log):
+    for earlier, stored in step.maybe_stored:
+        is_lost = stored.log.last_index < last_common_index(earlier.log, step.before.state.log)
+        if is_lost and stored not in step.before.stages:
             where = f"entry {stored.log.last_index + 1} on disk"
             return Mismatch(where, "kept, or covered by a stored snapshot", "deleted")
     return None

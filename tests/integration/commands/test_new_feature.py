@@ -70,7 +70,7 @@ from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.plan import ladder
 from model_check.ladder.verdict import EFFECTS
 from model_check.liveness.table import core_column
-from model_check.oracle.guided.core import Swarm, bounds_with
+from model_check.drive.core import Swarm, bounds_with
 from model_check.raft import strategies
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.libraries import LIBRARIES, project, run_on
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.self_test.checks import self_test
+from tests.support.libraries import LIBRARIES, adapter_command, project, run_on
 
 FILES = LIBRARIES / "raft_rs"
 
@@ -58,3 +60,10 @@ def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
 def test_the_bugs_show_without_raft_ref() -> None:
     with project("raft-rs", {"tests/bugs.rs": FILES / "bugs.rs"}) as cargo:
         assert "5 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
+
+
+def test_the_self_test_notices_a_repeat_that_skips_its_events() -> None:
+    skipping = """sed -u 's/"events":.*/"events":[]}/' | "$0" """
+    command = ("sh", "-c", skipping, *adapter_command("raft-rs"))
+    result = self_test(Adapter(command=command, servers=2, step_timeout=30))
+    assert "repeat leads to another state" in str(result.failure)

@@ -3,10 +3,13 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import Any, cast
 
 from raft_ref import (
+    Appended,
     Apply,
+    ChangeRefused,
     ChangeRequest,
     ClientRequest,
     Compact,
@@ -67,6 +70,7 @@ class ReferenceServer(AdapterServer):
         self._redirect: int | None = None
         self._restored: Json | None = None
         self._answers: list[Json] = []
+        self._told: list[Json] = []
         self.bootstrap(nodes)
 
     def bootstrap(self, voters: list[int]) -> None:
@@ -169,6 +173,10 @@ class ReferenceServer(AdapterServer):
     def _transition(self, event: Event) -> Transition:
         return step(self._config, self._state, event)
 
+    def write_answers(self) -> list[Json]:
+        told, self._told = self._told, []
+        return told
+
     def _step(self, event: Event) -> list[Json]:
         transition = self._transition(event)
         self._state = transition.state
@@ -184,6 +192,11 @@ class ReferenceServer(AdapterServer):
                 self._answers.append({"read": output.id, "index": output.index})
             if isinstance(output, NotLeader):
                 self._redirect = output.leader
+                self._told.append({"outcome": "refused"})
+            if isinstance(output, ChangeRefused):
+                self._told.append({"outcome": "refused"})
+            if isinstance(output, Appended):
+                self._told.append({"outcome": "accepted", **asdict(output)})
             if isinstance(output, Send):
                 messages.append({**message_part(output.message), "payload": dumps(output.message)})
         return messages

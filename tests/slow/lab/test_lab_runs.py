@@ -115,7 +115,7 @@ def test_a_test_of_the_lab_is_judged_by_its_messages(judged):
 @pytest.mark.parametrize(
     ("bug", "reason"),
     [
-        ("skeleton", "nobody is elected"),
+        ("skeleton", "no leader is elected"),
         ("stores-nothing", "persists nothing"),
         ("never-sends-snapshots", "no command reaches all servers"),
     ],

@@ -10,7 +10,7 @@ import pytest
 
 from model_check.oracle.libraries.catalogue import choose
 from model_check.oracle.libraries.maven import Maven
-from tests.support.libraries import LIBRARIES, adapter_command, report_on, run_on
+from tests.support.libraries import LIBRARIES, adapter_command, answers_of, report_on, run_on
 
 NAME = "microraft"
 FILES = LIBRARIES / NAME
@@ -48,6 +48,11 @@ def test_half_of_the_voters_may_commit_only_if_they_never_change(
 
 def test_no_step_both_sends_as_leader_and_steps_down() -> None:
     run = FILES / "safe/steps-down-at-a-heartbeat.txt"
+    assert report_on(NAME, "conform", "replay", run)["verdict"] == "played"
+
+
+def test_an_overwritten_write_is_not_refused() -> None:
+    run = FILES / "safe/commits-an-overwritten-write.txt"
     assert report_on(NAME, "conform", "replay", run)["verdict"] == "played"
 
 
@@ -102,3 +107,12 @@ def test_a_chunk_of_a_former_leader_is_no_contact(tmp_path: Path) -> None:
         text.replace("timeout 3", "contact-lost 3") + "timeout 2\nsettle 2 3\nexpect leader 2\n"
     )
     assert report_on(NAME, "conform", "replay", schedule)["verdict"] == "played"
+
+
+def test_a_burst_in_an_old_cluster_is_committed() -> None:
+    run = LIBRARIES / "burst-in-an-old-cluster.txt"
+    assert report_on("microraft", "conform", "replay", run)["verdict"] == "played"
+
+
+def test_clients_get_the_answers_of_the_library() -> None:
+    assert answers_of("microraft") == [("v1", "refused", None), ("v2", "committed", 2)]

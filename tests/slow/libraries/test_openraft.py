@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.libraries import LIBRARIES, report_on, require_tools, run_on
+from tests.support.libraries import LIBRARIES, answers_of, report_on, require_tools, run_on
 
 RUNS = LIBRARIES / "openraft"
 FEATURES = "snapshots", "membership", "reads", "slow_disk", "apply_thread"
@@ -69,3 +69,12 @@ def test_the_bugs_show_without_raft_ref(tmp_path: Path) -> None:
     command = ["cargo", "test", "--locked", f"--target-dir={tmp_path}"]
     done = subprocess.run(command, cwd=RUNS, capture_output=True, text=True, check=False)  # noqa: S603
     assert "5 passed; 0 failed" in done.stdout, done.stdout + done.stderr
+
+
+def test_a_burst_in_an_old_cluster_is_committed() -> None:
+    run = LIBRARIES / "burst-in-an-old-cluster.txt"
+    assert report_on("openraft", "conform", "replay", run)["verdict"] == "played"
+
+
+def test_clients_get_the_answers_of_the_library() -> None:
+    assert answers_of("openraft") == [("v1", "refused", None), ("v2", "committed", 2)]

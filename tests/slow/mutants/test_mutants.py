@@ -42,9 +42,9 @@ ALONE = {
 """For each property, a mutant that only this property detects within the mutant's bounds."""
 
 
-@pytest.mark.parametrize("name", PROPERTY_NAMES)
+@pytest.mark.parametrize("name", [it for it in PROPERTY_NAMES if it != "ClientAnswers"])
 def test_without_this_property_a_mutant_survives(name: str) -> None:
-    """So every property is needed."""
+    """So every property is needed. That of runs has its bugs in tests/oracle/test_answers.py."""
     assert run_mutant(MUTANTS[ALONE[name]]).killed_by == name
     found = run_mutant(MUTANTS[ALONE[name]], without=name)
     assert found.result.exploration.verdict == "holds"

@@ -78,7 +78,6 @@ def test_a_broken_rule_is_escalated_whatever_the_workers(bug):
     toy = small.setup(small.TOY, bug=bug)
     one, other = (run_campaign(toy, Plan(kinds=("mutants",), workers=count)) for count in (1, 3))
     assert (one.findings[-1], one.progress.runs) == (other.findings[-1], other.progress.runs)
-    # There may be several shortest escalations, and threads may find any of them.
     first, second = one.findings[0], other.findings[0]
     assert first.violation.property == second.violation.property == "LeaderCompleteness"
     assert len(first.run.moments) == len(second.run.moments)

@@ -161,7 +161,8 @@ def test_the_snapshots_of_canonical_raft_break_no_further_rule(build: Build) -> 
     bounds = scripted("timeout 1, request 1, request 1, heartbeat 1", 2, 3)
     explored = explore(command, bounds, eager=True, options=options_in(THRESHOLD))
     for result in (explored, play_canonical(command)):
-        assert (result.verdict, {*result.unjudged.values()}) == ("conforms", {("redirect",)})
+        lacking = {*result.unjudged.values()} - {("answers",)}
+        assert (result.verdict, lacking) == ("conforms", {("redirect",)})
         assert result.vacuous.keys() & OF_SNAPSHOTS == {"SNAPSHOT-KEEPS"}  # see its README
 
 

@@ -27,8 +27,8 @@ func start(cluster Cluster) (Adapter, error) {
 		}
 	}
 	adapter := byID[1].declarations()
-	adapter.NewServer = func(id uint64) Server {
-		s := &server{settings: byID[id], durable: emptyImage(cluster.Voters)}
+	adapter.NewServer = func(id uint64, snapshot Position) Server {
+		s := &server{settings: byID[id], durable: firstImage(cluster.Voters, snapshot)}
 		s.restart()
 		return s
 	}
@@ -47,6 +47,8 @@ type server struct {
 type volatile struct {
 	node    *raft.RawNode
 	storage storage
+	// stable is the log of storage, as it was read back after each write.
+	stable outline
 	// written is ahead of the durable image after a write that needed no sync.
 	written image
 	writes  []write
@@ -64,6 +66,8 @@ func (s *server) restart() {
 	config := s.config
 	config.Storage, config.Applied = s.storage, s.machine.applied
 	s.node = must(raft.NewRawNode(&config))
+	s.reads.follow(s.node.BasicStatus())
+	s.readBack(0)
 }
 
 func (s *server) Handle(event Event) (out Outputs) {
@@ -81,8 +85,7 @@ func (s *server) dispatch(event Event) {
 	case "deliver":
 		s.deliver(event.Payload)
 	case "propose":
-		checkStep(s.node.Propose([]byte(event.Command)))
-		s.out.Redirect = OptionalID(s.otherLeader())
+		s.propose(event.Command)
 	case "read":
 		s.read(event.Read)
 	case "change":
@@ -106,6 +109,16 @@ func (s *server) dispatch(event Event) {
 	case "lease_expired":
 		s.expireLease(event.Round)
 	}
+}
+
+// propose reports only a refusal: the library names no index, and may lose a proposal without notice.
+func (s *server) propose(command string) {
+	err := s.node.Propose([]byte(command))
+	checkStep(err)
+	if errors.Is(err, raft.ErrProposalDropped) {
+		s.out.Answers = []Answer{{Command: command, Outcome: "refused"}}
+	}
+	s.out.Redirect = OptionalID(s.otherLeader())
 }
 
 func (s *server) leads() bool { return s.node.BasicStatus().RaftState == raft.StateLeader }

@@ -1,16 +1,16 @@
-// The fingerprint: a hash of all fields of the server and its node, also of those that a fork adds.
+// The fingerprint: all fields of the server and its node, also of those that a fork adds.
 
 package main
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"reflect"
 	"slices"
 	"strings"
+	"unsafe"
 )
 
 // unhashed has the fields that are left out, as type.field.
@@ -18,9 +18,9 @@ var unhashed = map[string]bool{
 	// These are constant, or have no influence.
 	"server.settings": true, "volatile.out": true, "MemoryStorage.Mutex": true, "MemoryStorage.callStats": true,
 	"raft.randomizedElectionTimeout": true, "raft.logger": true, "raftLog.logger": true, "unstable.logger": true,
-	// These are hashed elsewhere. A waiting message counts once, or each repeated request would lead
-	// to a new state while the disk is busy.
-	"raftLog.storage": true, "Ready.Messages": true,
+	// These are in the State or elsewhere. A waiting message counts once, or each repeated request
+	// would lead to a new state while the disk is busy.
+	"raftLog.storage": true, "Ready.Messages": true, "write.messages": true, "outline.log": true, "volatile.stable": true,
 	"raft.msgs": true, "raft.msgsAfterAppend": true, "volatile.stamps": true,
 }
 
@@ -29,14 +29,9 @@ var scratch []byte
 
 func (s *server) Fingerprint() string {
 	scratch = appendValue(scratch[:0], reflect.ValueOf(s))
-	scratch = appendValue(scratch, reflect.ValueOf(s.nextMessages()))
-	for _, m := range s.unsentResponses() {
-		if get(m.To) == s.config.ID {
-			scratch = appendValue(scratch, reflect.ValueOf(m))
-		}
-	}
-	sum := sha256.Sum256(scratch)
-	return base64.StdEncoding.EncodeToString(sum[:15])
+	isForOther := func(m pbMessage) bool { return get(m.To) != s.config.ID }
+	own := slices.DeleteFunc(slices.Clone(s.unsentResponses()), isForOther)
+	return string(appendValue(scratch, reflect.ValueOf(own)))
 }
 
 // appendValue encodes a value. It follows pointers, and sorts maps.
@@ -53,17 +48,51 @@ func appendValue(out []byte, value reflect.Value) []byte {
 		}
 		return out
 	case reflect.Slice, reflect.Array:
-		out = binary.AppendVarint(out, int64(value.Len()))
-		for i := range value.Len() {
-			out = appendValue(out, value.Index(i))
-		}
-		return out
+		return appendList(out, value)
 	case reflect.Map:
 		return appendMap(out, value)
 	case reflect.Func, reflect.Chan:
 		return out
 	}
 	return appendScalar(out, value)
+}
+
+// A longer queue of entries or messages counts by its length and its ends, or each step of a burst
+// would visit all of it. No exploration has such a queue, and the State has the whole log.
+const longestQueue, queueEnd = 64, 4
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func appendList(out []byte, list reflect.Value) []byte {
+	length, item := list.Len(), list.Type().Elem()
+	out = binary.AppendVarint(out, int64(length))
+	if length > 0 && list.Kind() == reflect.Slice && isNumeric(item) {
+		memory := unsafe.Slice((*byte)(list.UnsafePointer()), length*int(item.Size()))
+		if length <= longestQueue {
+			return append(out, memory...)
+		}
+		return binary.AppendUvarint(out, uint64(crc32.ChecksumIEEE(memory))<<32|uint64(crc32.Checksum(memory, castagnoli)))
+	}
+	for i := 0; i < length; i++ {
+		if i == queueEnd && length > longestQueue {
+			i = length - queueEnd
+		}
+		out = appendValue(out, list.Index(i))
+	}
+	return out
+}
+
+// isNumeric tells whether a type has neither pointers nor padding.
+func isNumeric(of reflect.Type) bool {
+	if of.Kind() != reflect.Struct {
+		return of.Kind() == reflect.Uint8 || of.Kind() == reflect.Uint64
+	}
+	for i := range of.NumField() {
+		if of.Field(i).Type.Kind() != reflect.Uint64 {
+			return false
+		}
+	}
+	return true
 }
 
 func appendScalar(out []byte, value reflect.Value) []byte {

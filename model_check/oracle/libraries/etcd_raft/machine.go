@@ -67,4 +67,5 @@ func (s *server) compact(index uint64) {
 	s.written = s.written.compacted(index)
 	s.written.snapshot = s.machine
 	s.durable = s.written
+	s.readBack(0)
 }

@@ -80,6 +80,8 @@ func (m Members) after(change pb.ConfChangeI) Members {
 	return next
 }
 
+func isChange(entry pbEntry) bool { return get(entry.Type) != pb.EntryNormal }
+
 // changeIn returns the change in an entry, or nil.
 func changeIn(entry pbEntry) pb.ConfChangeI {
 	switch get(entry.Type) {

@@ -32,7 +32,9 @@ func (s *server) stampNewMessages(received uint64) {
 		case pb.MsgReadIndex:
 			made.term = s.reads.term
 		case pb.MsgApp:
-			made.members = s.inMemory().membersAt(get(m.Index))
+			if slices.ContainsFunc(m.Entries, isChange) {
+				made.members = s.inMemory().membersAt(get(m.Index))
+			}
 		}
 		s.stamps = append(s.stamps, made)
 	}
@@ -40,7 +42,7 @@ func (s *server) stampNewMessages(received uint64) {
 
 // encodeAll returns the messages for other servers, each once. The first ones have these stamps.
 func (s *server) encodeAll(messages []pbMessage, stamps []stamp) []Message {
-	encoded := []Message{}
+	encoded, seen := []Message{}, map[string]bool{}
 	for i, m := range messages {
 		if to := get(m.To); to == s.config.ID || raft.IsLocalMsgTarget(to) {
 			continue
@@ -49,8 +51,8 @@ func (s *server) encodeAll(messages []pbMessage, stamps []stamp) []Message {
 		if i < len(stamps) {
 			made = stamps[i]
 		}
-		payload := encodePayload(m, made)
-		if !slices.ContainsFunc(encoded, func(other Message) bool { return other.Payload == payload }) {
+		if payload := encodePayload(m, made); !seen[payload] {
+			seen[payload] = true
 			kind, fields := s.describe(m, made)
 			encoded = append(encoded, Message{s.config.ID, get(m.To), kind, fields, payload})
 		}

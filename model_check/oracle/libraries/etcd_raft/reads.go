@@ -5,7 +5,9 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"go.etcd.io/raft/v3"
@@ -21,12 +23,14 @@ type reads struct {
 }
 
 type pendingRead struct {
-	id      uint64
-	context []byte
-	// hasIndex is whether the library has returned index, which must then be applied.
-	hasIndex bool
-	index    uint64
+	// id is the protocol's, and number is the count in the context.
+	id, number uint64
+	// index must be applied before the answer.
+	index uint64
 }
+
+// noIndex stands for an index that the library has not returned yet.
+const noIndex = math.MaxUint64
 
 func (s *server) read(id uint64) {
 	if s.leads() {
@@ -35,9 +39,12 @@ func (s *server) read(id uint64) {
 		return
 	}
 	s.readsBegun++
-	context := binary.AppendUvarint(binary.AppendUvarint(nil, s.readsBegun), s.config.ID)
-	s.reads.pending = append(s.reads.pending, pendingRead{id: id, context: context})
-	s.node.ReadIndex(context)
+	s.reads.pending = append(s.reads.pending, pendingRead{id, s.readsBegun, noIndex})
+	s.node.ReadIndex(s.readContext(s.readsBegun))
+}
+
+func (s *server) readContext(number uint64) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(nil, number), s.config.ID)
 }
 
 // readNumber returns the count in the context of a MsgReadIndex or its answer.
@@ -64,19 +71,20 @@ func (r *reads) roundOf(heartbeat pbMessage) uint64 {
 	return r.round
 }
 
-func (r *reads) noteIndexes(states []raft.ReadState) {
+func (s *server) noteReadIndexes(states []raft.ReadState) {
+	byNumber := func(read pendingRead, number uint64) int { return cmp.Compare(read.number, number) }
 	for _, state := range states {
-		for i := range r.pending {
-			if read := &r.pending[i]; !read.hasIndex && bytes.Equal(read.context, state.RequestCtx) {
-				read.hasIndex, read.index = true, state.Index
-			}
+		number, _ := binary.Uvarint(state.RequestCtx)
+		i, isPending := slices.BinarySearchFunc(s.reads.pending, number, byNumber)
+		if isPending && s.reads.pending[i].index == noIndex && bytes.Equal(s.readContext(number), state.RequestCtx) {
+			s.reads.pending[i].index = state.Index
 		}
 	}
 }
 
 func (s *server) answerReads() {
 	s.reads.pending = slices.DeleteFunc(s.reads.pending, func(read pendingRead) bool {
-		isReady := read.hasIndex && read.index <= s.machine.applied
+		isReady := read.index <= s.machine.applied
 		if isReady {
 			s.out.ReadReady = append(s.out.ReadReady, AnsweredRead{read.id, read.index})
 		}

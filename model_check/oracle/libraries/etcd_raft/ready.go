@@ -4,6 +4,8 @@
 package main
 
 import (
+	"slices"
+
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -40,7 +42,7 @@ func (s *server) awaitsAdvance() bool { return !s.config.AsyncStorageWrites && l
 
 func (s *server) takeReady() {
 	ready := s.node.Ready()
-	s.reads.noteIndexes(ready.ReadStates)
+	s.noteReadIndexes(ready.ReadStates)
 	if s.config.AsyncStorageWrites {
 		s.routeAsync(ready.Messages)
 	} else {
@@ -59,7 +61,7 @@ func (s *server) routeAsync(messages []pbMessage) {
 	for _, m := range messages {
 		switch get(m.To) {
 		case raft.LocalAppendThread:
-			s.writes = append(s.writes, s.writeFor(m))
+			s.enqueue(s.writeFor(m))
 		case raft.LocalApplyThread:
 			s.applyQueue = append(s.applyQueue, m)
 		}
@@ -77,8 +79,35 @@ func (s *server) routeAsync(messages []pbMessage) {
 // writeFor reads a MsgStorageAppend.
 func (s *server) writeFor(m pbMessage) write {
 	hard := pass(&pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit})
-	u := update{hard, pass(m.Snapshot), m.Entries}
-	return write{update: u, mustSync: !u.isEmpty(), messages: s.encodeAll(m.Responses, nil), responses: m.Responses}
+	u := update{hard, pass(m.Snapshot), slices.Clip(m.Entries)}
+	return write{update: u, mustSync: !u.isEmpty(), messages: s.encodeAll(m.Responses, nil), responses: slices.Clip(m.Responses)}
+}
+
+// enqueue passes a write to the append thread. If that is far behind, it syncs once for several
+// writes: a group commit.
+func (s *server) enqueue(w write) {
+	if len(s.writes) < s.mostWrites || !s.writes[len(s.writes)-1].absorb(w) {
+		s.writes = append(s.writes, w)
+	}
+}
+
+// absorb adds the next write, unless that replaces entries of this one.
+func (w *write) absorb(next write) bool {
+	follows := len(w.entries) == 0 || len(next.entries) == 0 || next.lastKept() == get(w.entries[len(w.entries)-1].Index)
+	if !follows || !raft.IsEmptySnap(next.snapshot) {
+		return false
+	}
+	if !raft.IsEmptyHardState(next.hard) {
+		w.hard = next.hard
+	}
+	w.mustSync = w.mustSync || next.mustSync
+	w.entries, w.responses = append(w.entries, next.entries...), append(w.responses, next.responses...)
+	for _, m := range next.messages {
+		if !slices.ContainsFunc(w.messages, func(other Message) bool { return other.Payload == m.Payload }) {
+			w.messages = append(w.messages, m)
+		}
+	}
+	return true
 }
 
 // completeWrite stores the oldest write, and does what has waited for it.
@@ -90,6 +119,7 @@ func (s *server) completeWrite() {
 	}
 	s.storage.save(w.update)
 	s.written = s.written.with(w.update)
+	s.readBack(w.lastKept())
 	if w.mustSync {
 		s.durable = s.written
 	}

@@ -19,6 +19,8 @@ import (
 type settings struct {
 	config raft.Config
 	nodes  []uint64
+	// mostWrites is the number of outstanding writes from which on they are grouped.
+	mostWrites int
 
 	hasTransfer, hasSnapshots, hasMembership, autoLeaves bool
 	hasReads, followersRead, hasLeases, hasSlowDisk      bool
@@ -28,10 +30,41 @@ type settings struct {
 	hasWorkarounds bool
 }
 
+// limits has defaults: those of server 1, 2, 3 and so on, which then repeat. Sizes are in bytes.
+type limits struct {
+	message, committed, uncommitted, window []uint64
+	isAsync                                 []bool
+	mostWrites                              int
+}
+
+const large = 1 << 20
+
+// A short run reaches the narrow limits, and a burst of thousands of commands the wide ones. The
+// messages of a synchronous server wait for its disk, so it has a small window.
+var (
+	narrow = limits{
+		message:     []uint64{0, large, 24},
+		committed:   []uint64{large, 24, 1, 1},
+		uncommitted: []uint64{0, 0, 12},
+		window:      []uint64{4, 2, 256, 1, 3},
+		isAsync:     []bool{false, true, true},
+		mostWrites:  16,
+	}
+	wide = limits{
+		message:     []uint64{large, large, 4096},
+		committed:   []uint64{large, large, 4096},
+		uncommitted: []uint64{0, 0, large},
+		window:      []uint64{8192, 2, 300},
+		isAsync:     []bool{true, false, true},
+		mostWrites:  3,
+	}
+)
+
 func newSettings(id uint64, cluster Cluster) (*settings, error) {
-	const large = 1 << 20
-	o := options{id: id, given: cluster.Options}
-	// Several defaults are those of server 1, 2, 3 and so on, and then repeat.
+	o, defaults := options{id: id, given: cluster.Options}, narrow
+	if o.flag("wide_limits", false) {
+		defaults = wide
+	}
 	s := &settings{
 		config: raft.Config{
 			ID:                        id,
@@ -41,14 +74,15 @@ func newSettings(id uint64, cluster Cluster) (*settings, error) {
 			PreVote:                   o.flag("pre_vote", true, true, true, false),
 			CheckQuorum:               o.flag("check_quorum", true),
 			DisableProposalForwarding: !o.flag("forwarding", true, true, true, false),
-			AsyncStorageWrites:        o.flag("async_storage_writes", false, true, true),
+			AsyncStorageWrites:        o.flag("async_storage_writes", defaults.isAsync...),
 			StepDownOnRemoval:         o.flag("step_down_on_removal", false, true),
-			MaxSizePerMsg:             o.number("max_size_per_msg", 0, large, 24),
-			MaxCommittedSizePerReady:  o.number("max_committed_size_per_ready", large, 24, 1, 1),
-			MaxUncommittedEntriesSize: o.number("max_uncommitted_entries_size", 0, 0, 12),
-			MaxInflightMsgs:           int(o.number("max_inflight_msgs", 4, 2, 256, 1, 3)),
+			MaxSizePerMsg:             o.number("max_size_per_msg", defaults.message...),
+			MaxCommittedSizePerReady:  o.number("max_committed_size_per_ready", defaults.committed...),
+			MaxUncommittedEntriesSize: o.number("max_uncommitted_entries_size", defaults.uncommitted...),
+			MaxInflightMsgs:           int(o.number("max_inflight_msgs", defaults.window...)),
 		},
 		nodes:          cluster.Nodes,
+		mostWrites:     defaults.mostWrites,
 		hasTransfer:    o.flag("transfer", true),
 		hasSnapshots:   o.flag("snapshots", true),
 		hasMembership:  o.flag("membership", true),
@@ -93,7 +127,7 @@ func (s *settings) declarations() Adapter {
 			a.Reports = append(a.Reports, strings.Fields(reports)...)
 		}
 	}
-	declare(true, "noop", "applied redirect")
+	declare(true, "noop", "applied redirect answers initial_snapshot wide_limits")
 	declare(s.hasSlowDisk, "", "disk sole_voter_waits apply_turn")
 	declare(s.config.PreVote, "pre_vote", "")
 	declare(s.config.CheckQuorum, "sticky check_quorum", "contact_lost quorum_check in_contact")

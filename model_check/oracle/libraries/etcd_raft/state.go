@@ -19,7 +19,7 @@ var roles = map[raft.StateType]string{
 func (s *server) State() State {
 	status := s.node.BasicStatus()
 	state := State{
-		Stored:       s.describeImage(s.inMemory()),
+		Stored:       s.stored(s.inMemory()),
 		Role:         roles[status.RaftState],
 		CommitIndex:  get(status.Commit),
 		Backlog:      reportedIf(s.hasSlowDisk, len(s.applyQueue)),
@@ -38,23 +38,21 @@ func (s *server) State() State {
 }
 
 // inMemory returns the term, the vote and the log as the node sees them.
-func (s *server) inMemory() image {
-	stable, unstable := image{baseMembers: s.written.baseMembers}, s.unstable()
-	stable.base, stable.entries = s.storage.log()
+func (s *server) inMemory() outline {
+	unstable := s.unstable()
 	unstable.hard = s.node.BasicStatus().HardState
-	return stable.with(unstable)
+	return s.stable.with(unstable)
 }
 
-func (s *server) describeImage(i image) Stored {
-	log, _ := describeEntries(i.entries, i.baseMembers)
-	return Stored{i.term, OptionalID(i.vote), log, i.base.Index, i.base.Term, reportedIf(s.hasMembership, i.baseMembers)}
+func (s *server) stored(o outline) Stored {
+	return Stored{o.term, OptionalID(o.vote), orEmpty(o.log), o.base.Index, o.base.Term, reportedIf(s.hasMembership, o.baseMembers)}
 }
 
 func (s *server) describeDisk(inMemory Stored) *Disk {
-	disk, future := &Disk{s.describeImage(s.durable), []Write{}}, s.written
+	disk, future := &Disk{s.stored(s.durable.outline), []Write{}}, s.written.outline
 	for _, w := range s.writes {
 		future = future.with(w.update)
-		disk.Writes = append(disk.Writes, Write{s.describeImage(future), w.messages})
+		disk.Writes = append(disk.Writes, Write{s.stored(future), w.messages})
 	}
 	if s.awaitsAdvance() { // all that the node does until then becomes one more write
 		messages := s.nextMessages()

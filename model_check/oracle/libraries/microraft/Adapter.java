@@ -3,9 +3,11 @@
 // Events use the public API. The state is read from RaftNodeImpl, since a report has no log.
 
 import io.microraft.MembershipChangeMode;
+import io.microraft.Ordered;
 import io.microraft.QueryPolicy;
 import io.microraft.RaftNode;
 import io.microraft.RaftNodeStatus;
+import io.microraft.exception.CannotReplicateException;
 import io.microraft.exception.NotLeaderException;
 import io.microraft.impl.RaftNodeImpl;
 import io.microraft.impl.state.RaftState;
@@ -25,7 +27,8 @@ final class Adapter implements Protocol.Server {
     Protocol.serve(cluster -> {
       var settings = new Settings(cluster);
       Adapter.class.getClassLoader().setPackageAssertionStatus("io.microraft", settings.assertions);
-      var adapter = new Protocol.Description("microraft", id -> new Adapter(id, settings));
+      var adapter = new Protocol.Description(
+          "microraft", (id, snapshot) -> new Adapter(id, settings, snapshot));
       settings.declare(adapter);
       return adapter;
     });
@@ -42,9 +45,10 @@ final class Adapter implements Protocol.Server {
   /** The protocol has no messages before the first event, so the first pre-votes are lost. */
   private Protocol.Outputs out = new Protocol.Outputs();
 
-  private Adapter(int id, Settings settings) {
+  private Adapter(int id, Settings settings, Protocol.Position snapshot) {
     self = new Endpoint(id);
     this.settings = settings;
+    if (snapshot.term() > 0) OldCluster.fill(store, self, settings.voters, snapshot);
     TaskFailures.rethrowAfter(this::start);
   }
 
@@ -108,8 +112,20 @@ final class Adapter implements Protocol.Server {
   }
 
   private void propose(String command) {
-    Throwable refusal = node.replicate(command).handle((result, failure) -> failure).getNow(null);
+    var future = node.replicate(command);
+    future.whenComplete((result, failure) -> answer(command, result, failure));
+    Throwable refusal = future.handle((result, failure) -> failure).getNow(null);
     if (refusal instanceof NotLeaderException hint) out.redirect = Endpoint.idOf(hint.getLeader());
+  }
+
+  /** By the documentation, only an IndeterminateStateException leaves the outcome open. */
+  private void answer(String command, Ordered<Object> result, Throwable failure) {
+    if (failure == null) {
+      out.answers.add(new Protocol.Answer(command, "committed", result.getCommitIndex(), null));
+    } else if (failure instanceof NotLeaderException
+        || failure instanceof CannotReplicateException) {
+      out.answers.add(new Protocol.Answer(command, "refused", null, null));
+    }
   }
 
   private void read(long number) {

@@ -54,7 +54,7 @@ final class Machine implements StateMachine, InternalCommitAware {
   }
 
   /** With two chunks, a follower can fetch one of them from another follower. */
-  private static List<Object> chunks(long index) {
+  static List<Object> chunks(long index) {
     return List.of(index + "a", index + "b");
   }
 }

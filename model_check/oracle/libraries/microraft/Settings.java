@@ -8,6 +8,14 @@ import java.util.TreeMap;
 
 /** The options, which library.toml describes. */
 final class Settings {
+  /** A tenth of commitsPerSnapshot stays in the log, so large numbers leave no snapshot to send. */
+  private record Limits(int[] batchSize, int[] commitsPerSnapshot, int pendingEntries) {}
+
+  /** A short run reaches the narrow limits, and a burst of thousands of commands the wide ones. */
+  private static final Limits
+      NARROW = new Limits(new int[] {1000, 1, 2}, new int[] {16, 30, 4}, 500),
+      WIDE = new Limits(new int[] {8192, 1000, 300}, new int[] {5000, 1000, 300}, 5000);
+
   final List<Integer> nodes;
   final List<RaftEndpoint> voters = new ArrayList<>();
   final boolean membership, slowDisk, assertions;
@@ -26,10 +34,10 @@ final class Settings {
     slowDisk = flag("slow_disk", true);
     snapshotsFromFollowers = flag("snapshots_from_followers", true);
     assertions = flag("assertions", false);
-    batchSize = numbers("batch_size", 1000, 1, 2);
-    // A tenth as many entries stay in the log, so larger numbers leave no snapshot to be sent.
-    commitsPerSnapshot = numbers("commits_per_snapshot", 16, 30, 4);
-    maxPendingEntries = numbers("max_pending_entries", 500);
+    Limits limits = flag("wide_limits", false) ? WIDE : NARROW;
+    batchSize = numbers("batch_size", limits.batchSize);
+    commitsPerSnapshot = numbers("commits_per_snapshot", limits.commitsPerSnapshot);
+    maxPendingEntries = numbers("max_pending_entries", limits.pendingEntries);
     if (!unread.isEmpty()) throw refusal("unknown options: " + String.join(", ", unread.keySet()));
   }
 
@@ -37,6 +45,7 @@ final class Settings {
     Collections.addAll(adapter.features, "noop", "pre_vote", "sticky", "check_quorum");
     Collections.addAll(
         adapter.reports, "applied", "redirect", "contact_lost", "in_contact", "quorum_check");
+    Collections.addAll(adapter.reports, "answers", "initial_snapshot", "wide_limits");
     if (slowDisk) Collections.addAll(adapter.reports, "disk", "sole_voter_waits");
     if (transfer) declare(adapter, "transfer", "transfer", "transfer_timeout", "transferee");
     if (snapshots) declare(adapter, "snapshots", "compact");

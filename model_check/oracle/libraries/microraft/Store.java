@@ -20,7 +20,7 @@ import java.util.TreeMap;
  * transaction, which each flushing method commits.
  */
 final class Store implements RaftStore {
-  private static final RaftModelFactory MODELS = new DefaultRaftModelFactory();
+  static final RaftModelFactory MODELS = new DefaultRaftModelFactory();
 
   /** The part of the store that is buffered. */
   private record Tables(TreeMap<Long, LogEntry> entries, List<SnapshotChunk> chunks) {

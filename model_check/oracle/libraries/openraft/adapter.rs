@@ -17,10 +17,12 @@ use fingerprint::{digest, Activity, History, Visible};
 use host::SharedHost;
 use messages::{Payload, Request};
 use openraft::ServerState;
-use protocol::{About, Disk, Effects, Event, Id, Init, PendingWrite, Role, Server, State};
+use protocol::{
+    About, Disk, Effects, Event, Id, Init, PendingWrite, Position, Role, Server, State,
+};
 use runtime::Executor;
 use settings::Settings;
-use std::{io, mem, rc::Rc, sync::Arc};
+use std::{io, mem, sync::Arc};
 use types::{index, members, Raft, RaftState};
 
 fn main() -> io::Result<()> {
@@ -40,15 +42,15 @@ struct Node {
 }
 
 impl Server for Node {
-    type Settings = Rc<Settings>;
+    type Settings = Settings;
 
-    fn configure(init: &mut Init) -> Result<(About, Rc<Settings>), String> {
+    fn configure(init: &mut Init) -> Result<(About, Settings), String> {
         let settings = Settings::read(init)?;
-        Ok((settings.about(), Rc::new(settings)))
+        Ok((settings.about(), settings))
     }
 
-    fn new(id: Id, settings: &Rc<Settings>) -> Self {
-        let mut node = Self::start(SharedHost::new(id, settings.clone()));
+    fn new(id: Id, settings: &Settings, snapshot: Position) -> Self {
+        let mut node = Self::start(SharedHost::new(id, settings.clone(), snapshot));
         node.finish_event();
         node
     }
@@ -204,7 +206,8 @@ impl Node {
         host.complete_fast_writes();
         let messages = mem::take(&mut host.disk.released);
         let core = (self.core_digest, self.refuses_votes(), self.matching());
-        let server = digest((core, host.disk.digest(), &host.reads.pending, host.reads.round));
+        let clients = (host.writers, &host.reads.pending, host.reads.round);
+        let server = digest((core, host.disk.digest(), clients));
         self.visible = Visible { server, calls: host.calls.digest() };
         Effects { messages, ..mem::take(&mut host.effects) }
     }

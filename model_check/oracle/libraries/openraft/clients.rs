@@ -1,18 +1,38 @@
 //! The requests of clients and operators.
 
-use crate::protocol::{AnsweredRead, Id, Members};
+use crate::fingerprint::digest;
+use crate::protocol::{Answer, AnsweredRead, Id, Members, Position};
 use crate::types::{index, members};
 use crate::Node;
+use futures::channel::oneshot;
 use openraft::{ChangeMembers, EmptyNode};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Node {
+    /// Only an immediate `ForwardToLeader` is a refusal. A later one says that this server has
+    /// dropped the entry, which another may still commit; the documentation promises nothing else.
     pub fn propose(&mut self, command: String) {
-        let raft = self.raft.clone();
-        let result = self.executor.attempt(async move { raft.client_write(command).await });
-        if let Some(Err(error)) = result {
-            self.host.get().effects.redirect =
-                error.forward_to_leader().and_then(|it| it.leader_id);
+        let (raft, host, own) = (self.raft.clone(), self.host.clone(), command.clone());
+        let (fail, mut failure) = oneshot::channel();
+        let writer = digest((&command, index(host.get().disk.cached.last_log_id())));
+        host.get().writers ^= writer;
+        self.executor.start(async move {
+            let result = raft.client_write(own.clone()).await;
+            let mut host = host.get();
+            host.writers ^= writer;
+            match result {
+                Ok(it) => {
+                    let Position { index, term } = host.settings.terms.position(Some(it.log_id));
+                    host.effects.answers.push(Answer::Committed { command: own, index, term });
+                }
+                Err(error) => drop(fail.send(error)),
+            }
+        });
+        let Ok(Some(error)) = failure.try_recv() else { return };
+        if let Some(hint) = error.forward_to_leader() {
+            let effects = &mut self.host.get().effects;
+            effects.redirect = hint.leader_id;
+            effects.answers.push(Answer::Refused { command });
         }
     }
 

@@ -6,15 +6,16 @@
 //! whose inputs queue up behind a slow disk.
 
 use crate::fingerprint::digest;
-use crate::protocol::{Body, Members, Message};
+use crate::protocol::{Body, Members, Message, Position};
 use crate::types::{members, Entry, LogId, Membership, SnapshotMeta, Terms, Vote};
-use openraft::{EntryPayload, LogIdOptionExt};
+use openraft::{EntryPayload, LogIdOptionExt, StoredMembership};
 use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
 
 #[derive(Clone, Default)]
 pub struct Contents {
     pub vote: Vote,
-    pub log: BTreeMap<u64, Entry>,
+    pub log: BTreeMap<u64, Rc<Entry>>,
     pub purged: Option<LogId>,
     pub committed: Option<LogId>,
     pub snapshot: Option<SnapshotMeta>,
@@ -31,7 +32,7 @@ impl Contents {
     pub fn append(&mut self, entry: Entry) {
         let (index, next) = (entry.log_id.index, self.last_log_id().next_index());
         assert!(index == next, "openraft appends entry {index} where entry {next} is due");
-        self.log.insert(index, entry);
+        self.log.insert(index, entry.into());
     }
 
     /// A digest without the entries, which the reported state has.
@@ -61,10 +62,24 @@ pub struct Disk {
 
 impl Disk {
     /// The disk after the first write of `Raft::initialize`, which would also start an election.
-    pub fn initialized(membership: &Membership) -> Self {
+    pub fn initialized(membership: &Membership, term: u64) -> Self {
         let payload = EntryPayload::Membership(membership.clone());
-        let log = BTreeMap::from([(0, Entry { log_id: LogId::default(), payload })]);
-        Self::holding(Contents { log, base_members: members(membership), ..Contents::default() })
+        let log = BTreeMap::from([(0, Entry { log_id: LogId::default(), payload }.into())]);
+        let (vote, base_members) = (Vote::new(term, 0), members(membership));
+        Self::holding(Contents { vote, log, base_members, ..Contents::default() })
+    }
+
+    /// The disk in an old cluster, whose last leader, node 0, is no member.
+    pub fn compacted(membership: &Membership, last: Position) -> Self {
+        let vote = Vote::new(last.term, 0);
+        let purged = Some(LogId::new(vote.leader_id, last.index));
+        let snapshot = Some(SnapshotMeta {
+            last_log_id: purged,
+            last_membership: StoredMembership::new(purged, membership.clone()),
+            snapshot_id: format!("0-{}", last.index),
+        });
+        let base_members = members(membership);
+        Self::holding(Contents { vote, purged, snapshot, base_members, ..Contents::default() })
     }
 
     pub fn holding(durable: Contents) -> Self {

@@ -3,7 +3,7 @@
 use crate::disk::{Contents, Disk};
 use crate::machine::Machine;
 use crate::network::Calls;
-use crate::protocol::{Effects, Id, Reads, Stored};
+use crate::protocol::{Effects, Id, Log, Position, Reads, Stored};
 use crate::runtime::idle;
 use crate::settings::Settings;
 use std::cell::{RefCell, RefMut};
@@ -11,11 +11,13 @@ use std::{collections::BTreeSet, rc::Rc};
 
 pub struct Host {
     pub id: Id,
-    pub settings: Rc<Settings>,
+    pub settings: Settings,
     pub disk: Disk,
     pub machine: Machine,
     pub calls: Calls,
     pub reads: Reads,
+    /// A digest of the commands whose clients wait.
+    pub writers: u64,
     pub effects: Effects,
     /// The terms in which the server has granted a vote. A stored `Vote` does not say so: it is also
     /// adopted from other messages, like a term of the paper.
@@ -32,6 +34,7 @@ impl Host {
         self.machine = Machine::restored(self.disk.durable.snapshot.clone());
         self.calls.waiting.clear();
         self.reads.pending.clear();
+        self.writers = 0;
         let term = self.term();
         self.granted.retain(|&granted| granted == term);
     }
@@ -58,10 +61,12 @@ impl Host {
         let (terms, leader) = (self.settings.terms, contents.vote.leader_id);
         let has_voted = leader.node_id == self.id || self.granted.contains(&terms.of(leader));
         let base = terms.position(contents.purged);
+        let mut log = Log::default();
+        contents.log.range(1..).for_each(|(_, entry)| terms.push(&mut log, entry));
         Stored {
             current_term: terms.of(leader),
             voted_for: has_voted.then_some(leader.node_id),
-            log: terms.entries(contents.log.values()),
+            log,
             snapshot_index: base.index,
             snapshot_term: base.term,
             snapshot_members: self.settings.membership.then(|| contents.base_members.clone()),
@@ -74,12 +79,18 @@ impl Host {
 pub struct SharedHost(Rc<RefCell<Host>>);
 
 impl SharedHost {
-    pub fn new(id: Id, settings: Rc<Settings>) -> Self {
+    pub fn new(id: Id, mut settings: Settings, snapshot: Position) -> Self {
+        settings.terms.first = snapshot.term;
+        let disk = match snapshot.index {
+            0 => Disk::initialized(&settings.initial_members, snapshot.term),
+            _ => Disk::compacted(&settings.initial_members, snapshot),
+        };
         Self(Rc::new(RefCell::new(Host {
             id,
-            disk: Disk::initialized(&settings.initial_members),
+            machine: Machine::restored(disk.durable.snapshot.clone()),
+            disk,
             settings,
-            machine: Machine::default(),
+            writers: 0,
             calls: Calls::default(),
             reads: Reads::default(),
             effects: Effects::default(),

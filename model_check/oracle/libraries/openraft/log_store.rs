@@ -13,7 +13,7 @@ impl RaftLogReader<Types> for SharedHost {
         &mut self,
         range: R,
     ) -> StorageResult<Vec<Entry>> {
-        Ok(self.get().disk.cached.log.range(range).map(|(_, entry)| entry.clone()).collect())
+        Ok(self.get().disk.cached.log.range(range).map(|(_, entry)| Entry::clone(entry)).collect())
     }
 }
 
@@ -84,7 +84,7 @@ impl RaftLogStorage<Types> for SharedHost {
             let in_snapshots = snapshots
                 .filter(|meta| meta.last_log_id == Some(upto))
                 .map(|meta| meta.last_membership.membership());
-            let in_log = purged.values().filter_map(Entry::get_membership);
+            let in_log = purged.values().filter_map(|entry| entry.get_membership());
             if let Some(latest) = in_log.chain(in_snapshots).next_back() {
                 stored.base_members = members(latest);
             }

@@ -6,6 +6,7 @@ use crate::types::{Membership, Terms};
 use openraft::{Config, SnapshotPolicy};
 use std::num::NonZeroU64;
 
+#[derive(Clone)]
 pub struct Settings {
     pub terms: Terms,
     pub initial_members: Membership,
@@ -15,6 +16,7 @@ pub struct Settings {
     pub save_committed: bool,
     snapshots: bool,
     reads: bool,
+    wide_limits: bool,
     max_payload_entries: Option<NonZeroU64>,
     max_in_snapshot_log_to_keep: Option<u64>,
     chunked_snapshots: Option<bool>,
@@ -25,7 +27,7 @@ pub struct Settings {
 impl Settings {
     pub fn read(init: &mut Init) -> Result<Self, String> {
         Ok(Self {
-            terms: Terms { servers: init.nodes.len() as u64 },
+            terms: Terms { servers: init.nodes.len() as u64, first: 0 },
             initial_members: Membership::new(vec![init.voters()], ()),
             membership: init.option("membership")?.unwrap_or(true),
             slow_disk: init.option("slow_disk")?.unwrap_or(true),
@@ -33,6 +35,7 @@ impl Settings {
             save_committed: init.option("save_committed")?.unwrap_or(true),
             snapshots: init.option("snapshots")?.unwrap_or(true),
             reads: init.option("reads")?.unwrap_or(true),
+            wide_limits: init.option("wide_limits")?.unwrap_or(false),
             max_payload_entries: init.option("max_payload_entries")?,
             max_in_snapshot_log_to_keep: init.option("max_in_snapshot_log_to_keep")?,
             chunked_snapshots: init.option("chunked_snapshots")?,
@@ -50,6 +53,7 @@ impl Settings {
             }
         };
         declare(true, &["noop"], &["applied", "redirect", "contact_lost", "in_contact"]);
+        declare(true, &[], &["answers", "initial_snapshot", "wide_limits"]);
         declare(self.snapshots, &["snapshots"], &["compact"]);
         declare(self.reads, &["read_index"], &["read"]);
         declare(self.membership, &["joint_consensus"], &["change", "members"]);
@@ -60,6 +64,9 @@ impl Settings {
 
     pub fn config(&self, id: Id) -> Config {
         let (batch, kept, is_chunked, policy) = match id % 3 {
+            1 if self.wide_limits => (8192, 1000, false, SnapshotPolicy::Never),
+            2 if self.wide_limits => (8192, 0, true, SnapshotPolicy::Never),
+            _ if self.wide_limits => (300, 100, false, SnapshotPolicy::LogsSinceLast(500)),
             1 => (300, 1000, false, SnapshotPolicy::Never),
             2 => (2, 0, true, SnapshotPolicy::Never),
             _ => (3, 1, false, SnapshotPolicy::LogsSinceLast(6)),

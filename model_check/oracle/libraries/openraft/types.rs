@@ -22,14 +22,17 @@ pub type StorageResult<T = ()> = Result<T, openraft::StorageError<Id>>;
 
 /// A term of openraft may have several leaders, ordered by id. So a term of the paper is a pair
 /// (term, id). The pairs are numbered in order: with three servers, (1, 3) is 3 and (2, 1) is 4.
+/// An old cluster begins at (`first`, 0), which is `first`: the library gets the term that was drawn.
 #[derive(Clone, Copy)]
 pub struct Terms {
     pub servers: u64,
+    pub first: u64,
 }
 
 impl Terms {
     pub fn of(self, leader: LeaderId<Id>) -> u64 {
-        leader.term.checked_sub(1).map_or(0, |earlier| earlier * self.servers + leader.node_id)
+        let between = leader.term.checked_sub(self.first + 1);
+        between.map_or(leader.term, |terms| self.first + terms * self.servers + leader.node_id)
     }
 
     pub fn position(self, id: Option<LogId>) -> Position {
@@ -43,6 +46,14 @@ impl Terms {
             EntryPayload::Membership(membership) => (None, Some(members(membership))),
         };
         protocol::Entry { term: self.of(entry.log_id.leader_id), command, members }
+    }
+
+    pub fn push(self, log: &mut protocol::Log, entry: &Entry) {
+        let term = self.of(entry.log_id.leader_id);
+        match &entry.payload {
+            EntryPayload::Normal(command) => log.push(term, Some(command.as_bytes()), None),
+            _ => log.push(term, None, self.entry(entry).members),
+        }
     }
 
     pub fn entries<'a>(self, log: impl IntoIterator<Item = &'a Entry>) -> Vec<protocol::Entry> {

@@ -1,5 +1,6 @@
 //! An adapter for raft-rs, the crate `raft`. It steps a `RawNode` through the public API.
 
+mod fingerprint;
 mod members;
 mod messages;
 mod protocol;
@@ -13,8 +14,8 @@ use raft::eraftpb::{self, MessageType::*};
 use raft::{Progress, RawNode, SnapshotStatus, StateRole, INVALID_ID};
 use reads::PendingReads;
 use settings::{Settings, CAMPAIGN_TICKS, ELECTION_TICKS, HEARTBEAT_TICKS};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use storage::{Image, Store};
+use std::collections::{BTreeSet, VecDeque};
+use storage::{Image, Outline, Store};
 
 fn main() -> std::io::Result<()> {
     serve::<Peer>()
@@ -48,9 +49,13 @@ impl Server for Peer {
         Settings::read(init).map(|settings| (settings.about(), settings))
     }
 
-    fn new(id: Id, settings: &Settings) -> Self {
-        let base_members = Members { voters: settings.voters.clone(), ..Members::default() };
-        Self::start(id, settings, Image { base_members, ..Image::default() }, 0)
+    fn new(id: Id, settings: &Settings, snapshot: Position) -> Self {
+        let members = Members { voters: settings.voters.clone(), ..Members::default() };
+        let base = if snapshot.index > 0 { snapshot } else { Position::default() };
+        let outline = Outline::after(base, members).into();
+        let mut disk = Image { outline, ..Image::default() };
+        (disk.hard_state.term, disk.hard_state.commit) = (snapshot.term, snapshot.index);
+        Self::start(id, settings, disk, snapshot.index)
     }
 
     fn handle(&mut self, event: Event) -> Effects {
@@ -83,12 +88,14 @@ impl Server for Peer {
 
     fn state(&self) -> State {
         let raft = &self.node.raft;
-        let describe = |image: &Image| image.describe(self.settings.has("members"));
+        let with_members = self.settings.has("members");
+        let describe =
+            |it: &Image| Outline::clone(&it.outline).describe(&it.hard_state, with_members);
         let writes = self.writes.iter().map(|write| PendingWrite {
             durable: describe(&write.image),
             messages: write.messages.clone(),
         });
-        let stored = describe(&self.in_memory());
+        let stored = self.in_memory().describe(&raft.hard_state(), with_members);
         let batch = self.is_collecting().then(|| PendingWrite {
             durable: stored.clone(),
             messages: messages::for_others(self.unsent.iter().map(|(_, m)| m.clone())),
@@ -120,25 +127,11 @@ impl Server for Peer {
     }
 
     fn fingerprint(&self) -> String {
-        let (raft, log) = (&self.node.raft, &self.node.raft.raft_log);
-        let progress = BTreeMap::from_iter(raft.prs().iter().filter(|_| self.leads()));
-        let votes = BTreeMap::from_iter(raft.prs().votes());
-        let queued = Vec::from_iter(raft.read_only.read_index_queue.iter().map(|context| {
-            let read = raft.read_only.pending_read_index.get(context);
-            (context, read.map(|read| (read.index, BTreeSet::from_iter(&read.acks))))
-        }));
-        let writes =
-            self.writes.iter().map(|write| (write.image.hard_state.commit, write.snapshot));
-        let disk = (self.durable.hard_state.commit, Vec::from_iter(writes));
-        let indexes = (log.persisted, log.applied, raft.store().applied, raft.pending_conf_index);
-        let rest = (raft.leader_id, raft.heartbeat_elapsed(), raft.promotable());
-        let reads = (queued, &self.reads, &raft.read_states, self.checked_round);
-        let batch = (log.unstable.offset, raft.msgs.len(), raft.uncommitted_size());
-        format!("{:?}", (progress, votes, reads, disk, batch, indexes, rest))
+        self.digest().to_string()
     }
 }
 
-// An error of `propose`, `propose_conf_change` or `step` is a refusal, which Raft always allows.
+// An error of `propose_conf_change` or `step` is a refusal, which Raft always allows.
 impl Peer {
     fn start(id: Id, settings: &Settings, durable: Image, applied: u64) -> Self {
         let logger = slog::Logger::root(slog::Discard, slog::o!());
@@ -172,13 +165,15 @@ impl Peer {
         self.node.raft.state == StateRole::Leader
     }
 
-    /// The stored state, with the changes that no `Ready` has handed out yet.
-    fn in_memory(&self) -> Image {
-        let raft = &self.node.raft;
-        Image {
-            hard_state: raft.hard_state(),
-            ..raft.store().image().with(&raft.raft_log.unstable)
+    /// The stored log, with the changes that no `Ready` has handed out yet.
+    fn in_memory(&self) -> Outline {
+        let unstable = &self.node.raft.raft_log.unstable;
+        let received = unstable.snapshot.as_ref().and_then(Outline::of);
+        let mut log = received.unwrap_or_else(|| Outline::clone(&self.node.store().outline));
+        if !unstable.entries.is_empty() {
+            log.write(unstable.offset, &unstable.entries);
         }
+        log
     }
 
     /// One tick, after the election timer has run for `elapsed` ticks.
@@ -227,8 +222,16 @@ impl Peer {
         found.map(|(&id, _)| id).collect()
     }
 
+    /// `propose` returns no index. As in the crate's example five_mem_node, a command is at the
+    /// next index if the log has grown.
     fn propose(&mut self, command: String) {
-        let _ = self.node.propose(Vec::new(), command.into());
+        let (index, term) = (self.node.raft.raft_log.last_index() + 1, self.node.raft.term);
+        let result = self.node.propose(Vec::new(), command.clone().into());
+        if result == Err(raft::Error::ProposalDropped) {
+            self.effects.answers.push(Answer::Refused { command });
+        } else if result.is_ok() && self.node.raft.raft_log.last_index() >= index {
+            self.effects.answers.push(Answer::Accepted { command, index, term });
+        }
         self.effects.redirect = known(self.node.raft.leader_id).filter(|_| !self.leads());
     }
 

@@ -32,12 +32,12 @@ impl Members {
         json!({"learners": learners, "outgoing": outgoing, "voters": voters}).to_string().into()
     }
 
+    /// The members after the change in `entry`.
     pub fn after(self, entry: &Entry) -> Self {
-        match entry.entry_type {
-            EntryType::EntryNormal => self,
-            _ if entry.context.is_empty() => Self { outgoing: [].into(), ..self }, // auto-leave
-            _ => serde_json::from_slice(&entry.context).expect("the context of a change"),
+        if entry.context.is_empty() {
+            return Self { outgoing: [].into(), ..self }; // auto-leave
         }
+        serde_json::from_slice(&entry.context).expect("the context of a change")
     }
 
     /// The proposal that leads to `new`; `None` if the library cannot express it.

@@ -1,7 +1,7 @@
 //! The messages of raft-rs in the terms of the paper. A payload is `ROUND:PROTOBUF_IN_HEX`.
 
 use crate::protocol::{self, Body, Members, Position};
-use crate::{reads, Peer};
+use crate::{reads, storage::describe_entry, Peer};
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType::*};
 use serde_json::json;
@@ -11,7 +11,10 @@ pub const FORWARDED_TRANSFER: &str = "ForwardedTransfer";
 
 fn encode(round: u64, message: &Message) -> String {
     let bytes = message.write_to_bytes().expect("an encoded message");
-    bytes.iter().fold(format!("{round}:"), |text, byte| text + &format!("{byte:02x}"))
+    let mut text = format!("{round}:");
+    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+    text.extend(digits.map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)])));
+    text
 }
 
 pub fn decode(payload: &str) -> Option<(u64, Message)> {
@@ -75,11 +78,11 @@ impl Peer {
             MsgRequestPreVote => Body::PreVote { last_log_index, last_log_term, committed },
             MsgRequestPreVoteResponse => Body::PreVoteReply { vote_granted, committed },
             MsgAppend | MsgHeartbeat => {
-                let log = self.in_memory();
+                let describe = |entry| describe_entry(entry, || self.in_memory());
                 Body::AppendEntries {
                     prev_log_index: m.index,
                     prev_log_term: m.log_term,
-                    entries: m.entries.iter().map(|entry| log.describe_entry(entry)).collect(),
+                    entries: m.entries.iter().map(describe).collect(),
                     leader_commit: m.commit,
                     round,
                 }

@@ -5,7 +5,7 @@ use crate::storage::Store;
 use raft::{Raft, ReadState};
 use std::collections::BTreeSet;
 
-#[derive(Debug)]
+#[derive(Hash)]
 struct Read {
     number: u64,
     context: Vec<u8>,
@@ -13,7 +13,7 @@ struct Read {
     index: Option<u64>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Default, Hash)]
 pub struct PendingReads {
     /// Stands in for a source of unique ids, so it survives a restart.
     last_id: u64,
@@ -34,14 +34,19 @@ impl PendingReads {
     }
 
     pub fn confirm(&mut self, state: &ReadState) {
-        if let Some(read) = self.reads.iter_mut().find(|read| read.context == state.request_ctx) {
-            read.index.get_or_insert(state.index);
+        // The contexts of one server ascend in this order.
+        let wanted = (state.request_ctx.len(), &state.request_ctx);
+        if let Ok(at) =
+            self.reads.binary_search_by(|it| (it.context.len(), &it.context).cmp(&wanted))
+        {
+            self.reads[at].index.get_or_insert(state.index);
         }
     }
 
     /// Answers the reads that are due, and forgets those that a leader no longer has.
     pub fn answer(&mut self, applied: u64, raft: &Raft<Store>) -> Vec<AnsweredRead> {
         let mut answers = Vec::new();
+        let confirmed = BTreeSet::from_iter(raft.read_states.iter().map(|it| &it.request_ctx));
         self.reads.retain(|read| match read.index {
             Some(index) if index <= applied => {
                 answers.push(AnsweredRead { read: read.number, index: applied });
@@ -50,8 +55,8 @@ impl PendingReads {
             Some(_) => true,
             None => {
                 read.is_forwarded
-                    || raft.read_only.read_index_queue.contains(&read.context)
-                    || raft.read_states.iter().any(|state| state.request_ctx == read.context)
+                    || raft.read_only.pending_read_index.contains_key(&read.context)
+                    || confirmed.contains(&read.context)
             }
         });
         answers

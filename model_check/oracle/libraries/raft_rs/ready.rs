@@ -1,7 +1,7 @@
 //! The application's side of a `Ready`: send, write and apply, as the crate's documentation says.
 
 use crate::protocol::{self, Applied, Position};
-use crate::storage::{position_of, Image};
+use crate::storage::{describe_entry, is_change, position_of, Image};
 use crate::Peer;
 use protobuf::Message as _;
 use raft::{prelude::*, INVALID_ID};
@@ -71,7 +71,7 @@ impl Peer {
     fn write_later(&mut self, mut ready: Ready) {
         let is_complete = !ready.must_sync() && self.writes.is_empty();
         let mut write = if ready.must_sync() {
-            Write { image: self.node.store().image(), ..Write::default() }
+            Write { image: self.node.store().image(), ..self.write_for(&ready) }
         } else {
             let unchanged = || Write { image: self.durable.clone(), ..Write::default() };
             self.writes.pop_back().unwrap_or_else(unchanged)
@@ -87,6 +87,12 @@ impl Peer {
         if is_complete {
             self.complete_write();
         }
+    }
+
+    /// A disk that is far behind syncs once for several `Ready`s: a group commit.
+    fn write_for(&mut self, ready: &Ready) -> Write {
+        let joins = self.writes.len() >= self.settings.most_writes() && ready.snapshot().is_empty();
+        joins.then(|| self.writes.pop_back()).flatten().unwrap_or_default()
     }
 
     pub fn complete_write(&mut self) {
@@ -111,18 +117,26 @@ impl Peer {
         }
     }
 
+    /// One turn of the apply thread.
     pub fn apply_next(&mut self) {
-        let Some(entry) = self.backlog.pop_front() else { return };
+        let count = self.backlog.len().min(self.settings.apply_batch());
+        let batch = Vec::from_iter(self.backlog.drain(..count));
+        batch.iter().for_each(|entry| self.apply(entry));
+        if let Some(last) = batch.last() {
+            self.node.advance_apply_to(last.index);
+        }
+    }
+
+    fn apply(&mut self, entry: &Entry) {
         self.node.mut_store().applied = entry.index;
-        if entry.entry_type != EntryType::EntryNormal {
-            self.apply_change(&entry).expect("a valid change");
+        if is_change(entry) {
+            self.apply_change(entry).expect("a valid change");
             if self.settings.has("step_down") && self.leads() && !self.node.raft.promotable() {
                 let term = self.node.raft.term;
                 self.node.raft.become_follower(term, INVALID_ID);
             }
         }
-        self.node.advance_apply_to(entry.index);
-        let described = self.in_memory().describe_entry(&entry);
+        let described = describe_entry(entry, || self.in_memory());
         self.effects.applied.push(Applied { index: entry.index, entry: described });
     }
 

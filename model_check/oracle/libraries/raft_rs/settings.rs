@@ -34,7 +34,8 @@ type Switches = BTreeSet<&'static str>;
 #[derive(Clone)]
 pub struct Settings {
     pub voters: BTreeSet<Id>,
-    switches: Switches,
+    switches: Vec<&'static str>,
+    has_wide_limits: bool,
 }
 
 impl Settings {
@@ -52,15 +53,17 @@ impl Settings {
         {
             return Err("the switch lease_reads needs check_quorum and reads".into());
         }
-        Ok(Self { voters: init.voters(), switches })
+        let has_wide_limits = init.option("wide_limits")?.unwrap_or(false);
+        Ok(Self { voters: init.voters(), switches: Vec::from_iter(switches), has_wide_limits })
     }
 
     pub fn has(&self, switch: &str) -> bool {
-        self.switches.contains(switch)
+        self.switches.contains(&switch)
     }
 
     pub fn about(&self) -> About {
-        let (mut features, mut reports) = (vec!["noop"], vec!["applied", "redirect"]);
+        let mut features = vec!["noop"];
+        let mut reports = vec!["applied", "redirect", "answers", "initial_snapshot", "wide_limits"];
         for (_, more_features, more_reports) in SWITCHES.iter().filter(|each| self.has(each.0)) {
             features.extend(more_features.split_whitespace());
             reports.extend(more_reports.split_whitespace());
@@ -74,9 +77,29 @@ impl Settings {
         About { name: "raft-rs", features, reports, harmless_kinds, ..About::default() }
     }
 
-    /// Whether the server goes on while its disk writes. In a mixed cluster, server 3 does not.
+    /// Whether the server goes on while its disk writes. In a mixed cluster, one does not.
     pub fn is_asynchronous(&self, id: Id) -> bool {
-        self.has("disk") && !(self.has("mixed") && id == 3)
+        // Its messages wait for the disk, so it has a small window.
+        let synchronous = if self.has_wide_limits { 2 } else { 3 };
+        self.has("disk") && !(self.has("mixed") && id == synchronous)
+    }
+
+    /// Further writes join the last one.
+    pub fn most_writes(&self) -> usize {
+        if self.has_wide_limits {
+            3
+        } else {
+            16
+        }
+    }
+
+    /// The most entries in one turn of the apply thread.
+    pub fn apply_batch(&self) -> usize {
+        if self.has_wide_limits {
+            usize::MAX
+        } else {
+            1
+        }
     }
 
     /// Where the API offers two ways, a mixed cluster has servers of either kind.
@@ -101,8 +124,32 @@ impl Settings {
             batch_append: self.has("batch"),
             ..Config::new(id) // one entry in a message
         };
-        // Runs are short, so only small limits are ever reached. Sizes are in bytes.
-        match id % 4 {
+        if self.has_wide_limits {
+            self.wide(config)
+        } else {
+            self.narrow(config)
+        }
+    }
+
+    /// Limits for bursts of thousands of commands. Sizes are in bytes.
+    fn wide(&self, config: Config) -> Config {
+        let (size, max_inflight_msgs, max_uncommitted_size) = match config.id % 3 {
+            2 if self.has("mixed") => (NO_LIMIT, 2, NO_LIMIT),
+            0 if self.has("mixed") => (4096, 300, 1 << 20),
+            _ => (NO_LIMIT, 8192, NO_LIMIT),
+        };
+        Config {
+            max_size_per_msg: size,
+            max_committed_size_per_ready: size,
+            max_inflight_msgs,
+            max_uncommitted_size,
+            ..config
+        }
+    }
+
+    /// Limits that a short run reaches.
+    fn narrow(&self, config: Config) -> Config {
+        match config.id % 4 {
             _ if !self.has("mixed") => config,
             1 => Config { max_size_per_msg: NO_LIMIT, ..config },
             2 => Config { max_inflight_msgs: 2, max_committed_size_per_ready: 1, ..config },

@@ -1,57 +1,77 @@
 //! The `Storage` that the library reads, and the images of it that reach the disk.
 
-use crate::protocol::{self, Members, Position, Stored};
-use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError, Unstable};
+use crate::protocol::{self, Log, Members, Position, Stored};
+use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError};
+use std::rc::Rc;
 
-/// The contents of a storage at one moment.
+/// A log in the terms of the protocol. It is kept up to date, since a log may be long.
 #[derive(Clone, Default)]
-pub struct Image {
-    pub hard_state: HardState,
+pub struct Outline {
     /// The last discarded entry, and the configuration as of it.
     pub base: Position,
     pub base_members: Members,
-    pub entries: Vec<Entry>,
+    log: Log,
 }
 
-impl Image {
-    pub fn with(mut self, unstable: &Unstable) -> Self {
-        if let Some(last) = unstable.snapshot.as_ref().map(Snapshot::get_metadata) {
-            self.base = Position { index: last.index, term: last.term };
-            self.base_members = Members::of(last.get_conf_state());
-            self.entries.clear();
+impl Outline {
+    pub fn after(base: Position, base_members: Members) -> Self {
+        Self { base, base_members, log: Log::default() }
+    }
+
+    pub fn of(snapshot: &Snapshot) -> Option<Self> {
+        let base = position_of(snapshot)?;
+        Some(Self::after(base, Members::of(snapshot.get_metadata().get_conf_state())))
+    }
+
+    /// Replaces the entries from `index` on.
+    pub fn write(&mut self, index: u64, entries: &[Entry]) {
+        self.log.truncate(index.saturating_sub(self.base.index + 1));
+        for entry in entries {
+            let members = is_change(entry).then(|| self.members_at(u64::MAX).after(entry));
+            self.log.push(entry.term, command_in(entry), members);
         }
-        if !unstable.entries.is_empty() {
-            self.entries.retain(|entry| entry.index < unstable.offset);
-            self.entries.extend_from_slice(&unstable.entries);
-        }
-        self
     }
 
     pub fn members_at(&self, index: u64) -> Members {
-        let entries = self.entries.iter().take_while(|entry| entry.index <= index);
-        entries.fold(self.base_members.clone(), Members::after)
+        let in_log = self.log.members_within(index.saturating_sub(self.base.index));
+        in_log.unwrap_or(&self.base_members).clone()
     }
 
-    pub fn describe_entry(&self, entry: &Entry) -> protocol::Entry {
-        let is_change = entry.entry_type != EntryType::EntryNormal;
-        let is_command = !is_change && !entry.data.is_empty();
-        protocol::Entry {
-            term: entry.term,
-            command: is_command.then(|| String::from_utf8_lossy(&entry.data).into()),
-            members: is_change.then(|| self.members_at(entry.index - 1).after(entry)),
-        }
-    }
-
-    pub fn describe(&self, with_members: bool) -> Stored {
+    pub fn describe(self, hard_state: &HardState, with_members: bool) -> Stored {
         Stored {
-            current_term: self.hard_state.term,
-            voted_for: crate::known(self.hard_state.vote),
-            log: self.entries.iter().map(|entry| self.describe_entry(entry)).collect(),
+            current_term: hard_state.term,
+            voted_for: crate::known(hard_state.vote),
+            log: self.log,
             snapshot_index: self.base.index,
             snapshot_term: self.base.term,
-            snapshot_members: with_members.then(|| self.base_members.clone()),
+            snapshot_members: with_members.then_some(self.base_members),
         }
     }
+}
+
+/// Only a change needs the `log` that it is in.
+pub fn describe_entry(entry: &Entry, log: impl FnOnce() -> Outline) -> protocol::Entry {
+    protocol::Entry {
+        term: entry.term,
+        command: command_in(entry).map(|bytes| String::from_utf8_lossy(bytes).into()),
+        members: is_change(entry).then(|| log().members_at(entry.index - 1).after(entry)),
+    }
+}
+
+pub fn is_change(entry: &Entry) -> bool {
+    entry.entry_type != EntryType::EntryNormal
+}
+
+fn command_in(entry: &Entry) -> Option<&[u8]> {
+    (!is_change(entry) && !entry.data.is_empty()).then_some(&entry.data)
+}
+
+/// The contents of a storage at one moment. Copies share their log.
+#[derive(Clone, Default)]
+pub struct Image {
+    pub hard_state: HardState,
+    pub outline: Rc<Outline>,
+    pub entries: Rc<Vec<Rc<Entry>>>,
 }
 
 /// The library's `MemStorage`, which calls itself incomplete, with what `Storage` also demands:
@@ -60,60 +80,74 @@ pub struct Store {
     pub memory: MemStorage,
     /// The state machine. raft-ref needs no more of it than the last index applied.
     pub applied: u64,
-    base: Position,
-    base_members: Members,
+    /// The log, as it was read back from `memory` after each write.
+    pub outline: Rc<Outline>,
+    entries: Rc<Vec<Rc<Entry>>>,
     auto_leave: bool,
 }
 
 impl Store {
     pub fn load(image: Image, applied: u64, auto_leave: bool) -> Result<Self> {
-        let Image { hard_state, base, base_members, entries } = image;
-        let memory = MemStorage::new();
+        let Image { hard_state, outline, entries } = image;
+        let (memory, base) = (MemStorage::new(), outline.base);
         if base.index > 0 {
-            memory.wl().apply_snapshot(snapshot(base, base_members.conf_state(auto_leave)))?;
+            let members = outline.base_members.conf_state(auto_leave);
+            memory.wl().apply_snapshot(snapshot(base, members))?;
         }
-        memory.wl().append(&entries)?;
+        memory.wl().append(&Vec::from_iter(entries.iter().map(|entry| Entry::clone(entry))))?;
         memory.wl().set_hardstate(hard_state);
-        Ok(Self { memory, applied, base, base_members, auto_leave })
+        let mut store = Self { memory, applied, outline, entries, auto_leave };
+        store.read_back(base.index + 1)?;
+        Ok(store)
     }
 
     pub fn save(&mut self, ready: &Ready) -> Result<()> {
-        let mut memory = self.memory.wl();
-        if let Some(base) = position_of(ready.snapshot()) {
-            memory.apply_snapshot(ready.snapshot().clone())?;
-            self.base = base;
-            self.base_members = Members::of(ready.snapshot().get_metadata().get_conf_state());
+        if let Some(outline) = Outline::of(ready.snapshot()) {
+            self.memory.wl().apply_snapshot(ready.snapshot().clone())?;
+            self.rebase(outline)?;
         }
         if let Some(hard_state) = ready.hs() {
-            memory.set_hardstate(hard_state.clone());
+            self.memory.wl().set_hardstate(hard_state.clone());
         }
-        memory.append(ready.entries())
+        self.memory.wl().append(ready.entries())?;
+        ready.entries().first().map_or(Ok(()), |first| self.read_back(first.index))
     }
 
     /// Whether any entry was discarded. The library leaves the check of `applied` to its caller.
     pub fn compact(&mut self, index: u64) -> Result<bool> {
-        if index <= self.base.index || index > self.applied {
+        if index <= self.outline.base.index || index > self.applied {
             return Ok(false);
         }
-        self.base_members = self.image().members_at(index);
-        self.base = Position { index, term: self.term(index)? };
+        let base = Position { index, term: self.term(index)? };
         self.memory.wl().compact(index)?; // keeps the entry at `index`, and so its term
+        self.rebase(Outline::after(base, self.outline.members_at(index)))?;
         Ok(true)
     }
 
+    fn rebase(&mut self, outline: Outline) -> Result<()> {
+        self.outline = outline.into();
+        self.read_back(self.first_index()?)
+    }
+
+    fn read_back(&mut self, from: u64) -> Result<()> {
+        let (first, high) = (self.first_index()?, self.last_index()? + 1);
+        let low = from.min(high).max(first);
+        let context = GetEntriesContext::empty(false);
+        let read = if low < high { self.entries(low, high, None, context)? } else { Vec::new() };
+        Rc::make_mut(&mut self.outline).write(low, &read);
+        let entries = Rc::make_mut(&mut self.entries);
+        entries.truncate((low - first) as usize);
+        entries.extend(read.into_iter().map(Rc::new));
+        Ok(())
+    }
+
     pub fn image(&self) -> Image {
-        let (low, high) = (self.base.index + 1, self.last_index().expect("the last index") + 1);
-        let read = || self.entries(low, high, None, GetEntriesContext::empty(false));
-        Image {
-            entries: if low < high { read().expect("the stored entries") } else { Vec::new() },
-            hard_state: self.memory.rl().hard_state().clone(),
-            base: self.base,
-            base_members: self.base_members.clone(),
-        }
+        let hard_state = self.memory.rl().hard_state().clone();
+        Image { hard_state, outline: self.outline.clone(), entries: self.entries.clone() }
     }
 
     fn conf_state(&self) -> ConfState {
-        self.image().members_at(self.applied).conf_state(self.auto_leave)
+        self.outline.members_at(self.applied).conf_state(self.auto_leave)
     }
 }
 
@@ -129,7 +163,7 @@ impl Storage for Store {
         max_size: impl Into<Option<u64>>,
         context: GetEntriesContext,
     ) -> Result<Vec<Entry>> {
-        if low <= self.base.index {
+        if low <= self.outline.base.index {
             return Err(StorageError::Compacted.into());
         }
         self.memory.entries(low, high, max_size, context)
@@ -140,7 +174,7 @@ impl Storage for Store {
     }
 
     fn first_index(&self) -> Result<u64> {
-        Ok(self.base.index + 1)
+        Ok(self.outline.base.index + 1)
     }
 
     fn last_index(&self) -> Result<u64> {
@@ -150,7 +184,7 @@ impl Storage for Store {
     /// Made on demand: a new member refuses an older snapshot, which does not name it.
     fn snapshot(&self, request_index: u64, _to: u64) -> Result<Snapshot> {
         let index = self.applied;
-        if index < request_index.max(self.base.index) {
+        if index < request_index.max(self.outline.base.index) {
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }
         Ok(snapshot(Position { index, term: self.term(index)? }, self.conf_state()))

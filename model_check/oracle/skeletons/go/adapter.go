@@ -11,7 +11,7 @@ func main() {
 		return Adapter{
 			Name:      "example in Go",
 			Reports:   []string{"applied"},
-			NewServer: func(id uint64) Server { return NewRaft(id, cluster) },
+			NewServer: func(id uint64, _ Position) Server { return NewRaft(id, cluster) },
 		}, nil
 	})
 }
@@ -144,7 +144,7 @@ func (s *Raft) Applied() (applied []Applied) {
 }
 
 func (s *Raft) State() State {
-	stored := Stored{CurrentTerm: s.term, VotedFor: OptionalID(s.vote), Log: s.log}
+	stored := Stored{CurrentTerm: s.term, VotedFor: OptionalID(s.vote), Log: LogOf(s.log)}
 	return State{Stored: stored, Role: s.role, CommitIndex: s.commit}
 }
 

@@ -6,6 +6,7 @@ package main
 
 import (
 	"bufio"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -22,7 +23,7 @@ type Server interface {
 	// Handle processes an event completely. A "restart" includes the crash before it.
 	Handle(Event) Outputs
 	State() State
-	// Fingerprint has everything that influences later steps; no addresses, times or statistics.
+	// Fingerprint has all else that influences later steps; no addresses, times or statistics.
 	Fingerprint() string
 }
 
@@ -41,8 +42,9 @@ type Adapter struct {
 	Features      []string `json:"features,omitempty"`
 	Requires      []string `json:"requires,omitempty"`
 	HarmlessKinds []string `json:"harmless_kinds,omitempty"`
-	// NewServer returns a server with an empty disk.
-	NewServer func(id uint64) Server `json:"-"`
+	// NewServer returns a server whose disk has only the snapshot and its term. Both numbers are 0,
+	// unless Reports lists "initial_snapshot".
+	NewServer func(id uint64, snapshot Position) Server `json:"-"`
 }
 
 // Event is a request to one server. Each other field belongs to one Type.
@@ -65,6 +67,15 @@ type Outputs struct {
 	Restored  *Position
 	ReadReady []AnsweredRead
 	Redirect  OptionalID
+	Answers   []Answer
+}
+
+// Answer is the reply to the client of a command. Without one, the outcome is unknown.
+type Answer struct {
+	Command string `json:"command"`
+	Outcome string `json:"outcome"` // "accepted", "committed" or "refused"
+	Index   uint64 `json:"index,omitempty"`
+	Term    uint64 `json:"term,omitempty"`
 }
 
 // Message has your own encoding as its Payload. Kind and Fields have the names of the protocol.
@@ -84,6 +95,73 @@ type Entry struct {
 	Term    uint64   `json:"term"`
 	Command *string  `json:"command"`
 	Members *Members `json:"members,omitempty"`
+}
+
+// Log is a log in runs, so that a long one is cheap to copy and to report.
+type Log []run
+
+// run stands for entries of one term whose commands count up: v7, v8, v9.
+type run struct {
+	Entry
+	Count  uint64 `json:"count"`
+	number uint64
+}
+
+// LogOf returns a Log with these entries.
+func LogOf(entries []Entry) Log {
+	runs := Log{}
+	for _, entry := range entries {
+		if entry.Command != nil && entry.Members == nil {
+			runs.AddCommand(entry.Term, []byte(*entry.Command))
+		} else {
+			runs.Add(entry)
+		}
+	}
+	return runs
+}
+
+// Add appends an entry that is no part of a run.
+func (l *Log) Add(entry Entry) { *l = append(*l, run{entry, 1, 0}) }
+
+// AddCommand appends a client's command. It may change the last run in place.
+func (l *Log) AddCommand(term uint64, command []byte) {
+	number := numberIn(command)
+	if len(*l) > 0 {
+		if last := &(*l)[len(*l)-1]; last.Term == term && last.number > 0 && last.number+last.Count == number {
+			last.Count++
+			return
+		}
+	}
+	text := string(command)
+	*l = append(*l, run{Entry{Term: term, Command: &text}, 1, number})
+}
+
+// Prefix returns a copy with at most this many entries.
+func (l Log) Prefix(length uint64) Log {
+	prefix := make(Log, 0, len(l)+1)
+	for _, each := range l {
+		if each.Count > length {
+			each.Count = length
+		}
+		if length -= each.Count; each.Count > 0 {
+			prefix = append(prefix, each)
+		}
+	}
+	return prefix
+}
+
+// numberIn returns the number in a command such as v7, or 0.
+func numberIn(command []byte) (number uint64) {
+	if len(command) < 2 || len(command) > 10 || command[0] != 'v' || command[1] == '0' {
+		return 0
+	}
+	for _, digit := range command[1:] {
+		if digit < '0' || digit > '9' {
+			return 0
+		}
+		number = 10*number + uint64(digit-'0')
+	}
+	return number
 }
 
 // Applied is an entry that was passed to the state machine.
@@ -115,7 +193,7 @@ type Members struct {
 type Stored struct {
 	CurrentTerm     uint64     `json:"current_term"`
 	VotedFor        OptionalID `json:"voted_for"`
-	Log             []Entry    `json:"log"`
+	Log             Log        `json:"log"`
 	SnapshotIndex   uint64     `json:"snapshot_index,omitempty"`
 	SnapshotTerm    uint64     `json:"snapshot_term,omitempty"`
 	SnapshotMembers *Members   `json:"snapshot_members,omitempty"`
@@ -148,11 +226,27 @@ type Write struct {
 	Messages []Message `json:"messages"`
 }
 
-// Reads has the reads that a server may still answer, and its rounds. Pending must not be nil.
+// Reads has the reads that a server may still answer, and its rounds.
 type Reads struct {
-	Pending []uint64 `json:"pending"`
-	Round   uint64   `json:"round"`
-	Expired uint64   `json:"expired,omitempty"`
+	Pending Numbers `json:"pending"`
+	Round   uint64  `json:"round"`
+	Expired uint64  `json:"expired,omitempty"`
+}
+
+// Numbers are distinct, and in any order.
+type Numbers []uint64
+
+// MarshalJSON writes consecutive numbers as [first, last].
+func (numbers Numbers) MarshalJSON() ([]byte, error) {
+	ranges := [][2]uint64{}
+	for _, number := range numbers {
+		if last := len(ranges) - 1; last >= 0 && ranges[last][1]+1 == number {
+			ranges[last][1] = number
+		} else {
+			ranges = append(ranges, [2]uint64{number, number})
+		}
+	}
+	return json.Marshal(ranges)
 }
 
 // OptionalID is a server, or 0 for none.
@@ -173,14 +267,14 @@ type AdapterError string
 func Serve(start func(Cluster) (Adapter, error)) {
 	in, out := bufio.NewReaderSize(os.Stdin, 1<<16), bufio.NewWriterSize(os.Stdout, 1<<16)
 	os.Stdout = os.Stderr // for all other output
-	replies, d := json.NewEncoder(out), dispatcher{start: start}
+	d := dispatcher{start: start}
 	for {
 		line, err := in.ReadBytes('\n')
 		if err == io.EOF && len(line) == 0 {
 			return
 		}
 		if err == nil || err == io.EOF {
-			err = replies.Encode(d.answer(line))
+			_, err = out.Write(append(d.answer(line), '\n'))
 		}
 		if err == nil && in.Buffered() == 0 {
 			err = out.Flush()
@@ -199,9 +293,11 @@ const (
 )
 
 type request struct {
-	MsgID   uint64 `json:"msg_id"`
-	Version int    `json:"protocol_version"`
-	Node    uint64
+	MsgID    uint64 `json:"msg_id"`
+	Version  int    `json:"protocol_version"`
+	Node     uint64
+	Snapshot Position // reset
+	Events   []Event  // repeat
 	Cluster
 	Event
 }
@@ -220,29 +316,23 @@ type errorReply struct {
 type initReply struct {
 	replyHeader
 	Adapter
-	States []serverView `json:"states"`
+	States []json.RawMessage `json:"states"`
 }
 
 type eventReply struct {
 	replyHeader
-	serverView
 	Messages  []Message      `json:"messages"`
 	Applied   *[]Applied     `json:"applied,omitempty"`
 	Restored  *Position      `json:"restored,omitempty"`
 	ReadReady []AnsweredRead `json:"read_ready,omitempty"`
 	Redirect  *OptionalID    `json:"redirect,omitempty"`
-}
-
-type serverView struct {
-	Node        uint64 `json:"node,omitempty"`
-	State       any    `json:"state"`
-	Fingerprint string `json:"fingerprint"`
+	Answers   []Answer       `json:"answers,omitempty"`
 }
 
 func (r *request) ok() replyHeader { return replyHeader{r.Type + "_ok", r.MsgID} }
 
-func (r *request) failed(code int, text ...any) errorReply {
-	return errorReply{replyHeader{"error", r.MsgID}, code, fmt.Sprint(text...)}
+func (r *request) failed(code int, text ...any) []byte {
+	return toJSON(errorReply{replyHeader{"error", r.MsgID}, code, fmt.Sprint(text...)})
 }
 
 type dispatcher struct {
@@ -265,7 +355,7 @@ func panicSite() string {
 	return ""
 }
 
-func (d *dispatcher) answer(line []byte) (reply any) {
+func (d *dispatcher) answer(line []byte) (reply []byte) {
 	r := &request{}
 	if err := json.Unmarshal(line, r); err != nil {
 		return r.failed(codeMalformed, err)
@@ -285,9 +375,14 @@ func (d *dispatcher) answer(line []byte) (reply any) {
 	case d.servers[r.Node] == nil:
 		return r.failed(codeMalformed, "no server ", r.Node)
 	case r.Type == "crash": // nothing happens to a server until its restart
-		return r.ok()
+		return toJSON(r.ok())
 	case r.Type == "reset":
-		d.servers[r.Node] = d.adapter.NewServer(r.Node)
+		d.servers[r.Node] = d.adapter.NewServer(r.Node, r.Snapshot)
+		return d.report(r, Outputs{})
+	case r.Type == "repeat":
+		for _, event := range r.Events {
+			d.servers[r.Node].Handle(event)
+		}
 		return d.report(r, Outputs{})
 	case d.provided[r.Type]:
 		return d.report(r, d.servers[r.Node].Handle(r.Event))
@@ -295,7 +390,7 @@ func (d *dispatcher) answer(line []byte) (reply any) {
 	return r.failed(codeNotSupported, "no request ", r.Type)
 }
 
-func (d *dispatcher) init(r *request) any {
+func (d *dispatcher) init(r *request) []byte {
 	if r.Version != 1 {
 		return r.failed(codeNotSupported, "unknown version of the protocol: ", r.Version)
 	}
@@ -307,15 +402,14 @@ func (d *dispatcher) init(r *request) any {
 		return r.failed(codeNotSupported, err)
 	}
 	adapter.Unobservable, adapter.Unsupported = orEmpty(adapter.Unobservable), orEmpty(adapter.Unsupported)
+	adapter.Reports = append(adapter.Reports, "repeat")
 	d.adapter, d.provided, d.servers = adapter, adapter.provided(), map[uint64]Server{}
 	reply := initReply{replyHeader: r.ok(), Adapter: adapter}
 	for _, id := range r.Nodes {
-		d.servers[id] = adapter.NewServer(id)
-		view := d.view(id)
-		view.Node = id
-		reply.States = append(reply.States, view)
+		d.servers[id] = adapter.NewServer(id, Position{})
+		reply.States = append(reply.States, d.withState(Fields{"node": id}, id))
 	}
-	return reply
+	return toJSON(reply)
 }
 
 // provided returns the names of the adapter's events and optional fields.
@@ -333,8 +427,8 @@ func (a Adapter) provided() map[string]bool {
 	return names
 }
 
-func (d *dispatcher) report(r *request, out Outputs) eventReply {
-	reply := eventReply{replyHeader: r.ok(), serverView: d.view(r.Node),
+func (d *dispatcher) report(r *request, out Outputs) []byte {
+	reply := eventReply{replyHeader: r.ok(), Answers: out.Answers,
 		Messages: orEmpty(out.Messages), Restored: out.Restored, ReadReady: out.ReadReady}
 	if applied := orEmpty(out.Applied); d.provided["applied"] {
 		reply.Applied = &applied
@@ -342,19 +436,27 @@ func (d *dispatcher) report(r *request, out Outputs) eventReply {
 	if r.Type == "propose" && d.provided["redirect"] {
 		reply.Redirect = &out.Redirect
 	}
-	return reply
+	return d.withState(reply, r.Node)
 }
 
-func (d *dispatcher) view(id uint64) serverView {
-	view := serverView{State: d.servers[id].State(), Fingerprint: d.servers[id].Fingerprint()}
-	if len(d.adapter.Unobservable) > 0 {
-		text, err := json.Marshal(view.State)
-		if err != nil || json.Unmarshal(text, &view.State) != nil {
-			panic(AdapterError(fmt.Sprint("the state cannot be written as JSON: ", err)))
-		}
-		omit(view.State, d.adapter.Unobservable)
+// withState returns an object with these fields, and the state and fingerprint of a server.
+func (d *dispatcher) withState(fields any, id uint64) []byte {
+	object, state := toJSON(fields), toJSON(d.servers[id].State())
+	sum := sha256.Sum256(append(state, d.servers[id].Fingerprint()...))
+	var decoded any
+	if len(d.adapter.Unobservable) > 0 && json.Unmarshal(state, &decoded) == nil {
+		omit(decoded, d.adapter.Unobservable)
+		state = toJSON(decoded)
 	}
-	return view
+	return fmt.Appendf(object[:len(object)-1], `,"state":%s,"fingerprint":"%x"}`, state, sum[:12])
+}
+
+func toJSON(value any) []byte {
+	text, err := json.Marshal(value)
+	if err != nil {
+		panic(AdapterError(fmt.Sprint("the reply cannot be written as JSON: ", err)))
+	}
+	return text
 }
 
 // omit removes fields from a decoded state, and from the states on its disk.

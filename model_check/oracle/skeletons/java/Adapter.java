@@ -14,7 +14,8 @@ import java.util.TreeSet;
 final class Adapter implements Protocol.Server {
   public static void main(String[] arguments) throws IOException {
     Protocol.serve(cluster -> {
-      var adapter = new Protocol.Description("example in Java", id -> new Adapter(id, cluster));
+      var adapter =
+          new Protocol.Description("example in Java", (id, snapshot) -> new Adapter(id, cluster));
       // Also list what you cannot provide, in adapter.unobservable and adapter.unsupported.
       adapter.reports.add("applied");
       return adapter;

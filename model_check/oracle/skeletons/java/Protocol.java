@@ -20,8 +20,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiFunction;
 import java.util.function.Function;
-import java.util.function.IntFunction;
 
 final class Protocol {
   /** One server of your Raft, with its disk. An exception counts as a failure of that server. */
@@ -47,10 +47,13 @@ final class Protocol {
     final List<String> requires = new ArrayList<>();
     final List<String> harmlessKinds = new ArrayList<>();
     private final String name;
-    private final IntFunction<Server> newServer;
+    private final BiFunction<Integer, Position, Server> newServer;
 
-    /** The function returns the server of an id, with an empty disk. */
-    Description(String name, IntFunction<Server> newServer) {
+    /**
+     * The function returns the server of an id, whose disk has only a snapshot and its term. Both
+     * numbers are 0, unless reports lists "initial_snapshot".
+     */
+    Description(String name, BiFunction<Integer, Position, Server> newServer) {
       this.name = name;
       this.newServer = newServer;
     }
@@ -74,9 +77,13 @@ final class Protocol {
     final List<Message> messages = new ArrayList<>();
     final List<Applied> applied = new ArrayList<>();
     final List<AnsweredRead> readReady = new ArrayList<>();
+    final List<Answer> answers = new ArrayList<>();
     Position restored;
     Integer redirect;
   }
+
+  /** The reply to the client of a command: "accepted", "committed" or "refused". */
+  record Answer(String command, String outcome, Long index, Long term) {}
 
   /** The payload is your own encoding. Kind and fields have the names of the protocol. */
   record Message(int from, int to, String kind, Map<String, Object> fields, String payload) {}
@@ -177,6 +184,8 @@ final class Protocol {
     long msgId;
     int protocolVersion;
     int node;
+    Position snapshot = new Position(0, 0); // reset
+    List<Event> events; // repeat
     List<Integer> nodes;
     List<Integer> voters;
     Map<String, String> options = Map.of();
@@ -249,6 +258,7 @@ final class Protocol {
     }
     var voters = request.voters == null ? request.nodes : request.voters;
     adapter = start.apply(new Cluster(request.nodes, voters, request.options));
+    adapter.reports.add("repeat");
     provided.addAll(adapter.reports);
     provided.removeAll(adapter.unsupported);
     if (provided.contains("disk")) provided.add("persist");
@@ -258,7 +268,7 @@ final class Protocol {
         "harmless_kinds", adapter.harmlessKinds).forEach(this::put);
     next().append("\"states\":[");
     for (int node : request.nodes) {
-      servers.put(node, adapter.newServer.apply(node));
+      servers.put(node, adapter.newServer.apply(node, request.snapshot));
       next().append("{\"node\":").append(node);
       putView(servers.get(node));
       json.append('}');
@@ -273,7 +283,9 @@ final class Protocol {
     } else if (request.type.equals("crash")) {
       return; // nothing happens to a server until its restart
     } else if (request.type.equals("reset")) {
-      servers.put(request.node, adapter.newServer.apply(request.node));
+      servers.put(request.node, adapter.newServer.apply(request.node, request.snapshot));
+    } else if (request.type.equals("repeat")) {
+      for (Event event : request.events) servers.get(request.node).handle(event, new Outputs());
     } else if (provided.contains(request.type)) {
       servers.get(request.node).handle(request, out);
     } else {
@@ -285,6 +297,7 @@ final class Protocol {
     if (request.type.equals("propose")) putIfProvided("redirect", out.redirect);
     if (out.restored != null) put("restored", out.restored);
     if (!out.readReady.isEmpty()) put("read_ready", out.readReady);
+    if (!out.answers.isEmpty()) put("answers", out.answers);
   }
 
   private void putView(Server server) {
@@ -307,12 +320,49 @@ final class Protocol {
   private void putStored(Stored stored) {
     putIfObservable("current_term", stored.currentTerm);
     putIfObservable("voted_for", stored.votedFor);
-    putIfObservable("log", stored.log);
+    if (!adapter.unobservable.contains("log")) putLog(stored.log);
     if (stored.base.index != 0) {
       put("snapshot_index", stored.base.index);
       put("snapshot_term", stored.base.term);
     }
     if (provided.contains("change")) put("snapshot_members", stored.base.members);
+  }
+
+  /** Entries of one term whose commands count up, as v7, v8, v9, are written as one. */
+  private void putLog(List<Entry> log) {
+    next().append("\"log\":[");
+    for (int start = 0, end = 1; start < log.size(); start = end++) {
+      Entry first = log.get(start);
+      long number = numberIn(first);
+      while (number > 0 && end < log.size() && log.get(end).term == first.term
+          && numberIn(log.get(end)) == number + end - start) end++;
+      write(next(), first);
+      if (end - start > 1) json.insert(json.length() - 1, ",\"count\":" + (end - start));
+    }
+    json.append(']');
+  }
+
+  /** The number in a command such as v7, or 0. */
+  private static long numberIn(Entry entry) {
+    String command = entry.members == null && entry.command != null ? entry.command : "";
+    if (!command.startsWith("v") || command.startsWith("v0") || command.length() > 10) return 0;
+    long number = 0;
+    for (int i = 1; i < command.length(); i++) {
+      int digit = command.charAt(i) - '0';
+      if (digit < 0 || digit > 9) return 0;
+      number = 10 * number + digit;
+    }
+    return number;
+  }
+
+  /** Consecutive numbers as [first, last]. */
+  private static List<List<Long>> ranges(List<Long> numbers) {
+    List<List<Long>> ranges = new ArrayList<>();
+    for (int start = 0, end = 1; start < numbers.size(); start = end++) {
+      while (end < numbers.size() && numbers.get(end) == numbers.get(end - 1) + 1) end++;
+      ranges.add(List.of(numbers.get(start), numbers.get(end - 1)));
+    }
+    return ranges;
   }
 
   private void putIfProvided(String name, Object value) {
@@ -370,7 +420,7 @@ final class Protocol {
       put("members", a.members);
     } else if (value instanceof Reads r) {
       out.append("{\"round\":").append(r.round).append(",\"expired\":").append(r.expired);
-      put("pending", r.pending);
+      put("pending", ranges(r.pending));
     } else if (value instanceof Stored stored) {
       out.append('{');
       putStored(stored);

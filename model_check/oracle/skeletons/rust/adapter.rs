@@ -37,7 +37,7 @@ impl Server for Raft {
         Ok((about, init.nodes.clone()))
     }
 
-    fn new(id: Id, nodes: &Self::Settings) -> Self {
+    fn new(id: Id, nodes: &Self::Settings, _snapshot: Position) -> Self {
         let peers = nodes.iter().copied().filter(|&node| node != id).collect();
         Self { id, peers, ..Self::default() }
     }
@@ -57,7 +57,8 @@ impl Server for Raft {
     }
 
     fn state(&self) -> State {
-        let (current_term, voted_for, log) = (self.term, self.vote, self.log.clone());
+        let (current_term, voted_for, log) =
+            (self.term, self.vote, self.log.iter().cloned().collect());
         let stored = Stored { current_term, voted_for, log, ..Stored::default() };
         State { stored, role: self.role, commit_index: self.commit, ..State::default() }
     }

@@ -3,11 +3,11 @@
 //! This file is the same for every Raft: implement [`Server`], and call [`serve`].
 #![allow(dead_code)] // few adapters use the whole protocol
 
-use serde::{Deserialize, Serialize};
+use serde::{ser::SerializeMap, Deserialize, Serialize, Serializer};
 use serde_json::{json, Value};
 use std::collections::{hash_map::DefaultHasher, BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Mutex;
 
@@ -21,8 +21,9 @@ pub trait Server {
 
     /// Reads the options, and describes the adapter. An error is shown to the user.
     fn configure(init: &mut Init) -> Result<(About, Self::Settings), String>;
-    /// Makes a server with an empty disk.
-    fn new(id: Id, settings: &Self::Settings) -> Self;
+    /// Makes a server whose disk has only `snapshot` and its term. Both numbers are 0, unless
+    /// `About::reports` lists `initial_snapshot`.
+    fn new(id: Id, settings: &Self::Settings, snapshot: Position) -> Self;
     /// Handles an event completely. A panic is reported as a failure of the server.
     fn handle(&mut self, event: Event) -> Effects;
     fn state(&self) -> State;
@@ -92,15 +93,23 @@ pub enum Event {
 }
 
 /// The outputs of a server in one event.
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default)]
 pub struct Effects {
     pub messages: Vec<Message>,
     pub applied: Vec<Applied>,
     pub redirect: Option<Id>,
-    #[serde(skip_serializing_if = "is_default")]
     pub restored: Option<Position>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub read_ready: Vec<AnsweredRead>,
+    pub answers: Vec<Answer>,
+}
+
+/// The reply to the client of a command. Without one, the outcome is unknown.
+#[derive(Debug, Serialize)]
+#[serde(tag = "outcome", rename_all = "snake_case")]
+pub enum Answer {
+    Accepted { command: String, index: u64, term: u64 },
+    Committed { command: String, index: u64, term: u64 },
+    Refused { command: String },
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -120,6 +129,71 @@ pub struct Entry {
     pub command: Option<String>,
     #[serde(skip_serializing_if = "is_default")]
     pub members: Option<Members>,
+}
+
+/// A log in runs, so that a long one is cheap to copy and to report. `collect` makes one.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Log(Vec<Run>);
+
+/// Entries of one term whose commands count up: v7, v8, v9.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+struct Run {
+    #[serde(flatten)]
+    first: Entry,
+    #[serde(skip_serializing_if = "is_one")]
+    count: u64,
+    #[serde(skip)]
+    number: Option<u64>,
+}
+
+impl Log {
+    pub fn push(&mut self, term: u64, command: Option<&[u8]>, members: Option<Members>) {
+        let number = command.filter(|_| members.is_none()).and_then(number_in);
+        let is_next = |run: &Run| run.number.is_some_and(|first| number == Some(first + run.count));
+        match self.0.last_mut() {
+            Some(run) if run.first.term == term && is_next(run) => run.count += 1,
+            _ => {
+                let command = command.map(|bytes| String::from_utf8_lossy(bytes).into());
+                self.0.push(Run { first: Entry { term, command, members }, count: 1, number });
+            }
+        }
+    }
+
+    pub fn truncate(&mut self, mut length: u64) {
+        self.0.retain_mut(|run| {
+            run.count = run.count.min(length);
+            length -= run.count;
+            run.count > 0
+        });
+    }
+
+    /// The last configuration among the first `length` entries.
+    pub fn members_within(&self, length: u64) -> Option<&Members> {
+        let mut end = 0;
+        let runs = self.0.iter().take_while(|run| {
+            end += run.count;
+            end <= length
+        });
+        runs.filter_map(|run| run.first.members.as_ref()).last()
+    }
+}
+
+impl FromIterator<Entry> for Log {
+    fn from_iter<I: IntoIterator<Item = Entry>>(entries: I) -> Self {
+        let mut log = Self::default();
+        for Entry { term, command, members } in entries {
+            log.push(term, command.as_deref().map(str::as_bytes), members);
+        }
+        log
+    }
+}
+
+/// The number in a command such as v7.
+fn number_in(command: &[u8]) -> Option<u64> {
+    let [b'v', digits @ ..] = command else { return None };
+    let is_plain = (1..=9).contains(&digits.len()) && digits[0] != b'0';
+    let add = |sum, &digit: &u8| Some(10 * sum + u64::from(char::from(digit).to_digit(10)?));
+    is_plain.then(|| digits.iter().try_fold(0, add))?
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -142,8 +216,7 @@ pub struct AnsweredRead {
 }
 
 /// The rules read `term` and `body`. The receiver gets `payload`, which is your own encoding.
-#[derive(Clone, Debug, Serialize)]
-#[serde(into = "Value")]
+#[derive(Clone, Debug)]
 pub struct Message {
     pub from: Id,
     pub to: Id,
@@ -184,21 +257,26 @@ pub enum Body {
     Other { kind: String, fields: Value },
 }
 
-impl From<Message> for Value {
-    fn from(message: Message) -> Value {
-        let mut described = match message.body {
+impl Serialize for Message {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut body = match &self.body {
             Body::Other { kind, fields } => json!({"kind": kind, "fields": fields}),
             known => json!(known),
         };
-        let fields = &mut described["fields"];
-        fields["term"] = json!(message.term);
-        for name in ["round", "by_transfer", "committed", "members"] {
-            if fields[name].is_null() || fields[name] == 0 || fields[name] == false {
-                remove(fields, name);
-            }
+        let mut fields = body["fields"].take();
+        fields["term"] = self.term.into();
+        if let Value::Object(fields) = &mut fields {
+            let optional = ["round", "by_transfer", "committed", "members"];
+            let is_unused = |value: &Value| value.is_null() || *value == 0 || *value == false;
+            fields.retain(|name, value| !(is_unused(value) && optional.contains(&name.as_str())));
         }
-        let Message { from, to, payload, .. } = message;
-        merged(described, json!({"from": from, "to": to, "payload": payload}))
+        let mut object = serializer.serialize_map(None)?;
+        object.serialize_entry("from", &self.from)?;
+        object.serialize_entry("to", &self.to)?;
+        object.serialize_entry("kind", &body["kind"])?;
+        object.serialize_entry("fields", &fields)?;
+        object.serialize_entry("payload", &self.payload)?;
+        object.end()
     }
 }
 
@@ -213,23 +291,19 @@ pub enum Role {
 }
 
 /// The persistent state, in memory or on a disk.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stored {
     pub current_term: u64,
     pub voted_for: Option<Id>,
-    pub log: Vec<Entry>,
-    #[serde(skip_serializing_if = "is_default")]
+    pub log: Log,
     pub snapshot_index: u64,
-    #[serde(skip_serializing_if = "is_default")]
     pub snapshot_term: u64,
     /// Only if the members can change.
-    #[serde(skip_serializing_if = "is_default")]
     pub snapshot_members: Option<Members>,
 }
 
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default)]
 pub struct State {
-    #[serde(flatten)]
     pub stored: Stored,
     pub role: Role,
     pub commit_index: u64,
@@ -239,30 +313,18 @@ pub struct State {
     pub reads: Reads,
     pub members: Members,
     pub backlog: usize,
-    #[serde(skip_serializing_if = "is_default")]
     pub shut_down: bool,
-    #[serde(skip_serializing_if = "is_default")]
     pub skips_pre_vote: bool,
 }
 
-/// The optional fields of `State`, each with the name in `About::reports` that declares it.
-const OPTIONAL_STATE: [(&str, &str); 6] = [
-    ("disk", "disk"),
-    ("in_contact", "in_contact"),
-    ("transferee", "transferee"),
-    ("reads", "read"),
-    ("members", "members"),
-    ("backlog", "apply_turn"),
-];
-
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default)]
 pub struct Disk {
     pub durable: Stored,
     pub writes: Vec<PendingWrite>,
 }
 
 /// The contents of the disk after a write, and the messages that wait for it.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug)]
 pub struct PendingWrite {
     pub durable: Stored,
     pub messages: Vec<Message>,
@@ -270,73 +332,198 @@ pub struct PendingWrite {
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Reads {
+    #[serde(serialize_with = "in_ranges")]
     pub pending: BTreeSet<u64>,
     pub round: u64,
     #[serde(skip_serializing_if = "is_default")]
     pub expired: u64,
 }
 
+/// Writes consecutive numbers as `[first, last]`.
+fn in_ranges<S: Serializer>(numbers: &BTreeSet<u64>, serializer: S) -> Result<S::Ok, S::Error> {
+    let mut ranges = Vec::<[u64; 2]>::new();
+    for &number in numbers {
+        match ranges.last_mut() {
+            Some([_, last]) if *last + 1 == number => *last = number,
+            _ => ranges.push([number; 2]),
+        }
+    }
+    ranges.serialize(serializer)
+}
+
+/// A reply in the making. Building a `Value` would take longer than most steps of a Raft.
+#[derive(Default)]
+struct Line {
+    text: Vec<u8>,
+    /// The fields that the adapter does not declare.
+    omitted: Vec<&'static str>,
+    /// Gets the state, also its omitted fields.
+    hasher: DefaultHasher,
+}
+
+impl Line {
+    fn field_with(&mut self, name: &str, value: impl FnOnce(&mut Self)) {
+        let start = self.text.len();
+        self.text.push(b'"');
+        self.text.extend_from_slice(name.as_bytes());
+        self.text.extend_from_slice(b"\":");
+        value(self);
+        self.text.push(b',');
+        if self.omitted.contains(&name) {
+            self.hasher.write(self.text.drain(start..).as_slice());
+        }
+    }
+
+    fn field(&mut self, name: &str, value: &impl Serialize) {
+        self.field_with(name, |it| serde_json::to_writer(&mut it.text, value).expect("valid JSON"));
+    }
+
+    fn field_if(&mut self, is_due: bool, name: &str, value: &impl Serialize) {
+        if is_due {
+            self.field(name, value);
+        }
+    }
+
+    /// Each of the `items` ends with a comma.
+    fn enclosed(&mut self, [open, close]: &[u8; 2], items: impl FnOnce(&mut Self)) {
+        self.text.push(*open);
+        items(self);
+        self.text.truncate(self.text.len() - usize::from(self.text.ends_with(b",")));
+        self.text.push(*close);
+    }
+
+    fn object(&mut self, name: &str, fields: impl FnOnce(&mut Self)) {
+        self.field_with(name, |line| line.enclosed(b"{}", fields));
+    }
+
+    fn objects<I: IntoIterator>(&mut self, name: &str, items: I, fields: fn(&mut Self, I::Item)) {
+        let all = |line: &mut Self| {
+            for item in items {
+                line.enclosed(b"{}", |line| fields(line, item));
+                line.text.push(b',');
+            }
+        };
+        self.field_with(name, |line| line.enclosed(b"[]", all));
+    }
+
+    fn stored(&mut self, it: &Stored) {
+        self.field("current_term", &it.current_term);
+        self.field("voted_for", &it.voted_for);
+        self.field("log", &it.log);
+        self.field_if(it.snapshot_index > 0, "snapshot_index", &it.snapshot_index);
+        self.field_if(it.snapshot_term > 0, "snapshot_term", &it.snapshot_term);
+        self.field_if(it.snapshot_members.is_some(), "snapshot_members", &it.snapshot_members);
+    }
+
+    fn state(&mut self, it: &State) {
+        self.stored(&it.stored);
+        self.field("role", &it.role);
+        self.field("commit_index", &it.commit_index);
+        self.object("disk", |line| {
+            line.object("durable", |line| line.stored(&it.disk.durable));
+            line.objects("writes", &it.disk.writes, |line, write| {
+                line.object("durable", |line| line.stored(&write.durable));
+                line.field("messages", &write.messages);
+            });
+        });
+        self.field("in_contact", &it.in_contact);
+        self.field("transferee", &it.transferee);
+        self.field("reads", &it.reads);
+        self.field("members", &it.members);
+        self.field("backlog", &it.backlog);
+        self.field_if(it.shut_down, "shut_down", &true);
+        self.field_if(it.skips_pre_vote, "skips_pre_vote", &true);
+    }
+
+    fn server(&mut self, server: &impl Server) {
+        let start = self.text.len();
+        self.hasher = DefaultHasher::new();
+        self.object("state", |line| line.state(&server.state()));
+        (&self.text[start..], server.fingerprint()).hash(&mut self.hasher);
+        self.field("fingerprint", &self.hasher.finish().to_string());
+    }
+
+    fn effects(&mut self, kind: &str, it: &Effects) {
+        self.field("messages", &it.messages);
+        self.field_if(!matches!(kind, "reset" | "repeat"), "applied", &it.applied);
+        self.field_if(kind == "propose", "redirect", &it.redirect);
+        self.field_if(it.restored.is_some(), "restored", &it.restored);
+        self.field_if(!it.read_ready.is_empty(), "read_ready", &it.read_ready);
+        self.field_if(!it.answers.is_empty(), "answers", &it.answers);
+    }
+}
+
+impl About {
+    fn omitted_fields(&self) -> Vec<&'static str> {
+        let plain = ["applied", "redirect", "disk", "in_contact", "transferee", "members"];
+        let declared_as = [("reads", "read"), ("backlog", "apply_turn")];
+        let optional = plain.map(|name| (name, name)).into_iter().chain(declared_as);
+        let undeclared = optional.filter(|(_, name)| !self.reports.contains(name));
+        undeclared.map(|(field, _)| field).chain(self.unobservable.iter().copied()).collect()
+    }
+}
+
 const NOT_SUPPORTED: u8 = 10;
 const MALFORMED_REQUEST: u8 = 12;
 const CRASH: u8 = 13;
 
-/// The fields of a reply, or the code and text of an error.
-type Answer<T = Value> = Result<T, (u8, String)>;
+/// An error has a code and a text.
+type Outcome<T = ()> = Result<T, (u8, String)>;
+
+/// The fields of a request, apart from those of `Init` and `Event`.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Request {
+    r#type: String,
+    msg_id: u64,
+    protocol_version: u64,
+    node: Id,
+    snapshot: Position,
+    events: Vec<Event>,
+}
 
 struct Cluster<S: Server> {
-    about: About,
     settings: S::Settings,
     servers: BTreeMap<Id, S>,
 }
 
 impl<S: Server> Cluster<S> {
-    fn new(request: &Value) -> Answer<Self> {
-        if request["protocol_version"] != 1 {
+    fn new(request: &Request, text: &str, line: &mut Line) -> Outcome<Self> {
+        if request.protocol_version != 1 {
             return Err((NOT_SUPPORTED, "this adapter speaks version 1 of the protocol".into()));
         }
-        let mut init = Init::deserialize(request).map_err(malformed)?;
-        let (about, settings) = S::configure(&mut init).map_err(|text| (NOT_SUPPORTED, text))?;
+        let mut init: Init = serde_json::from_str(text).map_err(malformed)?;
+        let (mut about, settings) = S::configure(&mut init).map_err(|it| (NOT_SUPPORTED, it))?;
         let known = Vec::from_iter(init.known_options);
         if let Some(name) = init.options.keys().find(|name| !known.contains(&name.as_str())) {
             return Err((NOT_SUPPORTED, format!("no option {name}; the options are {known:?}")));
         }
-        let servers = init.nodes.iter().map(|&id| (id, S::new(id, &settings))).collect();
-        Ok(Self { about, settings, servers })
-    }
-
-    fn describe(&self) -> Value {
-        let states = self.servers.keys().map(|&id| merged(json!({"node": id}), self.observe(id)));
-        merged(json!(self.about), json!({"states": Value::from_iter(states)}))
-    }
-
-    fn answer(&mut self, kind: &str, request: &Value) -> Answer {
-        let id = Id::deserialize(&request["node"]).map_err(malformed)?;
-        let server = self.servers.get_mut(&id).ok_or_else(|| malformed(format!("no node {id}")))?;
-        let mut effects = json!(match kind {
-            "crash" => return Ok(json!({})), // nothing happens to a server until its restart
-            "reset" => {
-                *server = S::new(id, &self.settings);
-                Effects::default()
-            }
-            _ => server.handle(Event::deserialize(request).map_err(malformed)?),
+        let start = |&id| (id, S::new(id, &settings, Position::default()));
+        let servers = BTreeMap::from_iter(init.nodes.iter().map(start));
+        about.reports.push("repeat");
+        line.omitted = about.omitted_fields();
+        for (name, value) in json!(about).as_object().into_iter().flatten() {
+            line.field(name, value);
+        }
+        line.objects("states", &servers, |line, (id, server)| {
+            line.field("node", id);
+            line.server(server);
         });
-        for (field, is_due) in [("applied", kind != "reset"), ("redirect", kind == "propose")] {
-            if !(is_due && self.about.reports.contains(&field)) {
-                remove(&mut effects, field);
-            }
-        }
-        Ok(merged(self.observe(id), effects))
+        Ok(Self { settings, servers })
     }
 
-    fn observe(&self, id: Id) -> Value {
-        let (server, about) = (&self.servers[&id], &self.about);
-        let (mut state, mut hasher) = (json!(server.state()), DefaultHasher::new());
-        (state.to_string(), server.fingerprint()).hash(&mut hasher);
-        let undeclared = OPTIONAL_STATE.iter().filter(|(_, name)| !about.reports.contains(name));
-        for field in undeclared.map(|(field, _)| field).chain(&about.unobservable) {
-            remove(&mut state, field);
+    fn answer(&mut self, request: Request, text: &str, line: &mut Line) -> Outcome {
+        let (id, mut effects) = (request.node, Effects::default());
+        let server = self.servers.get_mut(&id).ok_or_else(|| malformed(format!("no node {id}")))?;
+        match request.r#type.as_str() {
+            "crash" => return Ok(()), // nothing happens to a server until its restart
+            "reset" => *server = S::new(id, &self.settings, request.snapshot),
+            "repeat" => request.events.into_iter().for_each(|event| drop(server.handle(event))),
+            _ => effects = server.handle(serde_json::from_str(text).map_err(malformed)?),
         }
-        Value::from_iter([("state", state), ("fingerprint", hasher.finish().to_string().into())])
+        line.effects(&request.r#type, &effects);
+        line.server(server);
+        Ok(())
     }
 }
 
@@ -353,28 +540,43 @@ fn record_panics() {
     }));
 }
 
-fn reply<S: Server>(cluster: &mut Option<Cluster<S>>, request: &Value) -> Value {
-    let kind = request["type"].as_str().unwrap_or_default();
+fn reply<S: Server>(
+    cluster: &mut Option<Cluster<S>>,
+    request: Request,
+    text: &str,
+    line: &mut Line,
+) {
+    line.field("in_reply_to", &request.msg_id);
+    let start = line.text.len();
+    line.field("type", &[&request.r#type, "_ok"].concat());
     let outcome = panic::catch_unwind(AssertUnwindSafe(|| match cluster {
-        _ if kind == "init" => Ok(cluster.insert(Cluster::new(request)?).describe()),
-        Some(cluster) => cluster.answer(kind, request),
+        _ if request.r#type == "init" => {
+            Cluster::new(&request, text, line).map(|new| *cluster = Some(new))
+        }
+        Some(cluster) => cluster.answer(request, text, line),
         None => Err(malformed("the first request must be init")),
     }));
-    let fields = match (outcome, PANIC.lock().unwrap().take()) {
-        (Ok(Ok(fields)), None) => merged(fields, json!({"type": format!("{kind}_ok")})),
-        (Ok(Err((code, text))), None) => json!({"type": "error", "code": code, "text": text}),
-        (_, text) => json!({"type": "error", "code": CRASH, "text": text.unwrap_or_default()}),
+    let (code, text) = match (outcome, PANIC.lock().unwrap().take()) {
+        (Ok(Ok(())), None) => return,
+        (Ok(Err(error)), None) => error,
+        (_, text) => (CRASH, text.unwrap_or_default()),
     };
-    merged(fields, json!({"in_reply_to": request["msg_id"]}))
+    line.text.truncate(start);
+    line.field("type", &"error");
+    line.field("code", &code);
+    line.field("text", &text);
 }
 
 /// Answers the requests on standard input until it ends.
 pub fn serve<S: Server>() -> io::Result<()> {
     record_panics();
-    let (mut cluster, mut output) = (None::<Cluster<S>>, BufWriter::new(io::stdout()));
-    for line in io::stdin().lines() {
-        serde_json::to_writer(&mut output, &reply(&mut cluster, &serde_json::from_str(&line?)?))?;
-        output.write_all(b"\n")?;
+    let (mut cluster, mut line, mut output) = (None::<Cluster<S>>, Line::default(), io::stdout());
+    for text in io::stdin().lines() {
+        let text = text?;
+        let request = serde_json::from_str(&text)?;
+        line.enclosed(b"{}", |line| reply(&mut cluster, request, &text, line));
+        line.text.push(b'\n');
+        output.write_all(line.text.drain(..).as_slice())?;
         // At once: if the next event hangs or aborts, the missing reply must be that event's.
         output.flush()?;
     }
@@ -389,13 +591,6 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-fn remove(object: &mut Value, field: &str) {
-    object.as_object_mut().and_then(|fields| fields.remove(field));
-}
-
-fn merged(mut object: Value, more: Value) -> Value {
-    if let (Value::Object(fields), Value::Object(more)) = (&mut object, more) {
-        fields.extend(more);
-    }
-    object
+fn is_one(count: &u64) -> bool {
+    *count == 1
 }

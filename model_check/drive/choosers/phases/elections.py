@@ -1,0 +1,58 @@
+"""Random runs with all events around elections.
+
+In the other kinds of runs, elections only serve to change the leader and its log. Here servers
+also campaign against a leader that is alive, leaders lose their quorum, time out and hand over, and
+clients ask followers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from model_check.drive.choosers.phases.partitions import PartitionChooser
+from model_check.drive.choosers.scripted import ScriptMoves
+from model_check.drive.run import NEW_COMMAND
+from model_check.drive.servers import M
+from raft_ref import (
+    ElectionTimeout,
+    HeartbeatTimeout,
+    NodeId,
+    QuorumCheck,
+    TransferRequest,
+    TransferTimeout,
+)
+from raft_ref.event_kinds import EnvironmentEvent
+
+TURNS = 5
+"""The events of the environment in one phase, after its election."""
+
+
+class ElectionChooser(PartitionChooser[M]):
+    """In each phase, events occur at any server, while a majority is connected."""
+
+    def _phase(self) -> ScriptMoves[M]:
+        chance, servers = self._chance, self._nodes
+        connected = chance.sample(servers, chance.randint(len(servers) // 2 + 1, len(servers)))
+        if chance.random() < 0.7:
+            yield from self._cut_off()
+        if not any(map(self._leads, connected)):
+            yield from self._campaign(connected[0], connected[1:])
+            yield from self._deliver(connected, 3 * len(connected))
+        for _ in range(TURNS):
+            yield from self._cause(
+                *chance.choice([(at, each) for at in servers for each in self._events(at)])
+            )
+            yield from self._deliver(connected, chance.choice((0, 1, 3)) * len(connected))
+
+    def _events(self, node: NodeId) -> Iterator[EnvironmentEvent]:
+        """The events that may happen next; those that are listed twice are twice as likely."""
+        bounds, request = self._bounds, NEW_COMMAND
+        yield from (ElectionTimeout(), request)
+        if not self._leads(node):
+            return
+        yield from (HeartbeatTimeout(), request)
+        if bounds.check_quorum:
+            yield from (QuorumCheck(), QuorumCheck())
+        if bounds.transfer:
+            yield from (TransferRequest(each) for each in self._nodes if each != node)
+            yield TransferTimeout()

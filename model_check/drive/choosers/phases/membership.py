@@ -1,0 +1,104 @@
+"""Random runs in which the members change.
+
+In each phase a leader is asked for changes, also for some that it must refuse. A change reaches all
+servers, or only some, whatever their votes: learners, removed servers, or one half of a joint
+configuration. Then servers restart, compact, read and stand for election, members or not.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from dataclasses import replace
+
+from model_check.drive.choosers.phases.partitions import PartitionChooser
+from model_check.drive.choosers.requests import random_event
+from model_check.drive.choosers.scripted import ScriptMoves
+from model_check.drive.configurations import change_towards, last_members, random_members
+from model_check.drive.run import RunMove
+from model_check.drive.servers import M
+from raft_ref import (
+    ChangeRequest,
+    Compact,
+    LeaseExpired,
+    NodeId,
+    QuorumCheck,
+    ReadRequest,
+    Restart,
+    TransferRequest,
+    TransferTimeout,
+)
+
+_OF_LEADERS = ReadRequest, LeaseExpired, QuorumCheck, TransferRequest, TransferTimeout
+
+
+class MembershipChooser(PartitionChooser[M]):
+    """In each phase, a new leader is asked for changes."""
+
+    phases = 4
+    uses_spare_servers = True
+
+    def _phase(self) -> ScriptMoves[M]:
+        chance, leader = self._chance, (yield from self._new_leader())
+        if leader is None:
+            return
+        if chance.random() < 0.25:  # before it has committed an entry of its term
+            yield from self._change(leader)
+        connected = self._around(leader, 0.85)
+        yield from self._propose(leader, 0 if self._bounds.noop else 1)
+        yield from self._settle(leader, connected)
+        for _ in range(chance.randint(0, 2)):
+            yield from self._change(leader)
+            yield from self._settle(leader, connected)
+        if chance.random() < 0.5:  # the followers learn the commit index
+            yield from self._settle(leader, connected)
+        for _ in range(chance.choice((0, 1, 1, 1, 2))):
+            yield from self._change(leader)
+        yield from self._use_features()
+        yield from self._propose(leader, chance.randint(0, 1))
+        yield from self._deliver(self._around(leader, 0.4), chance.randint(0, 4) * len(self._nodes))
+        for node in self._nodes:
+            if chance.random() < 0.2:
+                yield from self._cause(node, Restart())
+
+    def _new_leader(self) -> Generator[RunMove[M], None, NodeId | None]:
+        """Elections until one is won; otherwise an earlier leader, if there is one."""
+        order: list[NodeId] = self._chance.sample(self._nodes, len(self._nodes))
+        for node in order * 2:
+            if self._leads(node):
+                continue
+            yield from self._cut_off()
+            yield from self._campaign(
+                node, [each for each in self._around(node, 0.8) if each != node]
+            )
+            if self._leads(node):
+                return node
+        return next(filter(self._leads, order), None)
+
+    def _around(self, node: NodeId, share: float) -> list[NodeId]:
+        """A server, and about this share of the others."""
+        return [each for each in self._nodes if each == node or self._chance.random() < share]
+
+    def _change(self, leader: NodeId) -> ScriptMoves[M]:
+        """Mostly a change that is adjacent to the last one; sometimes any."""
+        chance, log = self._chance, self._state(leader).log
+        goal = random_members(self._nodes, chance)
+        if self._bounds.membership == "none":
+            self.unsupported.append(ChangeRequest(goal))
+        elif chance.random() < 0.15:
+            is_joint = self._bounds.membership != "single" and chance.random() < 0.5
+            outgoing = last_members(log).voters if is_joint else frozenset()
+            yield from self._cause(leader, ChangeRequest(replace(goal, outgoing=outgoing)))
+        else:
+            yield from self._cause(leader, change_towards(goal, log, self._bounds.features))
+
+    def _use_features(self) -> ScriptMoves[M]:
+        """A compaction, read, transfer or timer at some of the servers."""
+        chance, features = self._chance, self._bounds.features
+        kinds = [it for it in _OF_LEADERS if it in self.run.servers.events]
+        for node in self._nodes:
+            if self._bounds.snapshots and chance.random() < 0.5:
+                yield from self._cause(node, Compact(self._state(node).commit_index))
+            if kinds and self._leads(node):
+                state = self._state(node)
+                event = random_event(chance.choice(kinds), state, self.run.nodes, features, chance)
+                yield from () if event == TransferRequest(node) else self._cause(node, event)

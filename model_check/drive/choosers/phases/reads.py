@@ -1,0 +1,81 @@
+"""Random runs in which clients read where the answer is most likely to be stale.
+
+That is at a new leader, which does not know yet what its predecessor has committed; and at a
+deposed one, which then gets old answers to its heartbeats. Clients also ask followers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from model_check.drive.choosers.phases.partitions import PartitionChooser
+from model_check.drive.choosers.scripted import ScriptMoves
+from model_check.drive.goals import content
+from model_check.drive.servers import M
+from raft_ref import (
+    AppendEntriesReply,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    LeaseExpired,
+    NodeId,
+    ReadRequest,
+    Restart,
+    TransferRequest,
+    TransferTimeout,
+)
+from spec.extensions.reads.evidence import ALL_ROUNDS
+
+
+class ReadChooser(PartitionChooser[M]):
+    """In each phase, a leader is elected behind the back of the last one."""
+
+    phases = 3
+
+    def _phase(self) -> ScriptMoves[M]:
+        chance, half = self._chance, len(self._nodes) // 2
+        leader, others = yield from self._elect(avoids_leader=True)
+        connected = {leader, *others[:half]}  # a deposed leader is the last of the others
+        if chance.random() < 0.6:
+            yield from self._cut_off()
+            yield from self._read(leader, connected)
+        for _ in range(chance.randint(1, 2) if self._leads(leader) else 0):
+            yield from self._propose(leader, 1)
+            if chance.random() < 0.7:
+                yield from self._settle(leader, connected)
+            else:
+                yield from self._deliver(connected, chance.randint(1, 4) * half)
+            if chance.random() < 0.6:
+                yield from self._read(leader, connected)
+        if others and self._bounds.reads == "lease":
+            yield from self._endanger_lease(leader, others)
+        for node in others:
+            if self._leads(node) or chance.random() < 0.3:
+                yield from self._read(node, self._nodes if chance.random() < 0.5 else ())
+
+    def _read(self, node: NodeId, connected: Collection[NodeId]) -> ScriptMoves[M]:
+        """A read, perhaps old answers, and then its own round among the ``connected`` servers."""
+        yield from self._cause(node, ReadRequest(0))
+        yield from self._repeat(
+            lambda each: isinstance(content(each), AppendEntriesReply) and each.link[1] == node,
+            self._chance.choice((0, 0, 3)),
+        )
+        yield from self._deliver(connected, self._chance.choice((0, 2, 2)) * len(connected))
+
+    def _endanger_lease(self, leader: NodeId, others: list[NodeId]) -> ScriptMoves[M]:
+        """A read after a transfer, after a rival's campaign, or after late answers."""
+        chance = self._chance
+        if self._bounds.transfer and chance.random() < 0.4:
+            yield from self._cause(leader, TransferRequest(others[0]))
+            if chance.random() < 0.5:
+                yield from self._cause(leader, TransferTimeout())
+        elif chance.random() < 0.5:
+            if chance.random() < 0.5:
+                yield from self._cause(others[0], Restart())
+            for _ in range(2):  # the first attempt may only reach the leader's term
+                yield from self._cause(others[-1], ElectionTimeout())
+            yield from self._deliver(others, 3 * len(others))
+        else:
+            yield from self._cause(leader, HeartbeatTimeout())
+            yield from self._cause(leader, LeaseExpired(ALL_ROUNDS))
+            yield from self._deliver({leader, *others[:-1]}, 3 * len(others))
+        yield from self._read(leader, ())

@@ -1,0 +1,160 @@
+"""Details: finer distinctions than a situation makes. They guide a search, and are not reported.
+
+Each is a small tuple that begins with its name. Like situations, they are made of what can be
+observed of every implementation, and of the monitor's evidence.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Sequence
+
+from model_check.drive.situations import end_of, unmatched
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    ChangeRequest,
+    Compact,
+    Follower,
+    InstallSnapshot,
+    Leader,
+    Log,
+    Members,
+    Message,
+    NodeId,
+    NodeState,
+    Receive,
+    RequestVote,
+    TransferRequest,
+)
+from spec.extensions.disk.evidence import disk_of
+from spec.observation.events import ObservedEvent
+from spec.observation.evidence import Evidence
+
+
+def of_server(
+    node: NodeId, state: NodeState, evidence: Evidence, led_with: Log | None
+) -> Iterator[Hashable]:
+    """The details of a server; ``led_with`` is the log with which it last stepped down."""
+    role, log, term, committed = state.role, state.log, state.current_term, state.commit_index
+    uncommitted = min(log.last_index - committed, 2)
+    yield "tail", uncommitted, log.term_at(committed) == term, log.last_term == term
+    yield "log", not log.entries, committed > log.snapshot_index
+    if led_with is not None:  # it may remember too much of that time
+        yield "has led", unmatched(led_with.last_index, led_with.last_term, log)
+    lease, reads = evidence.lease, evidence.reads
+    if isinstance(role, Follower):
+        is_bound = lease is not None and lease.promised_term is not None
+        yield "contact", role.in_contact, role.leader is None, state.voted_for is None, is_bound
+    elif isinstance(role, Leader) and reads is not None:
+        yield (
+            "reads",
+            len({each.round for each in reads.pending[-2:]}),
+            reads.sent > reads.confirmed,
+        )
+        if lease is not None and reads.confirmed > lease.expired:
+            changes = (
+                reads.confirmed <= each for each in (reads.confirmed_at_change, reads.revoked)
+            )
+            yield "lease", lease.has_transferred, sum(changes), log.term_at(committed) == term
+    if members := members_in(log):
+        last = log.configuration_index(log.last_index)
+        held = last > log.snapshot_index, log.configuration_index(last - 1) > log.snapshot_index
+        yield "members", _part(node, members), bool(members.outgoing), len(members.voters) == 1
+        yield "configurations", held, last > committed
+        if isinstance(role, Leader) and role.transferee is not None:
+            yield "transferee", _part(role.transferee, members)
+
+
+def of_backlogs(state: NodeState, unapplied: int) -> Iterator[Hashable]:
+    """The details of the work that waits for the disk, and for the apply thread."""
+    log, disk = state.log, disk_of(state)
+    if disk is not None and disk.writes:
+        durable, written = disk.durable, disk.writes[0].persistent.log
+        is_replaced = unmatched(written.last_index, written.last_term, log)
+        has_snapshot = log.snapshot_index > durable.log.snapshot_index
+        has_entries = written.last_index > durable.log.last_index
+        is_outdated = has_entries and durable.current_term < state.current_term
+        if is_replaced or has_snapshot or is_outdated:
+            yield (
+                "unwritten",
+                is_replaced,
+                has_snapshot,
+                is_outdated,
+                has_snapshot and unapplied > 0,
+            )
+
+
+def members_in(log: Log) -> Members | None:
+    """The last configuration of a log whose members can change."""
+    return log.members_at(log.last_index) if log.snapshot_members else None
+
+
+def _part(node: NodeId, members: Members) -> tuple[bool, bool, bool]:
+    return node in members.voters, node in members.outgoing, node in members.learners
+
+
+def of_event(
+    state: NodeState, evidence: Evidence, members: Members | None, event: ObservedEvent
+) -> tuple[Hashable, ...]:
+    """The details of ``event`` at a server whose log names ``members``."""
+    if isinstance(event, Receive):
+        sender = "sender", members and _part(event.message.source, members)
+        return sender, _of_message(event.message, state, evidence)
+    if not isinstance(state.role, Leader) or members is None:
+        return ()
+    match event:
+        case ChangeRequest(new):
+            outgoing = bool(members.outgoing), bool(new.outgoing), new.outgoing == members.voters
+            is_idle = state.log.configuration_index(state.log.last_index) <= state.commit_index
+            is_settled = state.log.term_at(state.commit_index) == state.current_term
+            changed = min(len(new.voters ^ members.voters), 2)
+            return (("change", is_idle and (outgoing, changed, is_settled)),)
+        case TransferRequest(target):
+            return (("target", _part(target, members)),)
+        case Compact(index):
+            return (("members of the snapshot", state.log.members_at(index) == members),)
+        case _:
+            return ()
+
+
+def _of_message(message: Message, state: NodeState, evidence: Evidence) -> Hashable:
+    log, committed = state.persistent.log, state.commit_index
+    if isinstance(message, AppendEntries):
+        first, claimed = message.prev_log_index, message.leader_commit
+        end = first + len(message.entries)
+        is_tail_older = (log.term_at(end + 1) or message.term) < message.term
+        commits = claimed > committed, claimed > end
+        return "entries", commits, is_tail_older, first == 0, end > first + 1
+    if isinstance(message, AppendEntriesReply):
+        reads, number, hint = evidence.reads, message.round, message.hint
+        is_open = reads and (reads.confirmed < number <= reads.sent, bool(reads.pending))
+        hints = hint and (hint.term is None, hint.index > committed + 1)
+        return "reply", number and is_open, hints
+    if isinstance(message, RequestVote):
+        return "transfer", message.by_transfer
+    if isinstance(message, InstallSnapshot):
+        index = message.last_included_index
+        return "snapshot", end_of(index, log), message.members == log.members_at(index)
+    return None
+
+
+def of_followers(node: NodeId, states: Sequence[NodeState], evidence: Evidence) -> list[Hashable]:
+    """How the logs of other servers relate to a leader's, whether or not it knows that. It decides
+    what the leader's next messages will meet."""
+    leader, acknowledged = states[node - 1], dict(evidence.match_index.pairs)
+    log, committed = leader.log, leader.commit_index
+    term = log.term_at(committed) or 0
+    found: dict[Hashable, None] = {}
+    for other, each in enumerate(states, start=1):
+        if other != node:
+            stored = each.persistent
+            detail = (
+                "follower",
+                unmatched(committed, term, stored.log),
+                stored.log.last_index > committed,
+                (each.commit_index < committed) + (each.commit_index < log.snapshot_index),
+                acknowledged.get(other, 0) < committed,
+                stored.current_term > leader.persistent.current_term,
+            )
+            found[detail] = None
+    return [*found]

@@ -1,0 +1,286 @@
+"""The goals of a healing phase, and the states in which a correct Raft need not reach them.
+
+The goals come in an order. Those that need no client come first, since a new command or read would
+hide that a lost message is never sent again. For the same reason, reads come before commands.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Iterator
+from itertools import chain
+from typing import Generic, NamedTuple
+
+from model_check.drive.healing.changes import ChangeGoals
+from model_check.drive.healing.lack import Lack
+from model_check.drive.healing.reads import ReadGoals
+from model_check.drive.run import NEW_COMMAND, Run, Sending
+from model_check.drive.servers import M
+from raft_ref import (
+    AppendEntriesReply,
+    Apply,
+    ClientRequest,
+    Index,
+    InstallSnapshot,
+    Leader,
+    Members,
+    NodeId,
+    NodeState,
+    Receive,
+    Term,
+    TransferRequest,
+    TransferTimeout,
+)
+from spec.monitor.profiles import ON_APPLY
+from spec.monitor.run import MonitoredStep
+from spec.observation.observed_step import ShutDown
+
+DEAD_END = (
+    "no server can win an election, a known limit of configurations that take effect on apply"
+)
+NO_QUORUM = "the servers that run are no quorum"
+SILENT_LEARNER = "a member without a vote is in a later term than the leader, and does not say so"
+NO_TRANSFER_TIMEOUT = "a server was asked to hand over, and the adapter has no transfer_timeout"
+LOST_SNAPSHOT = "a snapshot or its answer was lost, and heartbeat_timeout does not send it again"
+OLD_SNAPSHOT = "the leader's snapshot does not name the new member that needs it"
+
+
+class Asked(NamedTuple):
+    """The command to the leader of a term, and the transfer that any leader was asked for."""
+
+    term: Term = -1
+    last_index: Index | None = None
+    """The end of its log before the first command."""
+    target: NodeId | None = None
+    """The server that is to take over."""
+
+
+class Goals(Generic[M]):
+    """The goals of ``run`` from now on, without the servers that are ``down``."""
+
+    def __init__(self, run: Run[M], down: frozenset[NodeId]) -> None:
+        self._run: Run[M] = run
+        self._begins = len(run.moves)
+        self._checker = run.servers.checks.checker
+        self._is_on_apply = ON_APPLY in self._checker.features
+        running = (it for it in run.nodes if not isinstance(self._state(it).role, ShutDown))
+        self.up = frozenset(running) - down
+        """The servers that run."""
+        self._asked = Asked()
+        self._applied = dict.fromkeys(run.nodes, 0)
+        self._reads, self._changes = ReadGoals(run), ChangeGoals(run)
+
+    @property
+    def asked(self) -> Hashable:
+        """All about the requests so far that determines the next ones."""
+        return self._asked, self._reads.asked, self._changes.asked
+
+    # --- members and leaders -------------------------------------------------------------------
+
+    def members(self, node: NodeId) -> Members:
+        """The members in force at a server."""
+        state = self._state(node)
+        return self._members_at(state, self._effective_index(state))
+
+    def leaders(self) -> list[NodeId]:
+        """The servers that run, and believe that they lead."""
+        return [each for each in sorted(self.up) if isinstance(self._state(each).role, Leader)]
+
+    def is_removed(self, leader: NodeId) -> bool:
+        """Whether a leader has committed the loss of its vote. Some libraries then leave it to the
+        operator to stop it."""
+        state = self._state(leader)
+        indexes = state.commit_index, self._effective_index(state)
+        return not any(self._members_at(state, each).is_voter(leader) for each in indexes)
+
+    def leader(self) -> NodeId | None:
+        """The leader whose term a quorum is in, so that there has been no later one."""
+        for node in sorted(self.leaders(), key=self._term, reverse=True):
+            alike = frozenset(each for each in self.up if self._term(each) == self._term(node))
+            if self.members(node).is_quorum(alike) and not self.is_removed(node):
+                return node
+        return None
+
+    def _state(self, node: NodeId) -> NodeState:
+        return self._run.states[node - 1]
+
+    def _term(self, node: NodeId) -> Term:
+        return self._state(node).current_term
+
+    def _effective_index(self, state: NodeState) -> Index:
+        return state.commit_index if self._is_on_apply else state.log.last_index
+
+    def _members_at(self, state: NodeState, index: Index) -> Members:
+        index = min(max(index, state.log.snapshot_index), state.log.last_index)
+        return state.log.members_at(index) or Members.all_voting(self._run.nodes)
+
+    # --- the goals -----------------------------------------------------------------------------
+
+    def notice(self, step: MonitoredStep) -> None:
+        """Take note of a step of the healing phase."""
+        node, asked = step.node, self._asked
+        self._reads.notice(step)
+        self._changes.notice(step)
+        if isinstance(step.after.role, ShutDown):
+            self.up -= {node}
+        for each in step.outputs:
+            if isinstance(each, Apply):
+                self._applied[node] = max(self._applied[node], each.index)
+        if isinstance(step.event, ClientRequest) and asked.last_index is None:
+            self._asked = asked._replace(last_index=step.before.log.last_index)
+        elif isinstance(step.event, TransferRequest):
+            self._asked = asked._replace(target=step.event.target)
+
+    def lack(self) -> Lack | None:
+        """The first goal that is not reached; None if all are."""
+        leader = self.leader()
+        if leader is None:
+            return Lack("no leader is elected")
+        if self._asked.term != self._term(leader):
+            self._asked = self._asked._replace(term=self._term(leader), last_index=None)
+            self._reads = ReadGoals(self._run)
+        if (target := self._asked.target) is not None:  # the last goal
+            return None if leader == target else _no_transfer(leader, target)
+        command = Lack(f"the leader S{leader} accepts no command", leader, NEW_COMMAND)
+        lacks = chain(
+            self._when_idle(leader, command),
+            self._reads.lacks(leader, self.members(leader), self.up),
+            self._with_command(leader, command),
+            self._changes.lacks(leader, self.up),
+            self._transfers(leader),
+        )
+        return next(lacks, None)
+
+    def _when_idle(self, leader: NodeId, command: Lack) -> Iterator[Lack]:
+        state, is_core = self._state(leader), self._run.servers.is_transparent
+        log, name = state.log, f"the leader S{leader}"
+        assert isinstance(state.role, Leader)
+        if state.role.transferee is not None:
+            yield Lack(f"{name} does not end its transfer to S{state.role.transferee}")
+        # Without an entry of its term, a leader commits nothing (§5.4.2).
+        has_entry = log.last_index and log.last_term == state.current_term
+        if not has_entry and "noop" not in self._checker.features:
+            yield from self._lagging(leader) if is_core else ()
+            yield command
+        if state.commit_index < log.last_index:
+            yield Lack(f"{name} does not commit entry {state.commit_index + 1}")
+        yield from self._lagging(leader)
+        # etcd drops its own proposal during a transfer, and tries again at the next entry.
+        if is_core or TransferRequest not in self._run.requests.accepted:
+            yield from self._joint(leader)
+
+    def _lagging(self, leader: NodeId) -> Iterator[Lack]:
+        committed = self._state(leader).commit_index
+        for node in sorted(self.members(leader).servers & self.up):
+            if (own := self._state(node).commit_index) < committed:
+                behind = f"it commits {own} of {committed} entries"
+                yield Lack(f"S{node} does not catch up with the leader S{leader}: {behind}")
+            if index := self._unapplied(node):
+                yield Lack(f"S{node} does not apply entry {index}")
+
+    def _unapplied(self, node: NodeId) -> Index | None:
+        """The first committed command that a server is known not to have applied."""
+        state, applied = self._state(node), self._applied[node]
+        if "last_applied" not in self._checker.unobserved:
+            applied = state.last_applied
+        elif not applied:
+            return None
+        first = max(applied, state.log.snapshot_index)
+        waiting = enumerate(state.log.between(first, state.commit_index), start=first + 1)
+        return next((index for index, entry in waiting if entry.payload is not None), None)
+
+    def _joint(self, leader: NodeId) -> Iterator[Lack]:
+        if self.members(leader).outgoing and "auto_leave" in self._checker.features:
+            yield Lack(f"the leader S{leader} does not leave its joint configuration")
+
+    def _with_command(self, leader: NodeId, command: Lack) -> Iterator[Lack]:
+        base, members = self._asked.last_index, self.members(leader).servers & self.up
+        if base is None or self._state(leader).log.last_index <= base:
+            yield command
+            return
+        for node in () if "applied" in self._checker.unobserved else sorted(members):
+            if max(self._applied[node], self._state(node).log.snapshot_index) <= base:
+                yield Lack(f"S{node} does not apply entry {base + 1}")
+        yield from self._joint(leader)
+
+    def _transfers(self, leader: NodeId) -> Iterator[Lack]:
+        """A core that has accepted a transfer before must complete another. A library may refuse
+        it for reasons that its adapter does not show."""
+        if self._run.servers.is_transparent and TransferRequest in self._run.requests.accepted:
+            for target in sorted(self.members(leader).voters & self.up - {leader}):
+                yield _no_transfer(leader, target)
+
+    # --- what a correct Raft need not overcome ---------------------------------------------------
+
+    def has_quorums(self) -> bool:
+        """Whether the servers that run are a quorum of each configuration that may still count."""
+        states = self._run.states
+        newest = max(states, key=lambda each: each.commit_index)
+        deciding = [self._members_at(newest, newest.commit_index)]
+        deciding += map(self.members, self.up if self._is_on_apply else self.leaders())
+        for state in states:
+            first = state.commit_index if self._is_on_apply else newest.commit_index
+            later = state.log.entries[max(0, first - state.log.snapshot_index) :]
+            deciding += (each.members for each in later if each.members)
+        return all(each.is_quorum(self.up) for each in deciding if each.voters)
+
+    def excuse(self) -> str | None:
+        """Why a correct Raft may make no progress from the present states, if there is a reason."""
+        if self._is_on_apply and self.leader() is None and not any(map(self._can_win, self.up)):
+            return DEAD_END
+        if len(self.up) < len(self._run.states) and not self.has_quorums():
+            return NO_QUORUM
+        if TransferTimeout not in self._run.servers.events and any(
+            isinstance(each.event, TransferRequest) for each in self._run.moves
+        ):
+            return NO_TRANSFER_TIMEOUT
+        for leader in self.leaders():
+            for node in self.members(leader).servers & self.up:
+                # Raft lets it ignore the leader, and relies on its next election: it has none.
+                if self._term(node) > self._term(leader) and not self.members(node).is_voter(node):
+                    return SILENT_LEARNER
+                if not self._run.servers.is_transparent and (why := self._held_up(leader, node)):
+                    return why
+        return None
+
+    def _can_win(self, node: NodeId) -> bool:
+        def position(server: NodeId) -> tuple[Term, Index]:
+            return self._state(server).log.last_term, self._state(server).log.last_index
+
+        members = self.members(node)
+        willing = frozenset(each for each in self.up if position(each) <= position(node))
+        return members.is_voter(node) and members.is_quorum(willing)
+
+    def _held_up(self, leader: NodeId, node: NodeId) -> str | None:
+        """Libraries leave two things to their callers: to report that a snapshot has failed, and
+        to take one that names a new member."""
+        state, sending = self._state(leader), self._run.requests.snapshots.get((leader, node))
+        log = self._state(node).log
+        if sending is None or log.term_at(state.log.last_index) == state.log.last_term:
+            return None
+        later = [each.sending for each in self._run.moves[sending.origin :] if not each.is_loss]
+        may_be_lost = sending.origin < self._begins or sending not in later
+        if not isinstance(sending.arrival, Receive):  # of an unknown kind: it may be a snapshot
+            return LOST_SNAPSHOT if may_be_lost and state.log.snapshot_index else None
+        snapshot = sending.arrival.message
+        assert isinstance(snapshot, InstallSnapshot)
+        if snapshot.term != state.current_term:
+            return None
+        if snapshot.members is not None and node not in snapshot.members.servers:
+            return OLD_SNAPSHOT
+        return LOST_SNAPSHOT if may_be_lost and not _is_answered(snapshot, later) else None
+
+
+def _no_transfer(leader: NodeId, target: NodeId) -> Lack:
+    words = f"the leader S{leader} does not hand over to S{target}, however often it is asked"
+    return Lack(words, leader, TransferRequest(target))
+
+
+def _is_answered(snapshot: InstallSnapshot, delivered: Iterable[Sending[M] | None]) -> bool:
+    messages = (it.arrival.message for it in delivered if it and isinstance(it.arrival, Receive))
+    return any(
+        isinstance(each, AppendEntriesReply)
+        and (each.source, each.destination) == (snapshot.destination, snapshot.source)
+        and each.term == snapshot.term
+        and each.match_index >= snapshot.last_included_index
+        for each in messages
+    )

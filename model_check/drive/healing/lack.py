@@ -1,0 +1,16 @@
+"""A goal of a healing phase that is not reached."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from raft_ref import ChangeRequest, ClientRequest, NodeId, ReadRequest, TransferRequest
+
+
+class Lack(NamedTuple):
+    """The first goal that is not reached."""
+
+    words: str
+    server: NodeId | None = None
+    request: ClientRequest | ReadRequest | ChangeRequest | TransferRequest | None = None
+    """A client or an operator must send this to that server before the goal can be reached."""

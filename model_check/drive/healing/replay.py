@@ -1,0 +1,42 @@
+"""Replaying a run of a core that ends with a healing phase.
+
+Once a bug is mended, the phase has other messages, and may be longer. So it is not repeated action
+by action: the run up to it is healed anew.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import cast
+
+from model_check.drive.core import CoreServers, Swarm
+from model_check.drive.healing.phase import heal
+from model_check.drive.run import Run
+from model_check.kernel.actions import Action
+from model_check.kernel.counterexample import replay
+from model_check.raft.bounds import ASYNC_DISK
+from model_check.raft.check import RaftReplay, Setup
+from model_check.raft.system import AnyDiskAction
+from raft_ref import Message, NodeId
+from raft_ref.event_kinds import EnvironmentEvent
+
+
+def replay_healed(
+    setup: Setup, actions: Sequence[AnyDiskAction], down: Iterable[NodeId] = ()
+) -> RaftReplay:
+    """Take ``actions`` on a core, and then a healing phase without the servers that are ``down``.
+
+    The run ends early at any other violation, or at an action that is not enabled.
+    """
+    before = replay(setup.system(), actions)
+    if before.violation is not None or before.not_enabled is not None:
+        return before
+    bounds = setup.bounds
+    features = bounds.features.union([ASYNC_DISK] if bounds.disk == "async" else [])
+    servers = CoreServers(setup, Swarm(features=features, required=features))
+    taken = cast("Sequence[Action[EnvironmentEvent, Message]]", actions)
+    healed = heal(Run.of(servers, taken), frozenset(down)).run
+    whole = cast("list[AnyDiskAction]", [each.action for each in healed.moves])
+    run = replay(servers.setup.system(), whole)
+    return replace(run, violation=run.violation or healed.stall)

@@ -1,0 +1,127 @@
+"""Checking one run, step by step, against all properties and rules."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Sequence
+from functools import lru_cache
+from typing import Any, NamedTuple, cast
+
+from model_check.drive.baseline.monitor import BaselineMonitor
+from model_check.drive.cost import ANSWERS, SPOILS_ANSWERS
+from model_check.drive.servers import Checks
+from raft_ref import NodeState
+from spec.extensions.disk.evidence import from_durable_state
+from spec.monitor.run import MonitoredStep
+from spec.observation.changed import shallow_copy
+from spec.properties import ClientAnswers, RaftStep
+from spec.properties.changes import Changes, changes_in, is_affected
+from spec.property_forms import HistoryProperty, PairProperty, Property, StepProperty
+
+
+class Judge:
+    """The monitors of one run. Unlike `model_check.kernel.monitor.PropertyMonitor`, it evaluates a
+    property only if the step has changed something that the property observes."""
+
+    def __init__(self, checks: Checks, initial: tuple[NodeState, ...]) -> None:
+        self._properties = checks.properties
+        self._memories = {
+            each: each.initial() for each in checks.properties if isinstance(each, HistoryProperty)
+        }
+        self.rules = checks.monitor(initial, checks.checker)
+        self.known = BaselineMonitor(checks.baseline, len(initial))
+
+    def copy(self) -> Judge:
+        """A judge that knows the same, for another continuation of the run."""
+        other = shallow_copy(self)
+        other._memories, other.rules = {**self._memories}, self.rules.copy()
+        other.known = self.known.copy()
+        return other
+
+    def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
+        """The name of a property or rule that the next step violates; ``states`` are those of all
+        servers after it."""
+        changes = changes_in(cast("RaftStep", step))
+        if changes and (name := self._violated_property(step, changes, states)):
+            return name
+        return next(iter(self._broken_rules(step)), None)
+
+    def wrong_answer(self, step: MonitoredStep) -> str | None:
+        """As `violated`, but only for `ANSWERS`, which is the last property if it is checked."""
+        item = self._properties[-1] if self._properties else None
+        if not isinstance(item, ClientAnswers) or not (fact := item.fact(cast("RaftStep", step))):
+            return None
+        memory = self._memories[item] = item.remember(self._memories[item], fact)
+        return ANSWERS if item.violation(memory) else None
+
+    def _broken_rules(self, step: MonitoredStep) -> list[str]:
+        """The rules that the next step breaks in a way that the baseline does not accept."""
+        broken = self.rules.observe(step)
+        return [rule.id for rule, how in broken if not self.known.accepts_breach(rule, how)]
+
+    def _violated_properties(self, step: MonitoredStep, states: Sequence[NodeState]) -> list[str]:
+        """All that the step violates, for a run that goes on. They are not checked any more."""
+        changes, names = changes_in(cast("RaftStep", step)), []
+        while changes:
+            memories = {**self._memories}
+            if (name := self._violated_property(step, changes, states)) is None:
+                break
+            names.append(name)
+            self._memories = memories  # the properties after it have not seen the step
+            done = (name, ANSWERS) if name in SPOILS_ANSWERS else (name,)
+            self._properties = tuple(each for each in self._properties if each.name not in done)
+        return names
+
+    def _violated_property(
+        self, taken: MonitoredStep, changes: Changes, states: Sequence[NodeState]
+    ) -> str | None:
+        step = cast("RaftStep", from_durable_state(taken))
+        of_histories, of_steps, of_pairs = _affected(self._properties, changes)
+        for history in of_histories:
+            if (fact := history.fact(step)) is not None:
+                known = self._memories[history]
+                memory = self._memories[history] = history.remember(known, fact)
+                if memory is not known and history.violation(memory):
+                    return history.name
+        for item in of_steps:
+            if item.violation(step):
+                return item.name
+        for pair in of_pairs:
+            view = pair.view(step.after)
+            if (
+                view is not (old := pair.view(step.before))
+                and view != old
+                and any(
+                    pair.violation(step.node, view, other, pair.view(state))
+                    for other, state in enumerate(states, start=1)
+                    if other != step.node
+                )
+            ):
+                return pair.name
+        return None
+
+
+class PropertyJudge(Judge):
+    """Checks no rule, and so need not collect evidence, which takes most of the time."""
+
+    def _broken_rules(self, step: MonitoredStep) -> list[str]:
+        return []
+
+
+class _ByForm(NamedTuple):
+    of_histories: list[HistoryProperty[Any, Any, Any, Hashable, Hashable]]
+    of_steps: list[StepProperty[Any, Any, Any]]
+    of_pairs: list[PairProperty[Any, Hashable]]
+
+
+@lru_cache(maxsize=1 << 12)
+def _affected(properties: tuple[Property, ...], changes: Changes) -> _ByForm:
+    found = _ByForm([], [], [])
+    for item in (each for each in properties if is_affected(each, changes)):
+        if isinstance(item, StepProperty):
+            found.of_steps.append(item)
+        elif isinstance(item, PairProperty):
+            found.of_pairs.append(item)
+        else:
+            assert isinstance(item, HistoryProperty), "Raft has no global property"
+            found.of_histories.append(item)
+    return found

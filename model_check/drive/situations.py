@@ -1,0 +1,184 @@
+"""Situations: what a step is about, without its numbers and names.
+
+A situation depends only on the state before a step and on its event. So it is known before the step
+is taken, and means the same for every implementation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from functools import cache, lru_cache
+from itertools import compress
+from typing import NamedTuple, TypeAlias
+
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    Candidate,
+    ChangeRequest,
+    Compact,
+    Follower,
+    Index,
+    InstallSnapshot,
+    Leader,
+    Log,
+    Members,
+    Message,
+    NodeState,
+    PreVote,
+    PreVoteReply,
+    Receive,
+    RequestVote,
+    RequestVoteReply,
+    Term,
+    role_name,
+)
+from spec.extensions.disk.evidence import disk_of
+from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.observed_step import first_conflict
+
+
+class Situation(NamedTuple):
+    """An abstraction of one step."""
+
+    role: str
+    event: str
+    term: str
+    """How the term of a message relates to the server's; empty for other events."""
+    entry: str
+    """How the entry that the event names relates to the server's log; or the kind of a change."""
+    pending: tuple[str, ...]
+    """Which of these the server has: read, change, transfer, write, snapshot."""
+
+    def __str__(self) -> str:
+        relations = ", ".join(filter(None, (self.term and f"{self.term} term", self.entry)))
+        pending = f" with {' and '.join(self.pending)}" if self.pending else ""
+        return f"{self.event}{f' ({relations})' if relations else ''} at {self.role}{pending}"
+
+    def includes(self, other: Situation) -> bool:
+        """Whether it is ``other``, perhaps with more that is pending."""
+        return self[:4] == other[:4] and {*self.pending} >= {*other.pending}
+
+
+Detailed: TypeAlias = tuple[Situation, tuple[Hashable, ...]]
+"""A situation with its `model_check.drive.details`."""
+
+
+class Stance(NamedTuple):
+    """The part of a situation that depends on the server alone."""
+
+    role: str
+    pending: tuple[str, ...]
+
+
+def stance_of(state: NodeState, *, has_reads: bool) -> Stance:
+    """The stance of a server; ``has_reads`` says whether reads wait at it."""
+    role, log, committed, disk = state.role, state.log, state.commit_index, disk_of(state)
+    has_change = bool(log.snapshot_members) and log.configuration_index(log.last_index) > committed
+    transfers = isinstance(role, Leader) and role.transferee is not None
+    writes = disk is not None and bool(disk.writes)
+    return _stance(
+        role_name(role), has_reads, has_change, transfers, writes, log.snapshot_index > 0
+    )
+
+
+@cache
+def _stance(role: str, *has: bool) -> Stance:
+    return Stance(role, tuple(compress(("read", "change", "transfer", "write", "snapshot"), has)))
+
+
+def situation_of(stance: Stance, state: NodeState, event: ObservedEvent) -> Situation:
+    """The situation of ``event`` at a server in ``state``."""
+    term = entry = ""
+    if isinstance(event, Receive):
+        message, own = event.message, state.persistent.current_term
+        name, entry = _of_message(message, state)
+        term = "same" if message.term == own else "later" if message.term > own else "earlier"
+    else:
+        name = event.kind if isinstance(event, UnknownMessage) else type(event).__name__
+        if isinstance(event, Compact):
+            is_committed = event.index <= state.commit_index
+            entry = end_of(event.index, state.log) if is_committed else "uncommitted"
+        elif isinstance(event, ChangeRequest) and not isinstance(state.role, (Follower, Candidate)):
+            entry = _of_change(state.log.members_at(state.log.last_index), event.members)
+    return _situation(stance.role, name, term, entry, stance.pending)
+
+
+_situation = lru_cache(maxsize=1 << 14)(Situation)
+
+
+def _of_message(message: Message, state: NodeState) -> tuple[str, str]:
+    name, log = type(message).__name__, state.persistent.log
+    if isinstance(message, AppendEntries):
+        return name if message.entries else "heartbeat", _of_entries(message, log)
+    if isinstance(message, AppendEntriesReply):
+        if not message.success:
+            return "rejection", ""
+        return "acknowledgement", _of_acknowledged(message.match_index, state)
+    if isinstance(message, (RequestVote, PreVote)):
+        return name, _of_candidate(message.last_log_term, message.last_log_index, log)
+    if isinstance(message, (RequestVoteReply, PreVoteReply)):
+        return name, "granted" if message.vote_granted else "refused"
+    if isinstance(message, InstallSnapshot):
+        index = message.last_included_index
+        if log.snapshot_index <= index <= state.commit_index:
+            return name, "committed"
+        return name, unmatched(index, message.last_included_term, log) or end_of(index, log)
+    return name, ""
+
+
+def unmatched(index: Index, term: Term, log: Log) -> str:
+    """Why ``log`` does not hold this entry; empty if it does."""
+    if index < log.snapshot_index:
+        return "compacted"
+    if index > log.last_index:
+        return "beyond the log"
+    return "" if log.term_at(index) == term else "mismatch"
+
+
+def end_of(index: Index, log: Log) -> str:
+    """How ``index`` relates to the end of ``log``."""
+    if index == (last := log.last_index):
+        return "end of the log"
+    return "within the log" if index < last else "extends the log"
+
+
+def _of_entries(request: AppendEntries, log: Log) -> str:
+    if why := unmatched(request.prev_log_index, request.prev_log_term, log):
+        return why
+    if request.entries and first_conflict(log, request) is not None:
+        return "conflict"
+    return end_of(request.prev_log_index + len(request.entries), log)
+
+
+def _of_acknowledged(index: Index, state: NodeState) -> str:
+    if not isinstance(state.role, Leader):
+        return ""
+    if index <= state.commit_index:
+        return "committed"
+    if index > state.log.last_index:
+        return "beyond the log"
+    return (
+        end_of(index, state.log) if state.log.term_at(index) == state.current_term else "old entry"
+    )
+
+
+def _of_candidate(term: Term, index: Index, log: Log) -> str:
+    last_term, last_index = log.last_term, log.last_index
+    if (term, index) == (last_term, last_index):
+        return "equal log"
+    if (term, index) > (last_term, last_index):
+        return "newer log" if index >= last_index else "newer but shorter log"
+    return "older log" if index <= last_index else "older but longer log"
+
+
+def _of_change(old: Members | None, new: Members) -> str:
+    if old is None or new.outgoing:
+        return "joint"
+    if old.voters == new.voters:
+        return "same voters"
+    if len(old.voters ^ new.voters) > 1:
+        return "several voters"
+    if old.voters > new.voters:
+        return "one voter less"
+    return "promotion" if old.learners & new.voters else "one voter more"

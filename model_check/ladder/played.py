@@ -1,0 +1,61 @@
+"""The survey of a rung whose runs are played, and not guided."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+from model_check.drive.goals import RunEnded
+from model_check.drive.guided.large import Stratum
+from model_check.drive.guided.survey import Survey
+from model_check.drive.run import Run
+from model_check.kernel.deadline import Deadline
+from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
+from model_check.oracle.play.campaign import PLAYING, Campaign, CampaignProgress, campaign_of
+from model_check.oracle.play.plan import Plan, PlannedRun, jobs
+from model_check.oracle.play.player import Player, Script
+from model_check.oracle.play.recording import RecordingDriver
+from model_check.oracle.wire.messages import ForeignMessage
+
+
+class PlayedSurvey(Survey[ForeignMessage]):
+    """A survey of all runs of ``plan``."""
+
+    monitor = MemoizedMonitor
+
+    def __init__(
+        self, player: Player, plan: Plan, deadline: Deadline, before_each: Callable[[], None]
+    ) -> None:
+        super().__init__(player.servers, str(plan.seed), before_each)
+        setup = player.setup
+        self._plan = replace(plan.for_features(setup.features), voters=setup.adapter.voters)
+        self._player, self._deadline, self._progress = player, deadline, CampaignProgress()
+        self._start = self._begin(player.servers)
+
+    def campaign(self) -> Campaign:
+        """The coverage of the runs so far, without the findings."""
+        return campaign_of(self._player.setup, self._plan, self._player.reader, self._progress)
+
+    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[ForeignMessage]]:
+        played = set[PlannedRun]()
+        for job in jobs(self._plan, len(self._servers.initial), self._deadline):
+            for run in job.runs:
+                self._progress.runs[job.kind] += 1
+                if run in played:  # one run may expose several bugs
+                    continue
+                played.add(run)
+                scripts = self._player.scripts(run, is_known=job.kind == "mutants")
+                yield from map(self._taken, scripts)
+
+    def _taken(self, script: Script) -> Run[ForeignMessage]:
+        started, run = time.monotonic(), self._start.resume()
+        driver = RecordingDriver(
+            run, self._before_each, self._goes_on_after, self._player.reached_by
+        )
+        with suppress(RunEnded), self._deadline.phase(PLAYING):
+            script(driver)
+        self._progress.add(driver.coverage)
+        self._progress.seconds += time.monotonic() - started
+        return run

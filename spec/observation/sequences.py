@@ -1,0 +1,57 @@
+"""Searches in long tuples, without a loop in Python over their items."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Callable, Set
+from itertools import compress, count, islice
+from operator import attrgetter
+from typing import TypeVar
+
+_T = TypeVar("_T")
+
+id_of: Callable[[object], int] = attrgetter("id")
+term_of: Callable[[object], int] = attrgetter("term")
+
+
+def common_length(one: tuple[_T, ...], other: tuple[_T, ...]) -> int:
+    """The length of the common prefix. Shared items are compared by their addresses alone."""
+    low, high = 0, min(len(one), len(other))
+    if one is other or one[:high] == other[:high]:
+        return high
+    while high - low > 1:
+        middle = (low + high) // 2
+        if one[low:middle] == other[low:middle]:
+            low = middle
+        else:
+            high = middle
+    return low
+
+
+def first_where(items: tuple[_T, ...], holds: Callable[[_T], bool], start: int = 0) -> int:
+    """The first place from ``start`` on at which ``holds`` is true, as it must be from there on."""
+    return bisect_left(items, True, lo=start, key=holds)
+
+
+def mapped_between(
+    items: tuple[_T, ...], start: int, end: int, change: Callable[[_T], _T]
+) -> tuple[_T, ...]:
+    """``items`` with those of a slice changed."""
+    if start >= end:
+        return items
+    return items[:start] + tuple(map(change, items[start:end])) + items[end:]
+
+
+def places_of(items: tuple[object, ...], ids: Set[int]) -> list[int]:
+    """The places of the items with these ``ids``, each of which occurs at most once."""
+    return [*islice(compress(count(), map(ids.__contains__, map(id_of, items))), len(ids))]
+
+
+def without_ids(items: tuple[_T, ...], ids: Set[int]) -> tuple[_T, ...]:
+    """``items`` without those of `places_of`."""
+    if not ids:
+        return items
+    kept = [*items]
+    for place in reversed(places_of(items, ids)):
+        del kept[place]
+    return tuple(kept)

@@ -1,0 +1,102 @@
+"""How each group of variables of the evidence changes in a step."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, get_args
+
+from raft_ref.events import (
+    Receive,
+)
+from raft_ref.messages import (
+    AppendEntries,
+    Message,
+)
+from raft_ref.types import (
+    Candidate,
+    NodeState,
+)
+from spec.extensions.elections import evidence as elections
+from spec.extensions.reads.begun import begun_after
+from spec.extensions.reads.evidence import ReadStep
+from spec.observation.changed import changed
+from spec.observation.events import ObservedEvent, may_bring_evidence
+from spec.observation.evidence import (
+    APPLY_VARIABLES,
+    EXPIRING_VARIABLES,
+    MESSAGE_VARIABLES,
+    Evidence,
+)
+from spec.observation.variables import (
+    ApplyStep,
+    MessageVariable,
+)
+
+_CHANGED_BY: Mapping[type, tuple[tuple[str, MessageVariable[Any, Message]], ...]] = {
+    kind: tuple(
+        (name, variable) for name, variable in MESSAGE_VARIABLES.items() if variable.kind is kind
+    )
+    for kind in get_args(Message)
+}
+_EXPIRING = tuple((name, each.updated) for name, each in EXPIRING_VARIABLES.items())
+_EVENTS = frozenset(get_args(ObservedEvent))
+
+
+def with_reads(evidence: Evidence, step: ReadStep) -> Evidence:
+    """The variables of reads and leases."""
+    lease = evidence.lease and evidence.lease.updated(step)
+    before, begun = evidence.reads, evidence.begun_reads
+    reads = before and before.updated(step, lease)
+    if lease is not evidence.lease or reads is not before:
+        evidence = changed(evidence, lease=lease, reads=reads)
+    if begun is not None and before and reads and (begun or reads.pending):
+        evidence = changed(evidence, begun_reads=begun_after(begun, step, before, reads))
+    return evidence
+
+
+def with_event(
+    evidence: Evidence, event: ObservedEvent, after: NodeState, *, is_same_term: bool
+) -> Evidence:
+    """No other event than the arrival of a message changes the variables of messages."""
+    if isinstance(event, Receive):
+        return _with_message(evidence, event.message, after)
+    if type(event) not in _EVENTS and not isinstance(event, ObservedEvent):
+        raise TypeError(f"{type(event).__name__} is no kind of event")
+    if may_bring_evidence(event) and (is_same_term or not isinstance(after.role, Candidate)):
+        return changed(evidence, unknown_messages=evidence.unknown_messages | {event})
+    return evidence
+
+
+def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evidence:
+    variables, stored = _CHANGED_BY.get(type(message)), after.persistent
+    if variables is None:
+        raise TypeError(f"{type(message).__name__} is no kind of message")
+    if message.term != stored.current_term:
+        return evidence
+    changes = {}
+    for name, variable in variables:
+        value = getattr(evidence, name)
+        if (new := variable.updated(value, message, stored.log)) is not value:
+            changes[name] = new
+    if evidence.highest_commit is not None and isinstance(message, AppendEntries):
+        changes["highest_commit"] = max(evidence.highest_commit, message.leader_commit)
+    return changed(evidence, **changes) if changes else evidence
+
+
+def with_expiring(evidence: Evidence, step: elections.ElectionStep) -> Evidence:
+    """The variables that timers change."""
+    changes = {}
+    for name, updated in _EXPIRING:
+        value = getattr(evidence, name)
+        if value is not None and (new := updated(value, step)) != value:
+            changes[name] = new
+    return changed(evidence, **changes) if changes else evidence
+
+
+def with_applied(evidence: Evidence, step: ApplyStep) -> Evidence:
+    """The variables about applied entries."""
+    values = {
+        name: variable.updated(getattr(evidence, name), step)
+        for name, variable in APPLY_VARIABLES.items()
+    }
+    return changed(evidence, **values)

@@ -1,0 +1,52 @@
+"""An immutable map whose versions share most of their memory: a hash trie."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from typing import Any, Generic, TypeAlias, TypeVar
+
+K = TypeVar("K", bound=Hashable)
+V = TypeVar("V")
+
+_BITS, _HASH_BITS = 5, 64
+_WIDTH = 1 << _BITS
+_TrieNode: TypeAlias = "dict[Any, Any] | list[_TrieNode]"
+
+
+class SharedMap(Generic[K, V]):
+    """A change copies one small node on each level; three levels hold 30,000 keys.
+
+    >>> first = SharedMap().put("a", 1)
+    >>> first.put("a", 2).get("a"), first.get("a"), first.get("b")
+    (2, 1, None)
+    """
+
+    __slots__ = ("_root",)
+
+    def __init__(self, root: _TrieNode | None = None) -> None:
+        self._root: _TrieNode = root or {}
+
+    def get(self, key: K) -> V | None:
+        """The value of ``key``, if it has one."""
+        node, rest = self._root, hash(key)
+        while isinstance(node, list):
+            node, rest = node[rest % _WIDTH], rest >> _BITS
+        return node.get(key)
+
+    def put(self, key: K, value: V) -> SharedMap[K, V]:
+        """The map in which ``key`` has this value."""
+        return SharedMap(_put(self._root, key, value, 0))
+
+
+def _put(node: _TrieNode, key: Hashable, value: object, shift: int) -> _TrieNode:
+    if isinstance(node, list):
+        place, node = (hash(key) >> shift) % _WIDTH, [*node]
+        node[place] = _put(node[place], key, value, shift + _BITS)
+        return node
+    node = {**node, key: value}
+    if len(node) <= _WIDTH or shift >= _HASH_BITS:
+        return node
+    leaves: list[Any] = [{} for _ in range(_WIDTH)]
+    for each, held in node.items():
+        leaves[(hash(each) >> shift) % _WIDTH][each] = held
+    return leaves

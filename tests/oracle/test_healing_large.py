@@ -1,0 +1,66 @@
+"""Healing a large cluster: slow servers have all the time they use, and a stall shows soon."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import islice
+
+import pytest
+
+from model_check.drive.core import CoreServers, Swarm
+from model_check.drive.healing import patience
+from model_check.drive.healing.phase import STILL_CATCHING_UP, heal
+from model_check.drive.stabilize import deliveries
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from raft_ref import ElectionTimeout
+from tests.oracle.test_healing import ALL, COMMAND_1, NO_RETRY, SLOW, played
+
+
+@pytest.fixture(autouse=True)
+def _small_logs_count_as_large(monkeypatch):
+    monkeypatch.setattr(patience, "LARGE", 2)
+    monkeypatch.setattr(patience, "PERIODS", 2)
+
+
+def behind(entries, mutant=None, *steps):
+    """A run after which S3 lacks so many entries. A message holds one, and no cycle is trusted."""
+    setup = Setup(bounds=Bounds(max_entries=1), mutant=mutant)
+    servers = CoreServers(setup, Swarm(features=frozenset()))
+    servers.is_transparent = False
+    commands = [(1, COMMAND_1, (1, 2))] * entries
+    return played(servers, (1, ElectionTimeout(), ALL), *commands, *steps)
+
+
+@pytest.mark.parametrize("mutant", [None, SLOW], ids=["at once", "by heartbeats"])
+def test_a_new_leader_may_go_back_and_forward_by_single_entries(mutant):
+    healing = heal(behind(70, mutant, (2, ElectionTimeout(), (1, 2))))
+    assert (healing.run.violated, healing.undecided) == (None, None)
+    assert healing.run.states[2].commit_index > 70
+
+
+def test_a_rejected_request_is_headway_only_at_a_new_index():
+    run = behind(9, None, (2, ElectionTimeout(), (1, 2)))
+    waiting, headway = patience.Patience(run), []
+    for move in islice(deliveries(run, (2, 3)), 12):
+        step = run.take(move)
+        if move.node == 3:
+            headway.append([waiting.is_headway(step, move.sending) for _ in range(2)])
+    assert (run.states[2].log.last_index, headway) == (0, [[True, False]] * 6)
+
+
+def test_the_cost_of_a_stall_does_not_grow_with_the_log():
+    short, long = (heal(behind(entries, NO_RETRY, (1, COMMAND_1, ()))) for entries in (5, 50))
+    assert short.stall.timeouts == long.stall.timeouts
+
+
+def test_the_cost_of_a_stall_does_not_grow_with_the_distance_between_terms():
+    run = behind(1, NO_RETRY, (1, COMMAND_1, ()))
+    ahead = replace(run.states[2].persistent, current_term=1 << 32)
+    run.states[2] = replace(run.states[2], persistent=ahead)
+    assert heal(run, frozenset({3})).stall.timeouts < 20
+
+
+def test_servers_that_still_catch_up_when_the_steps_run_out_are_not_accused():
+    healing = heal(behind(30), most_steps=20)
+    assert (healing.run.violated, healing.undecided) == (None, STILL_CATCHING_UP)

@@ -1,0 +1,23 @@
+"""The guided runs of the plain check find each bug of `tests.support.age_bugs`."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.core import CoreSubject
+from model_check.ladder.plan import ladder
+from tests.support import age_bugs
+
+BUGS = [
+    name
+    for name, each in vars(age_bugs).items()
+    if getattr(each, "__module__", None) == age_bugs.__name__ and not name.startswith("_")
+]
+
+
+@pytest.mark.parametrize("function", BUGS)
+def test_a_bug_of_age_is_found(function):
+    subject = CoreSubject(mutant=f"{age_bugs.__file__}:{function}")
+    rungs = (each for each in ladder("core", "standard", subject.features) if each.steps)
+    assert any(subject.run(each, frozenset(), Deadline()).faults for each in rungs)
