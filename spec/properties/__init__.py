@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Container
 
-from spec.properties.answers import ClientAnswers
+from spec.properties.answers.client_answers import ClientAnswers
 from spec.properties.auxiliary import (
     ClientRedirection,
     CommitStability,

@@ -68,11 +68,11 @@ def test_a_run_from_memory_counts_only_if_the_servers_repeat_it(toy, monkeypatch
 
 
 def test_an_exploration_does_not_blame_the_adapter_for_a_known_failure(toy, monkeypatch):
-    def failing(cluster, reset, events):
-        if (bad := (2, ElectionTimeout())) in events:
-            at = events.index(bad)
-            raise StepFailed(at, 2, "no timer", is_last=at == len(events) - 1, is_alive=True)
-        return perform(cluster, reset, events)
+    def failing(cluster, requests, positions):
+        for request, at in zip(requests, positions, strict=True):
+            if (request.node, request.__struct_config__.tag) == (2, "election_timeout"):
+                raise StepFailed(at, 2, "no timer", is_last=at == positions[-1], is_alive=True)
+        return perform(cluster, requests, positions)
 
     def findings(*ignored):
         space = replace(toy().space, ignored=frozenset(ignored))

@@ -1,6 +1,7 @@
 """Rungs that go on after a finding, and the causes of several bugs at once."""
 
 from __future__ import annotations
+from model_check.drive.failures import TOO_MANY, is_known
 
 import sys
 from contextlib import closing, contextmanager
@@ -113,8 +114,8 @@ def test_a_rung_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
 
 
 def test_the_witnesses_so_far_are_reported_after_an_interrupt(monkeypatch):
-    def interrupted(survey, steps):
-        next(filter(None, discoveries(survey, steps)))
+    def interrupted(survey, *plan):
+        next(filter(None, discoveries(survey, *plan)))
         raise OutOfTime("the budget")
 
     discoveries = Survey.discoveries
@@ -167,7 +168,7 @@ def test_a_rung_whose_servers_hang_often_is_given_up(monkeypatch):
     with toy(monkeypatch) as subject:
         failing(monkeypatch, {ClientRequest: "no answer in 10 s"}, is_alive=False)
         (result,) = climb(subject, [guided("adapter", 10**6)], Deadline()).results
-    assert (result.violated, result.incomplete) == (["Totality"], f"stopped by {failures.TOO_MANY}")
+    assert (result.violated, result.incomplete) == (["Totality"], f"stopped by {TOO_MANY}")
 
 
 def test_a_process_that_a_failure_has_damaged_is_replaced(monkeypatch):
@@ -191,9 +192,9 @@ def test_a_process_that_a_failure_has_damaged_is_replaced(monkeypatch):
 def test_only_some_kinds_of_failures_are_new():
     known = {failures.failure_label(each) for each in "abcdefgh"}
     assert failures.failure_label("at 0x7f3a: 12 > 3\nstack") == "Totality: at"
-    assert failures.is_known("Totality: i", known)
-    assert not failures.is_known("Totality: i", known - {"Totality: a"})
-    assert not failures.is_known("VOTE-ONCE", known)
+    assert is_known("Totality: i", known)
+    assert not is_known("Totality: i", known - {"Totality: a"})
+    assert not is_known("VOTE-ONCE", known)
 
 
 # --- causes --------------------------------------------------------------------------------------

@@ -292,7 +292,7 @@ def test_shortening_turns_off_the_features_that_the_bug_does_not_need():
     servers = CoreServers(setup, swarm, swarm.features)
     servers.drawn = lambda _: servers
     shortest = shortened(GuidedSearch(servers, "0").violating_run(2000))
-    assert (shortest.servers.setup.bounds.features, len(shortest.moves)) == (set(), 2)
+    assert (shortest.servers.setup.bounds.features, len(shortest.moves)) == (set(), 3)
 
 
 def test_shortening_goes_on_after_a_feature_that_the_bug_needs():

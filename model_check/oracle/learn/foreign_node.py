@@ -1,6 +1,7 @@
 """Foreign servers as nodes of a system, explored within the same bounds as our own core."""
 
 from __future__ import annotations
+from spec.observation.answers import ClientAnswer
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -108,7 +109,7 @@ class ForeignNode(ForeignServers):
         outcome = self.step(node, state, event)
         if self.avoids_failures and self._learner.step((node, state, event)).failure is not None:
             return ()
-        if self._skips_refusals and isinstance(event, ChangeRequest) and outcome == Outcome(state):
+        if self._skips_refusals and isinstance(event, ChangeRequest) and _refuses(outcome, state):
             return ()
         is_extra_round = self._most_rounds <= state.reads.round < outcome.state.reads.round
         if is_extra_round and isinstance(event, ReadRequest | HeartbeatTimeout):
@@ -157,3 +158,9 @@ class ScheduledNode(ForeignNode):
     def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
         outcome = super().step(node, state, event)
         return replace(outcome, failure=next(iter(self.failures.values()), None))
+
+
+def _refuses(outcome: ForeignOutcome, state: ObservedState) -> bool:
+    """Whether a step does nothing but answer the client."""
+    answers = tuple(each for each in outcome.outputs if isinstance(each, ClientAnswer))
+    return outcome == Outcome(state, answers)

@@ -238,7 +238,7 @@ def run_python(code: Code, names: dict[str, Any]) -> str:
     session = doctest.DocTestParser().get_doctest(code.text, names, "page", None, None)
     flags = doctest.ELLIPSIS | doctest.IGNORE_EXCEPTION_DETAIL
     with contextlib.redirect_stdout(io.StringIO()) as problems:
-        doctest.DocTestRunner(optionflags=flags).run(session, clear_globs=False)
+        doctest.DocTestRunner(verbose=False, optionflags=flags).run(session, clear_globs=False)
     names |= session.globs
     return problems.getvalue()
 
