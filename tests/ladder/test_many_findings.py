@@ -25,7 +25,6 @@ from model_check.present.text.runs import as_table
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
-from raft_ref import ElectionTimeout
 from tests.ladder.test_costs import breaches
 from tests.ladder.test_ladder import rung_named
 from tests.ladder.test_surveys import causes_of, guided, with_bugs

@@ -1,7 +1,6 @@
 """Rungs that go on after a finding, and the causes of several bugs at once."""
 
 from __future__ import annotations
-from model_check.drive.failures import TOO_MANY, is_known
 
 import sys
 from contextlib import closing, contextmanager
@@ -16,6 +15,7 @@ from model_check.drive.consequences.causes import (
     effective,
     single_causes,
 )
+from model_check.drive.failures import TOO_MANY, is_known
 from model_check.drive.guided.precursors import Precursors
 from model_check.drive.guided.survey import Survey
 from model_check.drive.run import Run, RunMove
@@ -213,6 +213,7 @@ def test_a_rule_follows_from_one_that_other_runs_have_broken_before_it_too():
 
 def test_a_rule_that_is_broken_only_after_a_lost_commit_has_the_cause_of_that(monkeypatch):
     monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 0))
+    monkeypatch.setattr("model_check.ladder.guided.shortened_within", lambda run, _: (run, False))
     costs = causes_of(with_bugs(monkeypatch, "commit-on-append"), guided("core", 500))
     assert {"COMMIT-QUORUM", "COMMIT-STABLE"} <= {*costs[0].rules}
 

@@ -407,3 +407,13 @@ def test_a_shortcut_is_the_shortest_way_that_was_seen():
         shortcuts.add(2, before, event, after)
     assert ["".join(shortcuts.to(2, each)) for each in "abcde"] == ["", "1", "13", "6", "67"]
     assert shortcuts.to(1, "a") == []
+
+
+@pytest.mark.parametrize(("small_steps", "has_burst"), [(0, True), (10**6, False)])
+def test_later_runs_draw_the_size_of_a_burst(small_steps, has_burst, monkeypatch):
+    monkeypatch.setattr("model_check.drive.guided.search.SMALL_STEPS", small_steps)
+    monkeypatch.setattr("model_check.drive.guided.search.WITH_BURST", 1)
+    monkeypatch.setattr("model_check.drive.guided.search.draw_size", lambda *_: 65)
+    search = GuidedSearch(core(()), "0")
+    assert search.violating_run(700) is None
+    assert (search.reach.extent.longest_log >= 65) == has_burst

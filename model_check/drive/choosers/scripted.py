@@ -12,6 +12,7 @@ from functools import partial
 from itertools import islice, permutations
 from typing import NamedTuple, TypeAlias
 
+from model_check.drive.choosers.bursts import queued
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.sizes import draw_size
 from model_check.drive.configurations import change_towards, last_members
@@ -31,7 +32,6 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import disk_of
 from spec.extensions.reads.evidence import ALL_ROUNDS
 from spec.monitor.run import MonitoredStep
 
@@ -39,8 +39,6 @@ ScriptMoves: TypeAlias = Iterator[RunMove[M]]
 
 PATIENCE = 16
 """The moves for each server after which the next act comes, even if the cluster is still busy."""
-MOST_WAITING = 16
-"""The writes, and the messages that wait for them, beyond which a burst lets the disk work."""
 KEPT_BACK = 12
 """So many of the messages that were held back may still arrive after the script."""
 
@@ -132,7 +130,7 @@ class ScriptedEnvironment(Environment[M]):
             return run.moves_for(node, _EVENTS[verb])
         match verb:
             case "burst" | "queue":
-                return self._burst(node) if verb == "burst" else self._queue(node)
+                return self._burst(node) if verb == "burst" else queued(run, node, NEW_COMMAND)
             case "compact" | "trim":
                 return self._compact(node, is_whole=verb == "compact")
             case "change":
@@ -157,16 +155,9 @@ class ScriptedEnvironment(Environment[M]):
         cut = self._cut
         self._split([node])
         for _ in range(self.size):
-            yield from self._queue(node)
+            yield from queued(self.run, node, NEW_COMMAND)
         yield from self.exchange()
         self._cut = cut
-
-    def _queue(self, node: NodeId) -> ScriptMoves[M]:
-        """A request. A disk that groups its writes need not complete one for it."""
-        yield from self.run.moves_for(node, NEW_COMMAND)
-        disk = disk_of(self.run.states[node - 1])
-        if disk and sum(1 + len(each.messages) for each in disk.writes) > MOST_WAITING:
-            yield from self.run.moves_for(node, WriteCompleted())
 
     def _compact(self, node: NodeId, *, is_whole: bool) -> ScriptMoves[M]:
         """All committed entries, or so few that most remain."""

@@ -6,12 +6,14 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from random import Random
-from typing import Generic, cast
+from typing import Generic, NamedTuple, cast
 
 from model_check.drive.choosers.backlogs import environment_for
+from model_check.drive.choosers.bursts import burst_event, burst_moves
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.rates import draw_rates
 from model_check.drive.choosers.scripted import ScriptedEnvironment
+from model_check.drive.choosers.sizes import draw_size
 from model_check.drive.guided.extent import RunExtent, extent_of, greatest
 from model_check.drive.guided.large import LargeRuns, Stratum
 from model_check.drive.guided.precursors import Precursors
@@ -35,6 +37,7 @@ from raft_ref import (
     RequestVote,
 )
 from spec.extensions.disk.evidence import Released
+from spec.milestones import RaftMilestone
 from spec.monitor.run import MonitoredStep
 from spec.properties import RaftStep
 
@@ -46,6 +49,11 @@ FRESH = 0.2
 """The share of the runs that are fresh."""
 LONGEST = 4
 """A run is not kept once it is so many times as long as a fresh one: its steps become slow."""
+SMALL_STEPS = 6_000
+"""As in QuickCheck, sizes grow during a search, since small runs are easier to explain. The runs
+after this many steps draw the size of a burst."""
+WITH_BURST, STEPS_PER_SIZE = 0.25, 64
+"""The share of those runs that have a burst, and the steps that raise its greatest size by one."""
 MOST_KEPT = 400
 MOST_IDLE = 200
 """A run ends if the environment has found no possible move so many times in a row."""
@@ -79,6 +87,14 @@ class Reach:
     variants: VariantRuns = field(default_factory=VariantRuns)
     known: set[int] = field(default_factory=set)
     """The entries of the baseline that have accepted a violation."""
+
+
+class _NextRun(NamedTuple, Generic[M]):
+    environment: Environment[M]
+    until: int
+    at_most: int
+    """The steps of the search at which the run ends, and at which an episode does."""
+    burst: int = 0
 
 
 class GuidedSearch(Generic[M]):
@@ -127,31 +143,27 @@ class GuidedSearch(Generic[M]):
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[M]]:
         """Each run as it ends; one without a violation may have been healed."""
         reach = self.reach
-        for environment, until, at_most in (
-            self._large_runs(steps, strata) if strata else self._ordinary_runs(steps)
-        ):
-            run, since = environment.run, len(environment.run.moves)
+        for plan in self._large_runs(steps, strata) if strata else self._ordinary_runs(steps):
+            run = plan.environment.run
+            since = len(run.moves)
             reach.runs += 1
-            self._go_on(environment, until, at_most)
+            self._go_on(*plan)
             reach.undecided |= run.judge.rules.undecided
             reach.extent = greatest([reach.extent, extent_of(run, since)])
             if self._healer is not None and run.violated is None:
                 self._healer.offer(run, reach.steps)
             yield run
 
-    def _ordinary_runs(self, steps: int) -> Iterator[tuple[Environment[M], int, int]]:
-        """Each with the steps of the search at which it ends, and at which an episode does."""
-        while (left := steps - self.reach.steps - self.reach.skipped) > 0:
+    def _ordinary_runs(self, steps: int) -> Iterator[_NextRun[M]]:
+        reach = self.reach
+        while (left := steps - reach.steps - reach.skipped) > 0:
             environment, length = self._next_run()
-            yield (
-                environment,
-                self.reach.steps + min(left, length),
-                self.reach.steps + min(left, length + self._length),
-            )
+            burst = self._burst_size()
+            until = reach.steps + min(left, length + burst)
+            at_most = reach.steps + min(left, length + burst + self._length)
+            yield _NextRun(environment, until, at_most, burst)
 
-    def _large_runs(
-        self, steps: int, strata: Sequence[Stratum]
-    ) -> Iterator[tuple[Environment[M], int, int]]:
+    def _large_runs(self, steps: int, strata: Sequence[Stratum]) -> Iterator[_NextRun[M]]:
         """Each is one episode."""
         chance, reach = self._chance, self.reach
 
@@ -160,7 +172,7 @@ class GuidedSearch(Generic[M]):
             return ScriptedEnvironment(run, draw_rates(chance), chance, self._frequency)
 
         for environment in LargeRuns(self._servers, chance, begin, lambda: reach.steps).of(strata):
-            yield environment, 0, steps
+            yield _NextRun(environment, 0, steps)
             if reach.steps >= steps:
                 return
 
@@ -185,17 +197,29 @@ class GuidedSearch(Generic[M]):
             environment.set_rates(draw_rates(chance))
         return environment, int(EXTENSION * self._length)
 
-    def _go_on(self, environment: Environment[M], until: int, at_most: int) -> None:
+    def _burst_size(self) -> int:
+        """For the next ordinary run; 0 if it has no burst."""
+        if self.reach.steps < SMALL_STEPS or self._chance.random() >= WITH_BURST:
+            return 0
+        return draw_size(self._chance, self.reach.steps // STEPS_PER_SIZE)
+
+    def _go_on(self, environment: Environment[M], until: int, at_most: int, burst: int) -> None:
         run, reach = environment.run, self.reach
         milestones = [
             each for each in run.servers.checks.milestones if each.name not in reach.milestones
         ]
         last: dict[NodeId, Hashable] = {}
         idle, situations = 0, run.observer(SituationObserver)
+        step: MonitoredStep | None = None
         while reach.steps < (at_most if environment.is_in_episode else until):
             self._before_each()
             taken, discovery = len(run.moves), None
-            for move in environment.moves():
+            fits = 0 < burst < until - reach.steps
+            if fits and step and (event := burst_event(step, self._chance)):
+                moves, burst = burst_moves(run, step.node, event, burst - 1), 0
+            else:
+                moves = environment.moves()
+            for move in moves:
                 situation = situations.of_move(run, move)
                 step = run.take(move)
                 reach.steps += 1
@@ -208,17 +232,18 @@ class GuidedSearch(Generic[M]):
                 environment.notice(step, count)
                 if self._is_discovery(step, situation, count, last):
                     discovery = situation
-                seen = cast(RaftStep, step)
-                for each in milestones:
-                    if each.reached_by(seen):
-                        reach.milestones[each.name] = len(run.moves)
-                        milestones = [other for other in milestones if other is not each]
+                self._note_milestones(milestones, cast(RaftStep, step), len(run.moves))
             idle = idle + 1 if len(run.moves) == taken else 0
             if idle == MOST_IDLE:
                 reach.skipped += max(0, until - reach.steps)
                 return
             if discovery is not None and until and len(run.moves) < LONGEST * self._length:
                 self._keep(discovery, environment.with_run(run.copy()))
+
+    def _note_milestones(self, unreached: list[RaftMilestone], step: RaftStep, moves: int) -> None:
+        for each in [it for it in unreached if it.reached_by(step)]:
+            self.reach.milestones[each.name] = moves
+            unreached.remove(each)
 
     def _is_discovery(
         self, step: MonitoredStep, key: Detailed, count: int, last: dict[NodeId, Hashable]

@@ -1,7 +1,6 @@
 """Foreign servers as nodes of a system, explored within the same bounds as our own core."""
 
 from __future__ import annotations
-from spec.observation.answers import ClientAnswer
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -35,6 +34,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.events import ExtensionEvent
+from spec.observation.answers import ClientAnswer
 from spec.observation.observed_step import stays_leader
 
 
