@@ -15,6 +15,7 @@ from model_check.drive.servers import M, Servers
 from model_check.drive.shorten import shortened_within
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
+from model_check.ladder.aged import AgedSurvey
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
 from spec.rules import RULES_BY_ID
@@ -49,10 +50,11 @@ class GuidedRung(Generic[F, M]):
 
     def result(self, *, goes_on: bool) -> RungResult[F]:
         """All faults if it ``goes_on``, and otherwise the first."""
+        given = self._servers, self._seed, self.before_each
+        if self._rung.is_aged:
+            return self.surveyed(AgedSurvey(*given, self._subject.features), goes_on=goes_on)
         if goes_on or self._subject.baseline:  # only a survey goes on after a known finding
-            return self.surveyed(
-                Survey(self._servers, self._seed, self.before_each), goes_on=goes_on
-            )
+            return self.surveyed(Survey(*given), goes_on=goes_on)
         return self._first()
 
     def _first(self) -> RungResult[F]:

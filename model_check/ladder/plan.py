@@ -17,7 +17,7 @@ from model_check.ladder.explorations import (
 )
 from model_check.ladder.large import large
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, Stage, SubjectKind
-from model_check.ladder.runs import PLAYS, guided
+from model_check.ladder.runs import AGED, PLAYS, guided
 
 
 def _at(depths: Mapping[Depth, str], rungs: Iterable[Rung]) -> list[Rung]:
@@ -61,7 +61,7 @@ _MOST_STATES: Mapping[Depth, int] = {"standard": 5_000, "deep": 200_000}
 
 
 RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
-    "core": _ordered(*_FOR_CORES, *guided("core"), *large("core"), *covering(_FOR_CORES)),
+    "core": _ordered(*_FOR_CORES, *guided("core"), *large("core"), AGED, *covering(_FOR_CORES)),
     "adapter": _ordered(
         *(
             replace(each, max_states=_MOST_STATES[each.depth]) if each.is_exploration else each
@@ -69,6 +69,7 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
         ),
         *guided("adapter"),
         *large("adapter"),
+        AGED,
     ),
 }
 """In the order in which they are run."""

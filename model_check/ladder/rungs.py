@@ -49,6 +49,8 @@ class Rung:
     """An exploration is done after so many states, even if there are more."""
     strata: tuple[Stratum, ...] = ()
     """With these, its guided runs are large ones."""
+    is_aged: bool = False
+    """Whether its steps follow the runs of known bugs, in old clusters."""
 
     @property
     def is_exploration(self) -> bool:

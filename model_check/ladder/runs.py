@@ -56,6 +56,15 @@ PLAYS = (
     ),
 )
 
+AGED = Rung(
+    "old-known-runs",
+    "the bugs of the catalogue, in old clusters",
+    "guided",
+    Bounds(),
+    steps=6_000,
+    depth="standard",
+    is_aged=True,
+)
 
 _SHAPES = (
     *((3, None), (5, 3), (2, None), (4, None), (1, None), (3, 2), (5, None), (3, None)),

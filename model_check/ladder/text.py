@@ -145,7 +145,7 @@ def _names(rungs: Iterable[Rung]) -> str:
     def series(placed: tuple[int, Rung]) -> tuple[str, int] | None:
         place, rung = placed
         kind, _, number = rung.name.rpartition("-")
-        return (kind, int(number) - place) if rung.steps else None
+        return (kind, int(number) - place) if rung.steps and number.isdecimal() else None
 
     parts: list[str] = []
     for offset, group in groupby(enumerate(rungs), series):

@@ -27,7 +27,7 @@ from raft_ref.features import MEMBERSHIP, supported
 from spec.monitor.profiles import VARIANT_FEATURES
 
 CONTROLS = [each.id for each in MUTANTS.values() if each.kind != "bug"]
-SHAPES = [each for each in RUNGS["core"] if each.steps and not each.strata and each.depth != "deep"]
+SHAPES = [each for each in RUNGS["core"] if each.name.startswith("random") and each.depth != "deep"]
 STEPS = 3_000, 11_000, 11_000
 """The batches of a trial. The first has three servers, and takes up departures."""
 HEALED = 5

@@ -53,6 +53,7 @@ ENTRIES = RunLoad(
     "queue!",
     (
         *(f"{_COMMIT}, {each}" for each in _OF_LAGGARDS),
+        f"quorum, spread!, isolate helper, sync, shrink, {_REJOIN}, restart helper",
         "quorum, commit!, minority, restart helper, elect helper",
         f"{_DEPOSE}, {_REJOIN}, newest first, restart first",
         f"{_DEPOSE}, compact, {_REJOIN}, restart first",

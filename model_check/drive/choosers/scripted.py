@@ -131,8 +131,8 @@ class ScriptedEnvironment(Environment[M]):
         match verb:
             case "burst" | "queue":
                 return self._burst(node) if verb == "burst" else queued(run, node, NEW_COMMAND)
-            case "compact" | "trim":
-                return self._compact(node, is_whole=verb == "compact")
+            case "compact" | "trim" | "shrink":
+                return self._compact(node, verb)
             case "change":
                 return self._change(node)
             case "transfer":
@@ -159,12 +159,13 @@ class ScriptedEnvironment(Environment[M]):
         yield from self.exchange()
         self._cut = cut
 
-    def _compact(self, node: NodeId, *, is_whole: bool) -> ScriptMoves[M]:
-        """All committed entries, or so few that most remain."""
-        state, chance = self.run.states[node - 1], self._chance
+    def _compact(self, node: NodeId, verb: str) -> ScriptMoves[M]:
+        """All committed entries, a few of them (*trim*), or all but a few (*shrink*)."""
+        state = self.run.states[node - 1]
         base, index = state.log.snapshot_index, state.commit_index
-        if not is_whole:
-            index = base + draw_size(chance, 1 + (index - base) // 32)
+        if verb != "compact":
+            few = draw_size(self._chance, 1 + (index - base) // 64)
+            index = base + few if verb == "trim" else index - few
         return self.run.moves_for(node, Compact(index))
 
     def _change(self, node: NodeId) -> ScriptMoves[M]:

@@ -66,7 +66,12 @@ _NOTES = (
         r"\1",
         "a fingerprint keeps changing, so an exploration may never end",
     ),
-    (r"note: (.* was not shortened) to the end.*", "note", r"\1", "some runs are not shortened"),
+    (
+        r"note: (.*) was not shortened to the end.*",
+        "note",
+        r"\1 may have needless actions",
+        "some runs are not shortened",
+    ),
     (
         r"note: ((\S+) is broken in a way that is known to be safe, but not together .*)",
         "note",
