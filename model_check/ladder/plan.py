@@ -61,7 +61,7 @@ _MOST_STATES: Mapping[Depth, int] = {"standard": 5_000, "deep": 200_000}
 
 
 RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
-    "core": _ordered(*_FOR_CORES, *guided("core"), *large("core"), AGED, *covering(_FOR_CORES)),
+    "core": _ordered(*_FOR_CORES, *guided("core"), *large("core"), *AGED, *covering(_FOR_CORES)),
     "adapter": _ordered(
         *(
             replace(each, max_states=_MOST_STATES[each.depth]) if each.is_exploration else each
@@ -69,7 +69,7 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
         ),
         *guided("adapter"),
         *large("adapter"),
-        AGED,
+        *AGED,
     ),
 }
 """In the order in which they are run."""

@@ -56,14 +56,17 @@ PLAYS = (
     ),
 )
 
-AGED = Rung(
-    "old-known-runs",
-    "the bugs of the catalogue, in old clusters",
-    "guided",
-    Bounds(),
-    steps=6_000,
-    depth="standard",
-    is_aged=True,
+AGED = tuple(
+    Rung(
+        name,
+        "the bugs of the catalogue, in old clusters",
+        "guided",
+        Bounds(servers=servers),
+        steps=steps,
+        depth="standard",
+        is_aged=True,
+    )
+    for name, servers, steps in (("old-known-runs", 3, 5_000), ("old-known-runs-of-five", 5, 1_000))
 )
 
 _SHAPES = (
@@ -78,7 +81,7 @@ _BATCHES: Mapping[Depth, int] = {"quick": 6, "standard": 10, "deep": 96}
 
 _STEPS: Mapping[SubjectKind, Mapping[Depth, int]] = {
     "core": {"quick": 10_000, "standard": 10_000, "deep": 40_000},
-    "adapter": {"quick": 10_000, "standard": 16_000, "deep": 40_000},
+    "adapter": {"quick": 10_000, "standard": 15_000, "deep": 40_000},
 }
 """The steps of a batch. The plain check of a core spends more of its time on explorations."""
 

@@ -13,6 +13,7 @@ from model_check.drive.situations import Stance, situation_of
 from model_check.drive.stall import PROGRESS
 from model_check.raft.age import age_of
 from raft_ref import (
+    Compact,
     InstallSnapshot,
     Leader,
     Message,
@@ -136,6 +137,8 @@ def _of_event(step: MonitoredStep) -> Iterator[str]:
         yield RESTART
         if (disk := disk_of(step.before)) is not None and disk.writes:
             yield LOST_WRITE
+    elif isinstance(step.event, Compact) and step.after != step.before:
+        yield COMPACTION  # a library may keep the entries that its snapshot covers
     elif isinstance(step.event, TransferRequest):
         yield TRANSFER
     elif isinstance(step.event, ReadRequest):
