@@ -141,8 +141,9 @@ class Survey(GuidedSearch[M]):
 
     def _note(self, run: Run[M], earlier: frozenset[str]) -> None:
         label = run.label
-        # A healing phase checks no rule, and may be the first to deliver a burst.
-        if run.is_judged or not self._is_large:
+        # A healing phase checks no rule, and may be the first to deliver a burst or to send
+        # the message on which a server fails.
+        if run.is_judged or not (self._is_large or run.failure):
             self.reach.precursors.add(label, earlier)
         if is_known(label, self._servers.setup.ignored.union(self.witnesses.keys() - {label})):
             return
