@@ -108,18 +108,18 @@ def test_etcd_with_a_disk_that_lags_conforms(build: Build) -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "rule"),
+    ("kind", "rule", "harm"),
     [
-        ("MsgVote", "VOTE-REQUEST-DURABLE"),
-        ("MsgVoteResp", "VOTE-DURABLE"),
-        ("MsgAppResp", "ACK-DURABLE"),
+        ("MsgVote", "VOTE-REQUEST-DURABLE", "ElectionSafety"),
+        ("MsgVoteResp", "VOTE-DURABLE", "ElectionSafety"),
+        ("MsgAppResp", "ACK-DURABLE", "LeaderCompleteness"),
     ],
 )
 def test_etcd_violates_if_a_message_does_not_wait_for_the_disk(
-    kind: str, rule: str, build: Build
+    kind: str, rule: str, harm: str, build: Build
 ) -> None:
     result = play(build("etcd"), "mutants", profile="etcd", options=(ASYNC_DISK, ("early", kind)))
-    assert [each.violation.property for each in result.findings] == [rule]
+    assert [each.violation.property for each in result.findings] == [harm, rule]
 
 
 # --- canonical raft --------------------------------------------------------------------------
