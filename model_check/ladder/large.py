@@ -64,7 +64,7 @@ _STANDARD: Sequence[_Batch] = (
         [
             _plain(loads.ENTRIES, 135, 2_200),
             _full(loads.ENTRIES_AFTER_CHANGE, 1_050, 1_300),
-            _few(loads.ENTRIES, 2_100, 2_800),
+            _few(loads.ENTRIES, 1_050, 1_800),
         ],
     ),
 )

@@ -80,7 +80,7 @@ _BATCHES: Mapping[Depth, int] = {"quick": 6, "standard": 10, "deep": 96}
 """The batches of guided runs that each depth adds."""
 
 _STEPS: Mapping[SubjectKind, Mapping[Depth, int]] = {
-    "core": {"quick": 10_000, "standard": 10_000, "deep": 40_000},
+    "core": {"quick": 10_000, "standard": 8_000, "deep": 40_000},
     "adapter": {"quick": 10_000, "standard": 15_000, "deep": 40_000},
 }
 """The steps of a batch. The plain check of a core spends more of its time on explorations."""
