@@ -54,6 +54,7 @@ ENTRIES = RunLoad(
     (
         *(f"{_COMMIT}, {each}" for each in _OF_LAGGARDS),
         f"quorum, spread!, isolate helper, sync, shrink, {_REJOIN}, restart helper",
+        f"quorum, spread!, isolate, request, {_COMMIT}, stale helper",
         "quorum, commit!, minority, restart helper, elect helper",
         f"{_DEPOSE}, {_REJOIN}, newest first, restart first",
         f"{_DEPOSE}, compact, {_REJOIN}, restart first",
@@ -72,7 +73,8 @@ ENTRIES = RunLoad(
     ),
 )
 """Uncommitted entries and messages in flight; then batches, jumps of the commit index, followers
-that are far behind, gaps to a snapshot, and tails that conflict."""
+that are far behind, gaps to a snapshot, batches and snapshots that overlap a log, and tails that
+conflict."""
 
 ENTRIES_AFTER_CHANGE = RunLoad(
     "isolate, change",
