@@ -247,3 +247,11 @@ def test_a_rare_miscount_of_learners_hides_none_of_joint_configurations(name):
     found = signature(name, "membership change", "learner")
     other = signature(name, "membership change", "joint configuration")
     assert not found.generalized([found]).covers(other)
+
+
+@pytest.mark.parametrize(("role", "is_known"), [("candidate", True), ("leader", False)])
+def test_the_entry_of_a_rare_finding_fits_a_follower_that_has_timed_out(role, is_known):
+    def seen_at(role):
+        return Signature("MEMBERS-LATEST", "", frozenset({"restart"}), frozenset({("role", role)}))
+
+    assert seen_at("follower").generalized().covers(seen_at(role)) == is_known

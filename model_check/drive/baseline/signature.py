@@ -27,6 +27,7 @@ ENOUGH = 12
 MOST_VALUES = 2
 """A violation that occurs in more roles, or on more kinds of events, is taken to occur in any."""
 _BACKGROUND = frozenset({"WriteCompleted", "ApplyTurn"})
+_NON_LEADERS = frozenset(("role", each) for each in ("follower", "pre_candidate", "candidate"))
 
 
 @dataclass(frozen=True)
@@ -101,10 +102,11 @@ class Signature:
 
     def _common_step(self, similar: Collection[Signature]) -> frozenset[tuple[str, str]]:
         most = {"role": MOST_VALUES, "event": MOST_VALUES}
-        if len({each.needs - {OLD_CLUSTER} for each in similar}) >= ENOUGH:
+        is_frequent = len({each.needs - {OLD_CLUSTER} for each in similar}) >= ENOUGH
+        if is_frequent and not unusual(self.needs):
             most = dict.fromkeys(OF_STEPS, 1) | most
         elif unusual(self.needs) or (self.violates == TOTALITY and essential(self.needs)):
-            most = {}  # the entry is narrow already, and few steps are known
+            most = {}  # the entry is narrow already
         elif essential(self.needs):
             del most["event"]  # it may be a write that is completed, or the step before it
         events = set[str]().union(*(each.values("event") for each in similar))
@@ -116,6 +118,8 @@ class Signature:
             each = [it.values(name) for it in similar]
             if all(each) and len(values := set[str]().union(*each)) <= limit:
                 step.update((name, value) for value in values)
+        if step & _NON_LEADERS and essential(self.needs) and not is_frequent:
+            step |= _NON_LEADERS  # a timeout may come at any point of a long run
         # Most runs have an odd number of voters, so that says little.
         return frozenset(step - {("voters", "odd")})
 
