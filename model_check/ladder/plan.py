@@ -61,15 +61,15 @@ _MOST_STATES: Mapping[Depth, int] = {"standard": 5_000, "deep": 200_000}
 
 
 RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
-    "core": _ordered(*_FOR_CORES, *guided("core"), *large("core"), *AGED, *covering(_FOR_CORES)),
+    "core": _ordered(*_FOR_CORES, *AGED, *guided("core"), *large("core"), *covering(_FOR_CORES)),
     "adapter": _ordered(
         *(
             replace(each, max_states=_MOST_STATES[each.depth]) if each.is_exploration else each
             for each in _FOR_ADAPTERS
         ),
+        *AGED,
         *guided("adapter"),
         *large("adapter"),
-        *AGED,
     ),
 }
 """In the order in which they are run."""
