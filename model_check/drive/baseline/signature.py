@@ -103,10 +103,10 @@ class Signature:
     def _common_step(self, similar: Collection[Signature]) -> frozenset[tuple[str, str]]:
         most = {"role": MOST_VALUES, "event": MOST_VALUES}
         is_frequent = len({each.needs - {OLD_CLUSTER} for each in similar}) >= ENOUGH
-        if is_frequent and not unusual(self.needs):
-            most = dict.fromkeys(OF_STEPS, 1) | most
-        elif unusual(self.needs) or (self.violates == TOTALITY and essential(self.needs)):
+        if unusual(self.needs) or (self.violates == TOTALITY and essential(self.needs)):
             most = {}  # the entry is narrow already
+        elif is_frequent:
+            most = dict.fromkeys(OF_STEPS, 1) | most
         elif essential(self.needs):
             del most["event"]  # it may be a write that is completed, or the step before it
         events = set[str]().union(*(each.values("event") for each in similar))
