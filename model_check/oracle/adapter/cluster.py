@@ -21,7 +21,12 @@ from model_check.oracle.adapter.observed import (
     observed_state,
     reported_outputs,
 )
-from model_check.oracle.adapter.old_start import AgeRefused, starts_at, wrong_start
+from model_check.oracle.adapter.old_start import (
+    AgeRefused,
+    campaigns_at_once,
+    starts_at,
+    wrong_start,
+)
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Unanswered
 from model_check.oracle.adapter.replies import (
     AnyReply,
@@ -219,6 +224,8 @@ class Cluster(AdapterProcess):
         except StepFailed as failed:
             raise failed.as_adapters_fault() from None
         for node, reply in replies.items():
+            if age is not None and campaigns_at_once(reply.state, age):
+                raise AgeRefused(f"no run can begin in {age}: server {node} campaigns as it starts")
             if age is not None and (wrong := wrong_start(reply.state, age)):
                 raise self.failed(f"after a reset of server {node} to {age}, {wrong}", reply)
         states = [

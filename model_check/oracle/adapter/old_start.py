@@ -23,6 +23,11 @@ def starts_at(state: StatePart, age: ClusterAge) -> bool:
     return state.current_term == age.term and wrong_start(state, age) is None
 
 
+def campaigns_at_once(state: StatePart, age: ClusterAge) -> bool:
+    """Whether a server has begun an election as it started at this ``age``, as a sole voter may."""
+    return state.role in ("candidate", "leader") and (state.current_term or 0) > age.term
+
+
 def wrong_start(state: StatePart, age: ClusterAge) -> str | None:
     """The first field in which ``state`` is not that of a server of this ``age``, in words."""
     reported = state.current_term or 0
