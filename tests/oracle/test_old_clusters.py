@@ -176,7 +176,9 @@ def test_an_adapter_without_the_capability_gets_no_snapshot():
         setup.aged(HIGH).adapter.start()
 
 
-@pytest.mark.parametrize(("mistake", "is_in_doubt"), [("limited", False), ("wrapped", True)])
+@pytest.mark.parametrize(
+    ("mistake", "is_in_doubt"), [("limited", False), ("eager", False), ("wrapped", True)]
+)
 def test_only_a_refused_age_is_passed_over_without_doubt(mistake, is_in_doubt):
     with closing(AdapterServers(setup_of(f"careless mistake=old-{mistake}"))) as servers:
         assert servers.aged(ClusterAge(term=2**16)) is None

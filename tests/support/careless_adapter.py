@@ -115,6 +115,8 @@ class OldServer(ExampleServer):
             raise Unsupported("too old")
         self.term = {"ignored": 0, "wrapped": term % 256}.get(self.mistake, term - self.rounding)
         self.is_volatile = self.mistake == "volatile"
+        if self.mistake == "eager" and term > 1000:
+            self.election_timeout()
 
     def restart(self) -> list[Json]:
         if self.is_volatile:
