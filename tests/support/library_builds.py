@@ -16,7 +16,7 @@ MESSAGES = {
     "etcd-raft": b"cannot use none as id",
     "raft-rs": b"invalid node id",
     "microraft": b"We are the LEADER",
-    "openraft": b"has to forward request to",
+    "openraft": b"try to get log at index",
 }
 """A text in each library's source that ends up in the build."""
 EDITED = b"edited in the fork"
