@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from unittest.mock import patch
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -9,6 +11,13 @@ from hypothesis import strategies as st
 from tests.oracle import test_garbage as small
 from tests.oracle.test_garbage import explored
 from tests.support.garbage import HARMFUL, STRANGE
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _short_escalations():
+    """Most of them find nothing here, and would take all their steps."""
+    with patch("model_check.oracle.learn.escalation.STEPS", 1_000):
+        yield
 
 
 @given(st.sampled_from(sorted(STRANGE)), st.integers(0, 999), st.sampled_from((0.02, 0.3, 1.0)))
