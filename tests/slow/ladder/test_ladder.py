@@ -81,7 +81,8 @@ def test_a_harmless_change_is_not_accused(control: str) -> None:
     rungs = [
         replace(each, steps=each.steps // 4)
         for each in ladder("core", "standard", subject.features)
-        if is_worth_trying(each, control) and (each.depth == "quick" or not each.steps)
+        if is_worth_trying(each, control)
+        and (each.depth == "quick" or each.is_aged or not each.steps)
     ]
     result = climb(subject, rungs, Deadline())
     assert ([each.names for each in result.faults], result.doubt) == ([], DOUBTS.get(control))
