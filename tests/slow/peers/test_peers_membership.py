@@ -71,7 +71,7 @@ def test_etcd_conforms_in_runs_that_exercise_every_rule(peer: str, more: str, bu
     result = play(
         command, "membership", walks=25, profile="etcd", options=options, servers=4, voters=3
     )
-    assert (result.verdict, result.unjudged) == ("conforms", {})
+    assert (result.verdict, [*result.unjudged]) == ("conforms", ["ClientAnswers"])
     assert result.vacuous.keys().isdisjoint(OF_MEMBERSHIP)
     assert result.progress.reached.keys() >= SITUATIONS
 

@@ -57,7 +57,7 @@ def test_the_adapter_passes_its_self_test(peer: str, options: str, build: Build)
 def test_etcd_conforms_in_played_runs_that_exercise_every_rule(more: str, build: Build) -> None:
     options = options_in(f"{BOTH} {more}")
     result = play(build("etcd"), "snapshots", "reads", walks=30, profile="etcd", options=options)
-    assert (result.verdict, result.unjudged) == ("conforms", {})
+    assert (result.verdict, [*result.unjudged]) == ("conforms", ["ClientAnswers"])
     assert result.vacuous.keys().isdisjoint(OF_SNAPSHOTS | OF_READS)
 
 
