@@ -51,6 +51,11 @@ class ReadChooser(PartitionChooser[M]):
         for node in others:
             if self._leads(node) or chance.random() < 0.3:
                 yield from self._read(node, self._nodes if chance.random() < 0.5 else ())
+        # Many libraries announce each commit at once, which leaves the next leader no open entry.
+        if self._leads(leader) and chance.random() < 0.7:
+            yield from self._cut_off()
+            yield from self._propose(leader, 1)
+            yield from self._deliver(connected, 2 * half)
 
     def _read(self, node: NodeId, connected: Collection[NodeId]) -> ScriptMoves[M]:
         """A read, perhaps old answers, and then its own round among the ``connected`` servers."""
