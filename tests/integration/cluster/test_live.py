@@ -209,7 +209,7 @@ def test_the_reason_why_a_server_cannot_run_is_one_line(tmp_path: Path) -> None:
 
 def test_a_full_disk_stops_the_server_without_loss(tmp_path: Path) -> None:
     (member,) = LocalCluster(tmp_path, 1).members.values()
-    command = f"ulimit -f 600; exec {sys.executable} -m raft_ref.cluster {member.path}"
+    command = f"ulimit -f 1500; exec {sys.executable} -m raft_ref.cluster {member.path}"
     acknowledged: list[int] = []
     with subprocess.Popen(["bash", "-c", command], stderr=subprocess.PIPE, text=True) as process:  # noqa: S603, S607
         wait_for(member.info, "the server")
