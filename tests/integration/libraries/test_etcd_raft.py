@@ -65,6 +65,7 @@ def test_a_wrong_option_is_named(options: dict[str, str]) -> None:
         (NEW, "leads-a-term-twice", "LogMatching", "VOTE-REQUEST-DURABLE"),
         (NEW, "change-after-snapshot", "MEMBERS-APPLIED", "MEMBERS-APPLIED"),
         (NEW, "removed-leader-reads", "LinearizableReads", "READ-CONFIRMED"),
+        (NEW, "removed-leader-gives-a-read-index", "READ-REPLY", "READ-REPLY"),
         (NEW, "sole-voter-reads", "LinearizableReads", "READ-OWN-TERM"),
         (NEW, "lease-read", "LinearizableReads", "LEASE-GRANT"),
         (OLD, "repeated-read", "LinearizableReads", "READ-CONFIRMED"),
@@ -75,11 +76,17 @@ def test_a_schedule_shows_its_bug(library: str, name: str, violated: str, rule: 
     assert (finding["property"], finding["first_breach"]["rule"]) == (violated, rule)
 
 
+def test_a_change_that_does_not_fit_a_later_snapshot_panics() -> None:
+    report = report_on(NEW, "conform", "replay", FILES / "change-after-joint-snapshot.txt")
+    assert "config is already joint" in report["finding"]["explanation"]
+
+
 @pytest.mark.parametrize(
     ("name", "option", "verdict"),
     [
         ("leads-a-term-twice", "workarounds", "inconclusive"),  # no request has left
         ("change-after-snapshot", "workarounds", "played"),
+        ("change-after-joint-snapshot", "workarounds", "played"),
         ("removed-leader-reads", "step_down_on_removal", "played"),
         ("repeated-read", "follower_reads", "played"),
     ],

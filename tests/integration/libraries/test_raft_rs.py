@@ -33,6 +33,7 @@ def test_an_unknown_switch_is_named() -> None:
     [
         ("reads-at-a-removed-leader", "violates: LinearizableReads"),
         ("repeated-read", "violates: LinearizableReads"),
+        ("repeated-read-of-a-follower", "violates: READ-REPLY"),
         ("lease-read", "violates: LinearizableReads"),
         ("leads-a-term-twice", "violates: LogMatching"),
         ("panics-at-a-removed-leader", "raft.rs:943: called `Option::unwrap()` on a `None` value"),
