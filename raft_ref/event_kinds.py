@@ -8,6 +8,19 @@ from `EVENT_KINDS`. `raft_ref.features` says with which features an event has an
 >>> kind = kind_of(TransferRequest(2))
 >>> kind.name, kind.argument_name, kind.event_with(3)
 ('transfer', 'target', TransferRequest(target=3))
+
+To add an event:
+
+1. Add a frozen dataclass with at most one field to ``ExtensionEvent`` in `raft_ref.events`, and
+   export it.
+2. Name it here, and under its features in `raft_ref.features`. All file formats follow, if the
+   field is a number, server or command (``tests/oracle/test_event_formats.py`` is an example).
+3. Handle it wherever ``mypy`` and ``pytest tests/spec tests/explorer`` ask.
+4. Say when it may happen. **No test asks for this**, and a search that you forget never tries the
+   event. In ``model_check/``, see ``raft/system.py``, ``oracle/stateful/rules.py``,
+   ``oracle/learn/foreign_node.py``, ``drive/``, ``liveness/servers.py`` and ``liveness/timing.py``.
+5. Add a method with ``@event`` to ``AdapterServer``. `raft_ref.adapter` must work as a single file,
+   so it cannot derive the method.
 """
 
 from __future__ import annotations

@@ -15,4 +15,7 @@ The *detection power* of a run is the number of known bugs that it would have fo
 It is measured on the mutants of the catalogue (`measure`).
 
 The result is shown as JSON (`report`), for a terminal (`text`), or as JUnit XML (`junit`).
+
+A new rung goes into `explorations` or `runs`, and into `plan`. ``raft-ref mutants detection``
+measures it; first delete its old lines.
 """

@@ -2,6 +2,8 @@
 
 A rung reports each rule once. Its guided runs also keep *variants*: runs that break the rule under
 other conditions. A variant that lacks a condition of each finding is shortened here.
+
+Up to `MOST_CAUSES` variants of a rule are tried.
 """
 
 from __future__ import annotations

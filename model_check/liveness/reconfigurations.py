@@ -2,6 +2,8 @@
 
 The operator has no state. It reads its progress from the log of the leader that it asks, so it asks
 again for a change that was lost with an earlier leader.
+
+It may repeat a request, or stop asking, at any time.
 """
 
 from __future__ import annotations

@@ -15,6 +15,12 @@ is one of these, with all the messages that follow from it:
     A server takes a snapshot.
 ``change``
     The links change, once in a run.
+
+A leader gets one read a term, and a follower one a run.
+
+Whether a leader *would commit* is tried on a copy of the cluster. The copy gets a request and up to
+three heartbeats. It delivers in order, and its flaky links lose everything. With snapshots or
+pipelining, the request must reach every member.
 """
 
 from __future__ import annotations

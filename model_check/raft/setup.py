@@ -1,4 +1,14 @@
-"""The setup of a check: the core, its bounds, the network, and the properties."""
+"""The setup of a check: the core, its bounds, the network, and the properties.
+
+A new bound is a field of ``Bounds`` in `model_check.raft.bounds`; its option follows. A new engine
+needs a row in `model_check.kernel.means`. To add a network:
+
+1. Subclass ``Network`` in `model_check.kernel.network`. Reductions rely on
+   ``has_independent_links`` and ``is_monotonic``.
+2. Name it in this module.
+3. Add the name where no test asks: ``model_check/oracle/adapter/schedule.py``,
+   ``raft_ref/entry/pytest_plugin.py``, ``spec/tla/raft.tla`` and ``docs/reference/bounds.md``.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,21 @@
-"""Finds the files that arguments stand for, and puts rotated logs in the order of their writing."""
+"""Finds the files that arguments stand for, and puts rotated logs in the order of their writing.
+
+These names are recognised, oldest first:
+
+- ``s1.log.2.gz``, ``s1.log.1``, ``s1.log``: logrotate, Docker, Python.
+- ``s1.log-20260105``, ``s1.log.1767650000``, ``s1.log.2026-01-06``,
+  ``s1-2026-01-07T10-00-00.000.log``: logrotate, Python, the kubelet, lumberjack.
+- ``s1.2.log``, ``s1.1.log``, ``s1.log``: logback.
+- ``s1-1.log``, ``s1-2.log``, ``s1.log``: log4j, if the trace begins in the first file, and that
+  file is not the newer one. The order ``s1.log.1``, ``s1.log.2`` also needs the first file to be a
+  minute older.
+- ``s1-12-31-2025-1.log``, ``s1-01-01-2026-1.log``: log4j; also with the day first, unless that
+  allows another order.
+- ``s1.log.001``, ``s1.log.002``; ``s1.log.part1``, ``s1.log.part2``: ``split``.
+- ``s1.log.old``, ``s1.log``.
+
+The older files may be in a subdirectory named ``old``, ``archive``, ``rotated`` or ``backup``.
+"""
 
 from __future__ import annotations
 

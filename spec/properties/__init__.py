@@ -3,6 +3,12 @@
 Each property is one class, whose docstring states it, in the words of the paper where it has them.
 A property judges the states, events and outputs of the servers of a cluster, never the code that
 produced them. `spec.property_forms` explains the forms of properties.
+
+To add a property:
+
+1. Add a class to `PROPERTIES`, with the milestones that a violation needs.
+2. Prove it in ``spec/proof/obligations.py``, or exempt it in ``tests/spec/test_proof.py``.
+3. If traces can show it, add it to ``model_check/oracle/traces/cluster_properties.py``.
 """
 
 from __future__ import annotations

@@ -13,4 +13,13 @@ catalogue.) A fault is *killed* if a test fails with it and passes without it.
 - `workspace` runs tests in a copy of the project, with `plugin` loaded into pytest, by `forking`.
 
 The core has a score of its own, over all its faults: see `core`.
+
+Half of a sample's faults weaken a check, for example by skipping a call. The others change a
+comparison, number, truth value or branch. Packages have equal weight, and the intervals are
+Wilson's. A fault whose tests need more processor time than ``--seconds`` counts as a survivor.
+``--show`` prints a recorded sample by package.
+
+After a change of checking code, run ``python -m tests.mutation.recorded --update PACKAGE``. If a
+fault survives, write a test, and repeat with ``--try TEST --seconds 0``. If its code is gone,
+rewrite it in ``killed/``, or move it to ``retired.toml`` with a reason.
 """

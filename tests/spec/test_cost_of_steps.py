@@ -1,4 +1,12 @@
-"""The lines of Python that a step takes outside the core do not grow with the size of its run."""
+"""The lines of Python that a step takes outside the core do not grow with the size of its run.
+
+Checks loop in Python only over the entries, reads and writes that a step changes. The rest is
+copied or compared by built-in operations. These costs still grow:
+
+- The core's own step looks at each waiting read, and each message that waits for the newest write.
+- When an adapter releases a message, the rules look at all messages that wait for its disk.
+- When a lease expires, the assumption about clocks looks at all running rounds.
+"""
 
 import sys
 from collections import Counter

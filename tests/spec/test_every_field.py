@@ -1,4 +1,8 @@
-"""No field of a state, a role, an event or an output is forgotten where its like are handled."""
+"""No field of a state, a role, an event or an output is forgotten where its like are handled.
+
+To add a field of an extension, give it a default and ``metadata=EXTENSION``, and follow these
+tests. A durable field also needs a place in the live cluster's storage.
+"""
 
 from __future__ import annotations
 

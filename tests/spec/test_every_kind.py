@@ -2,6 +2,11 @@
 
 What a place leaves out on purpose is named here with the reason. A throw-away kind, and a
 throw-away field, show that none could be forgotten: each place refuses it, or is found out.
+
+To add a message, output or role, add a frozen dataclass to the union ``Message``, ``Output`` or
+``Role`` in `raft_ref`, and a sample to ``tests/support/every_kind.py``. Then follow ``mypy`` and
+these tests. Encodings and symmetry follow from the fields' annotations. Adapters and traces prefix
+the new kind with ``raft.``.
 """
 
 from __future__ import annotations

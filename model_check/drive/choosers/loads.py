@@ -2,6 +2,25 @@
 
 A load repeats a few acts, so that some quantity grows. Its *sequels* then make the servers use what
 has grown, in each way that Raft has for it.
+
+The largest size comes first, whatever the seed. The remaining steps go to each power of two and ten
+below it, and then to sizes drawn on a logarithmic scale. Large runs take about 1,500 steps at the
+depth ``quick``, and 35,000 at ``standard``. A load ends early if the servers need too many steps
+for it: raft-rs reaches about 150 single commits and 60 leaders.
+
+Shortening bisects the repetitions of a burst. With bursts of more than 150 actions, it ends after
+10,000 steps. The JSON report lists each repetition, and the sizes reached in ``coverage.sizes``.
+
+The sizes at ``standard``:
+
+- 2,100: entries that are uncommitted, in flight, in a batch, committed at once, missed by a
+  follower, in a conflicting tail, or in a snapshot; reads that wait for a quorum.
+- 1,050: entries after a change of members; unanswered heartbeats; failed elections (130 with
+  pre-vote, or on an adapter).
+- 270: restarts; forwarded reads; reads and commits one by one; a leader's outstanding writes.
+- 70: leaders in turn; snapshots; a follower's outstanding writes.
+- 35: changes of members.
+- 9: voters, with partitions of exactly a quorum and of one less.
 """
 
 from __future__ import annotations

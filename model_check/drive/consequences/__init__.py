@@ -14,4 +14,9 @@ step, and the right server must be elected after it. The `search` looks for such
   still needs that lacks a committed entry. The search returns to the states that are nearest.
 
 The `monitor` lets a run go on after a broken rule. `causes` decides which findings belong together.
+
+The search uses up to five servers. It avoids the rules of other causes, so that a harmless fault is
+not blamed for another bug. A cause gets 10,000 steps at the depth ``quick``, 30,000 at ``standard``
+and 300,000 at ``deep``; liveness rules get a fifth. More than four causes share the steps of four,
+and the last 30 % of a tight ``--budget`` is reserved for them.
 """

@@ -2,6 +2,34 @@
 
 The goals come in an order. Those that need no client come first, since a new command or read would
 hide that a lost message is never sent again. For the same reason, reads come before commands.
+
+1. A leader is elected, and every running member, learners included, commits and applies its log.
+   With ``auto_leave``, a joint configuration is left. No command is sent, unless the leader lacks
+   ``noop`` and needs an entry of its term.
+2. Pending reads are answered or refused.
+3. The leader answers a new read, and with ``follower_reads`` so does every member. A refused read
+   is retried.
+4. Every member applies a new command.
+5. If the run has asked for a change, the leader leaves a joint configuration on request, adds a
+   server, promotes a learner, and removes a server, also one that is down. It may insist on three
+   to seven voters. The goals above hold after each change.
+6. A core that has accepted a transfer completes another.
+
+A library's learners may refuse all reads at once, and after a transfer its ``auto_leave`` may wait
+for a command. Outside a joint configuration, it must accept just one change, and only if it has
+made a possible one before, or its reverse.
+
+The phase is *undecided* in these cases:
+
+- No server can win an election, as configurations that take effect on apply allow.
+- The running servers are no quorum of a configuration that may still count.
+- A non-voter is in a later term than the leader, and ignores it.
+- A full ``fifo`` link loses a message.
+- Servers still make headway after 3,000 steps; in a replay, after 100,000.
+- An adapter has no ``transfer_timeout`` to end a transfer, or needs several timeouts in a row at
+  one server.
+- A library waits for its caller to report a lost snapshot, or to take a snapshot that names a new
+  member.
 """
 
 from __future__ import annotations

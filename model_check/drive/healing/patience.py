@@ -4,6 +4,8 @@ A correct leader may go back and then forward by one entry for each heartbeat, a
 have to reach the term of a silent voter by itself. A small cluster gets the time for all of that.
 In a large one, each stall would then take thousands of periods to show. So there, the time of a
 small cluster begins anew whenever a server makes *headway* with the work that the run has left.
+
+A cluster is large beyond 48 entries, terms between servers, or queued items.
 """
 
 from __future__ import annotations

@@ -4,4 +4,13 @@ In reading order: `declarations`, `states`, `replies` and `requests` have the li
 `process` exchanges them with an adapter, `observed` translates them into the types of the core,
 `cluster` causes events at servers, and `schedule` writes and reads runs. `impossible` tells
 a wrong number of the Raft from a wrong reply of its adapter.
+
+New events, messages and their fields follow from their declarations in the core. To add a field of
+``state`` or of a reply:
+
+1. Add it to `states` or `replies`, with the default ``UNSET``. Limit a number with ``Natural`` or
+   ``NodeNumber``.
+2. Name it in ``OptionalName`` or ``FEATURE_REPORTS`` in `declarations`. Adapters that do not list
+   it stay valid.
+3. Translate it in `observed`, report it in `core`, and pass it on in `raft_ref.adapter`.
 """

@@ -32,12 +32,22 @@ on what all beliefs of a server agree on, in time linear in the length of the tr
 the snapshots that a state machine loads with what it has applied (`state_machines`).
 
 **Speed.** Steps that only replicate entries or serve reads, and show everything, are accepted
-without beliefs (`routine`, `native.plain`).
+without beliefs (`routine`, `native.plain`). That is ten times as fast, but needs a ``synchronous``
+trace that does not claim ``persist``.
 
-**Memory.** Steps, messages and old entries are kept in temporary files (`spilling`).
+**Memory.** Steps, messages and old entries are kept in temporary files (`spilling`). So memory
+grows only with elections and potential violations.
 
 Read the modules in this order: `claims`, `steps`, `whole`, `native.lines`, `native.reader`,
 `delivery`, `order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`,
 `late`, `promises`, `refusals`, `earlier_states`, `server`, `inconclusive`, `cluster_properties`,
 `reads`, `state_machines`, `single_steps`, `property_checks`, `monitor`, `judge`, `fallbacks`.
+
+**To add a format**, write a reader like `etcd`. Name it in `files`, and its default profile in
+`model_check.cli.trace`. A reader must never make a correct server look wrong. So give ``UNSET`` for
+a missing value, ``UnmodelledEvent`` for an event outside the rules, ``TraceError`` for an
+unreadable line, and only the ``Claims`` that the log guarantees.
+
+Tests alter each field of a conforming trace; ``tests/traces/etcd.alterations`` lists the
+alterations that pass.
 """

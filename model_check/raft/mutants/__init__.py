@@ -3,6 +3,10 @@
 A checker that says "holds" is worth what it would have said had there been a bug. `MUTANTS` has
 every bug of the basic protocol that we know of, each with its mechanism, where it was seen, the
 smallest bounds that show it, and the property that it breaks.
+
+To add a mutant, write the changed function in this package, with ``@mutant``, or ``@control`` if it
+is harmless. ``raft-ref mutants --id ID`` checks what the decorator claims. For a liveness bug, find
+a topology with ``raft-ref liveness --mutant ID``, and record it in `model_check.liveness.mutants`.
 """
 
 from model_check.raft.mutants.catalogue import MUTANTS

@@ -6,6 +6,9 @@ snapshots takes a bounded share of the disk's time, and the log stays in proport
 The server keeps working while the file is written (see `overlay`). A leader then keeps its entries
 for a while if a follower that answers still needs them. Otherwise a follower that lags a little
 would need a whole snapshot, and one that is receiving a snapshot would have to begin again.
+
+It keeps them for up to 20 election timeouts of silence, or until three more snapshots are due. A
+leader rewrites a snapshot that a follower rejects as damaged.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """A new feature needs no edit in any list: a copy of the sources gets one, and each command has it.
 
-`EDITS` are the steps of "Add an extension of Figure 2" in docs/how-to/change-the-code.md.
+`EDITS` are the steps that the docstring of `raft_ref.features` gives for adding an extension.
 """
 
 from __future__ import annotations
