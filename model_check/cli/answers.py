@@ -32,7 +32,7 @@ _COLOURS = {
     "CRASH": "red",
     "EXCEPTION": "red",
     "PROGRESS BUG": "magenta",
-    "safe": "green",
+    "minor": "green",
 }
 
 

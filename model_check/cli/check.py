@@ -173,7 +173,7 @@ class CheckOptions:
         "--feature",
         type=click.Choice(sorted(ALL_FEATURES)),
         multiple=True,
-        help="The core has this feature, and most guided runs of the ladder use it; may be "
+        help="The core has this feature, and most guided runs of the plan use it; may be "
         "repeated. The reference core has all without this option, and with a function of yours "
         "all but async_disk.",
     )
@@ -181,7 +181,7 @@ class CheckOptions:
         "--no-feature",
         type=click.Choice(sorted(ALL_FEATURES)),
         multiple=True,
-        help="The ladder never turns this feature on; may be repeated.",
+        help="The plan never turns this feature on; may be repeated.",
     )
     show: Rendering = parameter_field(show_option)
     json_path: Path | None = parameter_field(json_option)
@@ -214,10 +214,9 @@ class CheckOptions:
 def check_command(options: CheckOptions, /) -> int:
     """Check the reference core, by a fixed plan of searches or exhaustively within bounds.
 
-    Without bounds, it runs a ladder: a fixed plan of guided random runs and small explorations
-    (see raft-ref check rungs), with all features, properties and rules. It says holds only if the
-    whole plan was done. Any option on bounds, network, search or properties chooses a single
-    exploration.
+    Without bounds, it runs a fixed plan of random runs and small explorations, with all features,
+    properties and rules. It says holds only if the whole plan was done. Any option on bounds,
+    network, search or properties chooses a single exploration.
 
     An exploration tries every order of events and messages within its bounds, and checks every
     step. A counterexample is as short as possible, and is replayed on the core before it is

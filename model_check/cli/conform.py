@@ -238,27 +238,33 @@ def _play(options: PlayOptions) -> int:
     return _judge(options, prepared, check, report_of, text_of)
 
 
-@click.command("conform", cls=LongCommand)
+@click.command(
+    "conform",
+    cls=LongCommand,
+    epilog="With --schedules, --walks, --servers, --voters, --property or --no-rules, and with "
+    "--seed but no --depth or --library, this is raft-ref conform play instead.",
+)
 @verbose_option
 @pass_options(_ConformOptions)
 def conform_command(options: _ConformOptions, /) -> int:
-    """Check an implementation of Raft, and say how many known bugs such a check finds.
+    """Check an implementation of Raft: search for runs that break a property or a rule.
 
     COMMAND starts an adapter, a program that drives the servers of the implementation; raft-ref
     adapter new writes one. For etcd raft, raft-rs, MicroRaft and openraft, --library builds one.
+    hashicorp/raft cannot be stepped: --library makes and judges random runs on its own threads.
 
-    The adapter is tested first. Then follows a fixed plan of known runs, guided random runs
-    and small explorations (see raft-ref check rungs --of adapter). The worst finding is shown with
-    a run to it and its consequence, such as a lost commit; --verbose shows the runs of all. The
-    verdict is conforms only if the whole plan was done, and every declared feature and
-    event had an effect.
-
-    With --schedules, --walks, --servers, --voters, --property or --no-rules, and with --seed but no
-    --depth or --library, this is raft-ref conform play instead.
+    The adapter is tested first. Then follows a fixed plan: scripted runs that expose known bugs,
+    random runs, and small exhaustive searches. The worst finding is shown with a run to it and its
+    consequence, such as a lost commit; --verbose shows the runs of all. The verdict is conforms
+    only if the whole plan was done, and every declared feature and event had an effect.
 
     Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
+    if (library := options.adapter.library) is not None and library.library.has_threads:
+        from model_check.cli.conform_threads import conform_threads  # few checks need it
+
+        return conform_threads(library, options, options.ladder)
     of_play = ["schedules", "walks", "servers", "voters", "properties", "rules"]
     of_play += [] if given("library_name", *LADDER_OPTIONS) else ["seed"]
     of_play += [] if options.plan.engine == "ray" else ["engine"]

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import re
 import tomllib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from copy import copy
 from functools import cache
 from pathlib import Path
@@ -19,6 +20,7 @@ class CommandHelp(NamedTuple):
     summary: str = ""
     common: str = ""
     examples: Sequence[str] = ()
+    rare: bool = False
 
 
 @cache
@@ -28,8 +30,31 @@ def command_helps() -> Mapping[str, CommandHelp]:
     return {words: CommandHelp(**each) for words, each in entries.items()}
 
 
+_RANGES = (
+    (r"  \[x>=?0(\.0)?\]$|; x>=?0(\.0)?(?=\])", ""),
+    (r"([\d.]+)<=x<=([\d.]+)(?=[];])", r"from \1 to \2"),
+    (r"([\d.]+)<x<=([\d.]+)(?=[];])", r"above \1, at most \2"),
+    (r"([\d.]+)<=x<([\d.]+)(?=[];])", r"at least \1, below \2"),
+    (r"\bx>=(?=[\d.]+[];])", "at least "),
+)
+
+
+class _Formatter(click.HelpFormatter):
+    """Gives the ranges of numbers in words, and leaves out the obvious ones."""
+
+    def write_dl(
+        self, rows: Iterable[tuple[str, str]], col_max: int = 30, col_spacing: int = 2
+    ) -> None:
+        worded = [*rows]
+        for pattern, words in _RANGES:
+            worded = [(term, re.sub(pattern, words, text)) for term, text in worded]
+        super().write_dl(worded, col_max, col_spacing)
+
+
 class HelpContext(click.Context):
     """A context with both help texts."""
+
+    formatter_class = _Formatter
 
     def get_help(self, *, is_full: bool = False) -> str:
         """The short text, or the full one."""
@@ -47,8 +72,10 @@ class HelpContext(click.Context):
             click.Command.format_options(self.command, self, formatter)
         else:
             self.command.format_options(self, formatter)
-        commands = {"Commands": self._subcommands(words)} if words else _groups(is_full=is_full)
-        _write_sections(formatter, commands)
+        own = {"Commands": self._subcommands(words, is_full=is_full)}
+        _write_sections(formatter, own if words else _groups(is_full=is_full))
+        if is_full:
+            self.command.format_epilog(self, formatter)
         return formatter.getvalue().rstrip("\n")
 
     def _options(self, names: Sequence[str]) -> list[tuple[str, str]]:
@@ -56,13 +83,13 @@ class HelpContext(click.Context):
         records = (by_flag[f"--{name}"].get_help_record(self) for name in (*names, "help-all"))
         return [each for each in records if each is not None]
 
-    def _subcommands(self, words: str) -> list[tuple[str, str]]:
+    def _subcommands(self, words: str, *, is_full: bool) -> list[tuple[str, str]]:
         own = self.command.commands if isinstance(self.command, click.Group) else {}
         rows = [(name, _summary(each)) for name, each in own.items() if not each.hidden]
         return rows + [
             (name.removeprefix(f"{words} "), f"{each.summary}.")
             for name, each in command_helps().items()
-            if name.startswith(f"{words} ") and each.summary
+            if name.startswith(f"{words} ") and each.summary and (is_full or not each.rare)
         ]
 
 

@@ -65,8 +65,8 @@ class LadderOptions:
         type=click.Choice(DEPTHS),
         default="standard",
         help="The amount of work: each depth is a fixed plan. On the reference core and two "
-        "processors, they take about 15 s, a minute, and a quarter of an hour. Through an "
-        "adapter, they take longer.",
+        "processors, they take about 15 s, a minute, and a quarter of an hour. Other "
+        "implementations take longer.",
     )
     stop_at_first: bool = option_field(
         "--stop-at-first", is_flag=True, help="Stop at the first finding."
@@ -187,17 +187,17 @@ _kind_option = click.option(
     "kind",
     type=click.Choice(get_args(SubjectKind)),
     default="core",
-    help="core: the ladder of raft-ref check. adapter: that of raft-ref conform.",
+    help="core: the plan of raft-ref check. adapter: that of raft-ref conform.",
 )
 
 
 @click.command("check rungs")
 @_kind_option
 @click.option(
-    "--depth", type=click.Choice(DEPTHS), default="deep", help="List only the rungs of this depth."
+    "--depth", type=click.Choice(DEPTHS), default="deep", help="List the searches of this depth."
 )
 def rungs_command(*, kind: SubjectKind, depth: Depth) -> int:
-    """List the rungs of the ladder, with their bounds and the known bugs found up to each."""
+    """List the searches of the plan, with their bounds and the known bugs found up to each."""
     show_table(rungs_table(kind, depth))
     return 0
 
@@ -207,10 +207,10 @@ def rungs_command(*, kind: SubjectKind, depth: Depth) -> int:
 @pass_options(Spreading)
 @click.argument("path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path))
 def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path) -> int:
-    """Measure which rung of the standard depth is the first to find each known bug.
+    """Measure which search of the standard depth is the first to find each known bug.
 
-    FILE gets a line for each rung and mutant that was tried. Lines that it already has are not
-    measured again. The ladders use the files in model_check/ladder/.
+    FILE gets a line for each search and mutant that was tried. Lines that it already has are not
+    measured again. The plans use the files in model_check/ladder/.
 
     Exit codes: 0 it was measured, 2 usage error, 4 interrupted: run it again to continue.
     """

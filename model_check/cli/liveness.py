@@ -280,10 +280,11 @@ def _check(
     with live_status("exploring") as update:  # those that Ray has left are inconclusive at once
         rows += table_rows(topologies[len(rows) :], columns, assumptions, budget, update)
         variations = [*varied(budget, update)]
-        table = LivenessTable(subject, request.description, rows, variations)
+        table = LivenessTable(subject, request.description, rows, variations, mutant=mutant)
         if mutant is not None and (variations or not options.spreading.is_spread()):
             require_call(table, mutant)
-        if mutant is not None and variations:
+        is_small = len(rows) == 1 and not options.spreading.is_spread()
+        if mutant is not None and (variations or is_small):
             update("comparing with the unchanged core")
             table = compared_with_unchanged(table, budget)
     if write_json(liveness_report(columns[0].command, table), options.json_path):

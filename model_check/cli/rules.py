@@ -88,7 +88,7 @@ def rules_command(
 @rules_command.command("profiles")
 @json_option
 def profiles_command(*, json_path: Path | None) -> int:
-    """Show the deliberate departures from rules that implementations may be allowed."""
+    """Show the deliberate deviations from rules that implementations may be allowed."""
     require_writable(json_path)
     if write_json(profiles_report(PROFILES.values()), json_path):
         show_table(profiles_table())
@@ -103,7 +103,7 @@ def profiles_command(*, json_path: Path | None) -> int:
     "--departure",
     "path",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Weaken the rules by the departures in this file. If the properties still hold, write "
+    help="Weaken the rules by the deviations in this file. If the properties still hold, write "
     "FILE.lock, without which --profile FILE is refused.",
 )
 @max_seconds_option
@@ -116,7 +116,7 @@ def sufficient_command(
     hold?
 
     Exit codes: 0 they hold; 1 one is violated; 2 usage; 4 inconclusive: a budget ran out, or no
-    step has used a departure.
+    step has used a deviation.
     """
     require_writable(json_path)
     deadline = deadline_of(max_seconds)

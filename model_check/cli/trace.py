@@ -43,7 +43,7 @@ PROFILE_OF: dict[TraceFormat, str] = {"raft-ref": PAPER.name, "etcd": ETCD.name}
     help="Format of the files. raft-ref: see spec/formats/trace_format.md. etcd: as written by "
     "etcd's Raft library, built with the tag with_tla.",
 )
-@profile_option("paper, or etcd for that format, with the built-in departures that a step needs")
+@profile_option("paper, or etcd for that format, with the built-in deviations that a step needs")
 @click.option(
     "--incomplete",
     is_flag=True,

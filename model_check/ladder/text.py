@@ -26,7 +26,7 @@ from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
 from model_check.oracle.setup import judged_vacuously
 from model_check.present.text.advice import next_step
-from model_check.present.text.allowed import allowed_caveat
+from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import Caveat, ShortAnswer
 from model_check.present.text.causes import harmful_rules
 from model_check.present.text.check_answer import with_core_causes
@@ -208,7 +208,7 @@ def answer_of_core_ladder(result: Climb[CheckResult], name: str) -> ShortAnswer:
             *_limits(result),
             *(("turned off", each) for each in off),
             allowed_caveat(result.subject.profile),
-            *note_rows(notes_on_ladder(result)),
+            *note_rows(notes_on_ladder(result), allowed_by_rule(result.subject.profile)),
         ],
         advice=advice.get(result.outcome, ""),
     )

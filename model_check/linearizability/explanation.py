@@ -30,13 +30,13 @@ def describe_key(key: Hashable) -> str:
     return "" if key is None else f"key {_text(repr(key))}: "
 
 
-def headline(found: NotLinearizable[A, S, R]) -> str:
-    """The error, in one sentence."""
+def headline(found: NotLinearizable[A, S, R], when: str = "") -> str:
+    """The error, in one sentence. ``when`` stands for the time of the wrong answer."""
     first = found.impasse.refusals[0].operation
     return (
         f"{describe_key(found.key)}no order of its operations explains the answer "
-        f"{_text(repr(first.result))} to {_text(first.action)}, which {_text(first.client)} got at "
-        f"{_text(first.responded)}"
+        f"{_text(repr(first.result))} to {_text(first.action)}, which {_text(first.client)} got "
+        f"{when or f'at {_text(first.responded)}'}"
     )
 
 

@@ -133,6 +133,15 @@ class LoadedHistory(NamedTuple):
         answers = (ok for _, _, ok, responded in self.calls if ok and responded == time)
         return next((f"{source.name}, line {number}" for *_, source, number in answers), None)
 
+    def line_numbers(self) -> dict[float, int]:
+        """The line of each time, if the history is one file with one of Jepsen's events a line."""
+        lines: dict[float, int] = {}
+        for call, invoked, ok, responded in self.calls:
+            lines[invoked] = call[-1]
+            if ok and responded is not None:
+                lines[responded] = ok[-1]
+        return lines if len(self.files) == 1 and len({*lines.values()}) == len(lines) else {}
+
     def open_answers(self) -> Iterator[tuple[int, events.JepsenEvent]]:
         """Each ``:ok`` whose value may be cut off, after its time: a file ends with it, without a
         line end, and it is the beginning of another value."""

@@ -47,6 +47,11 @@ def features_in(text: str) -> frozenset[str]:
         raise ValueError(f"there is no feature {error}; there are {', '.join(_WORDS)}") from None
 
 
+def missing_for_dead_links(text: str) -> list[str]:
+    """The features of ``all`` that the list ``text`` lacks."""
+    return [name.replace("_", "-") for name in _ALL if name not in features_in(text)]
+
+
 @dataclass(frozen=True, slots=True)
 class LivenessCell:
     """The result for one kind of server under one set of assumptions."""
@@ -102,6 +107,8 @@ class LivenessTable:
     """See `model_check.liveness.variations`."""
     of_mutant: Sequence[LivenessCell] | None = None
     """The cells with a failure that the unchanged core does not have; None if not compared."""
+    mutant: str | None = None
+    """The name of the mutant that was checked."""
 
     @property
     def cells(self) -> list[LivenessCell]:

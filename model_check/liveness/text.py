@@ -34,7 +34,7 @@ LEGEND = (
     "(weak): only a weakly fair cycle was found."
 )
 _VARIED = "{} more cases with losses, transfers, reads, snapshots, pipelining and changing members"
-_ON_APPLY = "on-apply can get stuck for ever: raft-ref liveness known --id leader-leaves-on-apply"
+ON_APPLY = "on-apply can get stuck for ever: raft-ref liveness known --id leader-leaves-on-apply"
 COMMON_ROWS = (("timing", TIMING), ("fairness", FAIRNESS["weak"]))
 """The assumptions that all known cases and mutants share."""
 
@@ -131,7 +131,7 @@ def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
         *(("stopped by", f"{why} ({count} of {len(cells)})") for why, count in reasons.items()),
         ("note", f"{where}no explored run commits change {done + 1} of {asked}" * (done < asked)),
         ("note", "without a mutually connected quorum, Raft promises no progress" * unconnected),
-        ("note", _ON_APPLY * any("on-apply" in cell.column.replace("_", "-") for cell in cells)),
+        ("note", ON_APPLY * any("on-apply" in cell.column.replace("_", "-") for cell in cells)),
         ("note", "Raft promises no transfer to a server with dead or flaky links" * cut_off),
     ]
     return [row for row in rows if row[1]]
@@ -143,7 +143,8 @@ def _comparison(table: LivenessTable) -> str:
         return ""
     if not table.of_mutant:
         return "has no failure of its own: the unchanged core fails alike in these cases"
-    return f"has a failure that the unchanged core lacks in {len(table.of_mutant)} of these cases"
+    where = f" in {len(table.of_mutant)} of these cases" * (len(table.cells) > 1)
+    return f"has a failure that the unchanged core lacks{where}"
 
 
 def grid(table: LivenessTable) -> Table:

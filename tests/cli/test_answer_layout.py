@@ -85,7 +85,9 @@ def test_the_reason_for_inconclusive_is_whole():
 def test_every_deviation_has_plain_words():
     assert {each.id for each in BUILT_IN} == ALLOWED.keys()
     own = replace(BUILT_IN[0], statement="A leader naps. That is safe.")
-    assert allowed_caveat(replace(PROFILES["paper"], departures=(own,)))[1] == "A leader naps"
+    assert allowed_caveat(replace(PROFILES["paper"], departures=(own,)))[1].endswith(
+        ": A leader naps"
+    )
 
 
 @pytest.mark.parametrize(
@@ -126,7 +128,7 @@ def test_an_unknown_note_is_kept():
 
 
 def test_only_a_rule_of_liveness_without_harm_is_safe():
-    assert severity_of(["REMOVED-LEADER"]) == "safe"
+    assert severity_of(["REMOVED-LEADER"]) == "minor"
     assert severity_of(["REMOVED-LEADER"], harmful={"REMOVED-LEADER"}) == "BROKEN RULE"
     assert severity_of(["REMOVED-LEADER", "VOTE-ONCE"]) == "BROKEN RULE"
 
@@ -139,4 +141,4 @@ def test_each_assumption_of_the_proof_has_a_brief_form(features):
 
 def test_wrong_members_are_not_called_safe():
     names = "MEMBERS-LATEST", "MEMBERS-APPLIED", "TRANSFER-TARGET"
-    assert [severity_of([each]) for each in names] == ["BROKEN RULE", "BROKEN RULE", "safe"]
+    assert [severity_of([each]) for each in names] == ["BROKEN RULE", "BROKEN RULE", "minor"]

@@ -50,7 +50,7 @@ def test_a_failure_of_check_marks_the_step_that_breaks_the_rule(answer):
     text = answer(1, TWO_LEADERS)
     assert text.startswith("violated: ElectionSafety after 6 actions: elects two leaders")
     assert "VOTE-ONCE (§5.2)" in text
-    assert "> 3  S2 gets a vote request" in text
+    assert "> 4  S1 gets a vote request" in text
     assert "what the server puts out" in details_in(text)
     again = answer(1, "", *replay_in(text))
     assert again.startswith(text.split("  replay ")[0])
@@ -83,7 +83,7 @@ def test_a_pass_of_conform_names_the_allowed_deviations(answer):
         0, "conform explore --servers 2 --values 1 --engine reference --profile etcd", *TOY
     )
     assert "bounds 2 servers" in flat(text)
-    assert "allowed acking committed entries unchecked; leading after removal" in flat(text)
+    assert "allowed by the profile etcd: acking committed entries unchecked; leading" in flat(text)
 
 
 def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
@@ -100,7 +100,7 @@ def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
 def test_trace(answer):
     text = answer(1, "trace", ROOT / "tests/traces/raftos.ndjson")
     assert "S2 crashes and restarts ^ breaks RESTART-VOTE" in flat(text)
-    assert "Raft allows only these changes here: follower; or no change" in text
+    assert "S2 keeps its state, or changes only to the role follower" in text
     answer(1, "", *replay_in(text))
     unsure = answer(4, "trace", ROOT / "tests/traces/cases/c11_learner_listed.ndjson")
     assert "a missing line may explain this" in unsure
@@ -141,7 +141,7 @@ def test_maelstrom(answer, monkeypatch, tmp_path, bug, code):
 
 def test_linearizable(answer, tmp_path):
     text = answer(1, "linearizable --initial nil", STALE)
-    assert "b: GET x -> '1' (from 22 to 24) ^ the answer should be '2'" in flat(text)
+    assert "b: GET x -> '1' (from time 22 to 24) ^ the answer should be '2'" in flat(text)
     answer(1, "", *replay_in(text))
     (path := tmp_path / "first.ndjson").write_text(STALE.read_text().splitlines()[0])
     assert answer(0, "linearizable", path).startswith("linearizable: ")

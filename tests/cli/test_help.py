@@ -66,3 +66,11 @@ def test_both_examples_are_parsed(words, tmp_path, monkeypatch, capsys):
             command = command.commands[arguments.pop(0)]
         assert command.make_context(words, arguments, click.Context(cli)).args == []
     assert capsys.readouterr().err == ""  # no notice of an old form
+
+
+@pytest.mark.parametrize("words", ["", "check", "conform"])
+def test_the_first_help_pages_explain_themselves(words, printed):
+    text = printed(f"{words} --help")
+    assert not re.search(r"rung|ladder|known runs|departure|x[<>]", text)
+    listed = re.findall(r"^  (?:-\w, )?(--[\w-]+)", text, re.MULTILINE)
+    assert {*re.findall(r"--[a-z][\w-]*", text)} - {"--no-restarts"} <= {*listed}

@@ -71,7 +71,7 @@ def test_there_are_obligations_for_every_property() -> None:
 
 def test_the_readme_has_the_numbers_of_obligations_and_invariants() -> None:
     readme = " ".join((ROOT / "README.md").read_text("utf-8").split())
-    assert f"all {len(UNSAT_CORES) + len(EXTENDED_UNSAT_CORES):,} obligations" in readme
+    assert f"into {len(UNSAT_CORES) + len(EXTENDED_UNSAT_CORES):,} formulas" in readme
     names = {each.name for each in (*INVARIANTS, *EXTENDED_INVARIANTS)}
     assert f"{len(names)} invariants" in readme
 

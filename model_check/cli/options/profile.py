@@ -17,7 +17,7 @@ from spec.monitor.profiles import Profile, ProfileError, lock_of, profile_named
 _F = TypeVar("_F", bound=Callable[..., Any])
 
 OWN_FILE = "raft-ref.toml"
-PAPER_OR_HARMLESS = "the built-in departures that a run needs, each with a note; paper allows none"
+PAPER_OR_HARMLESS = "the built-in deviations that a run needs, each with a note; paper allows none"
 
 
 class ProfileOption(click.ParamType):  # type: ignore[type-arg] # generic only in later versions
@@ -63,6 +63,6 @@ def profile_option(otherwise: str) -> Callable[[_F], _F]:
         default=lambda: OWN_FILE if Path(OWN_FILE).exists() else None,
         show_default=False,
         help="Allow what the implementation does differently on purpose: one of raft-ref rules "
-        f"profiles, or a file of departures. By default {OWN_FILE}, if the current directory has "
+        f"profiles, or a file of deviations. By default {OWN_FILE}, if the current directory has "
         f"one; otherwise {otherwise}.",
     )

@@ -39,7 +39,7 @@ class BeamOptions:
         "--seed",
         type=CountOption(0),
         default=Beam().seed,
-        help="Seed of the ladder's guided runs, or of the choice of --search beam. The same "
+        help="Seed of the plan's guided runs, or of the choice of --search beam. The same "
         "seed finds the same; a beam search also needs the same number of workers.",
     )
 

@@ -43,6 +43,8 @@ from raft_ref import (
 from spec.describe import entry_text, members_text
 from spec.observation.shared_log import Chain
 
+NO_CHANGE = "no change"
+
 
 def describe_observed_message(message: ObservedMessage) -> str:
     """A message, with its source and destination."""
@@ -156,7 +158,7 @@ def describe_change(before: Belief, after: Belief) -> str:
         parts.append(_describe_log_change(before.log, after.log))
     if after.commit_index != before.commit_index:
         parts.append(f"commit index up to {after.commit_index}")
-    return ", ".join(parts) or "no change"
+    return ", ".join(parts) or NO_CHANGE
 
 
 def _vote(voted_for: NodeId | None) -> str:

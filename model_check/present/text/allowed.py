@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from pathlib import PurePath
 
 from model_check.present.text.answer import Caveat
 from model_check.present.text.wording import by_topic
 from spec.monitor.departures import Departure
 from spec.monitor.fallbacks import FALLBACKS
-from spec.monitor.profiles import PROFILES, Profile
+from spec.monitor.profiles import PAPER, PROFILES, Profile
 
 BUILT_IN = *FALLBACKS, *(it for each in PROFILES.values() for it in each.departures)
 
@@ -87,7 +88,25 @@ def allowed_caveat(profile: Profile) -> Caveat:
     rules = [each.rule.id for each in profile.departures]
     start = f"{len(rules)} deviation{'s' * (len(rules) > 1)} in "
     behaviours = "; ".join(dict.fromkeys(map(_behaviour, profile.departures)))
-    return "allowed", behaviours, start + by_topic(rules), start + by_topic(rules, counted=False)
+    whole = behaviours and f"by {_source(profile)}: {behaviours}"
+    topics = by_topic(rules), by_topic(rules, counted=False)
+    return "allowed", whole, *(start + each for each in topics)
+
+
+def allowed_by_rule(profile: Profile) -> dict[str, str]:
+    """The words of `allowed_caveat` for each rule that ``profile`` weakens."""
+    found: dict[str, dict[str, None]] = {}
+    for each in profile.departures:
+        found.setdefault(each.rule.id, {})[_behaviour(each)] = None
+    return {rule: " or ".join(behaviours) for rule, behaviours in found.items()}
+
+
+def _source(profile: Profile) -> str:
+    """A check joins the deviations that it adds by default to the profile's name, with +."""
+    name, *added = PurePath(profile.name).name.split("+")
+    if name == PAPER.name or name in ALLOWED:
+        return "default, but not by --profile paper"
+    return f"the profile {name}{' or by default' * bool(added)}"
 
 
 def _behaviour(departure: Departure) -> str:

@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, TypeAlias
 
 Severity: TypeAlias = Literal[
-    "SAFETY BUG", "CRASH", "EXCEPTION", "PROGRESS BUG", "FAILED TEST", "BROKEN RULE", "safe"
+    "SAFETY BUG", "CRASH", "EXCEPTION", "PROGRESS BUG", "FAILED TEST", "BROKEN RULE", "minor"
 ]
-"""`BROKEN RULE`: harm is possible, but no run shows it. `safe`: the rule serves only liveness."""
+"""`BROKEN RULE`: harm is possible, but no run shows it. `minor`: the rule serves only liveness."""
 
 AnswerRow: TypeAlias = tuple[str, str]
 """A label and a text. Rows with one label are shown as one list; those without text are not."""

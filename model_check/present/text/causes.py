@@ -7,11 +7,12 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
-from model_check.drive.cost import CONSEQUENCES, DAMAGE, THROWS, Cost
+from model_check.drive.cost import CONSEQUENCES, DAMAGE, SAFETY, THROWS, Cost
 from model_check.drive.stall import Stall
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.oracle.describe import AnyReplay
+from model_check.oracle.describe import AnyMoment, AnyReplay
 from model_check.present.text.answer import AnswerCause, AnswerRow
+from model_check.present.text.causality import needs_crash, next_restart
 from model_check.present.text.crashes import brief_crash_line, crash_line, harm_of_failure
 from model_check.present.text.severity import risk_of, rule_row, severity_of
 from model_check.present.text.story import joined, story
@@ -20,6 +21,8 @@ from model_check.present.text.wording import plain
 from model_check.raft.age import age_of
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
+
+_STALE_READ = "LinearizableReads"
 
 
 def harmful_rules(costs: Iterable[Cost | None]) -> frozenset[str]:
@@ -31,13 +34,38 @@ def harmful_rules(costs: Iterable[Cost | None]) -> frozenset[str]:
 def decisive_breach(
     run: AnyReplay, breaches: Sequence[RuleViolation], cost: Cost | None
 ) -> RuleViolation | None:
-    """The breach to blame for ``run``. An earlier one may belong to another cause."""
+    """The breach to blame for ``run``.
+
+    Of the rules that can explain the harm, it breaks the earliest, since later ones may only follow
+    from that. Of that rule's breaches, it is the nearest to the harm.
+    The order does not depend on ``cost``, so that a replay, which has none, blames the same.
+    """
     name = run.violation.property if run.violation else ""
     own = [each for each in breaches if each.rule.id == name]
     if own and name not in CONSEQUENCES:
         return max(own, key=lambda each: each.action)
+    moments: Sequence[AnyMoment] = run.moments
+
+    def is_unrelated(breach: RuleViolation) -> bool:
+        if needs_crash(breach):
+            return next_restart(moments, breach.action) is None
+        # Unlike the rules on leases, these concern nothing but the answers to reads.
+        return breach.rule.id.startswith("READ-") and name in SAFETY and name != _STALE_READ
+
+    def doubt(breach: RuleViolation) -> tuple[bool, ...]:
+        return (
+            is_unrelated(breach),
+            breach.rule.serves_liveness,
+            name == _STALE_READ and breach.rule.group != "read",
+        )
+
     blamed = [each for each in breaches if cost is None or each.rule.id in cost.rules]
-    return min(blamed or own, key=lambda each: each.rule.serves_liveness, default=None)
+    if cost is None and name not in SAFETY:  # a server can fail or stall without breaking a rule
+        blamed = [each for each in blamed if not is_unrelated(each)]
+    if (first := min(blamed or own, key=doubt, default=None)) is None:
+        return None
+    alike = (it for it in breaches if it.rule.id == first.rule.id and doubt(it) == doubt(first))
+    return max(alike, key=lambda each: (each.node == moments[-1].node, each.action))
 
 
 @dataclass(frozen=True)
@@ -80,7 +108,8 @@ class ExplainedRun:
         names = [name] if self.harm else self._rules
         title = self._explanation() if self.harm else risk_of(names, self.harmful)
         if not self.harm:
-            parts = [rules, title, self._search()]
+            is_minor = severity_of(names, self.harmful) == "minor"
+            parts = ["breaks " * is_minor + rules, title, self._search()]
         elif name == TOTALITY:
             parts = [
                 self.harm,
@@ -91,7 +120,7 @@ class ExplainedRun:
             parts = [self.harm, title, rules and f"breaks {rules}"]
         else:
             parts = [self.harm, f"breaks {rules}" if rules else title]
-        needs = self._needs() if severity_of(names, self.harmful) != "safe" else ""
+        needs = self._needs() if severity_of(names, self.harmful) != "minor" else ""
         # A shortened run may have any of these where something else would do.
         details = "; ".join(filter(None, parts[1:]))
         return AnswerCause(

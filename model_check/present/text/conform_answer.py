@@ -11,7 +11,7 @@ from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.advice import next_step
-from model_check.present.text.allowed import allowed_caveat
+from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import Caveat, ShortAnswer
 from model_check.present.text.campaign import FOR_ALL_RUNS
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
@@ -114,4 +114,4 @@ def _caveats(text: VerdictText) -> Iterator[Caveat]:
         )
     if chosen := chosen_properties(text.setup):
         yield "properties", f"only {', '.join(chosen)}", f"only the {len(chosen)} of --property"
-    yield from note_rows(text.notes)
+    yield from note_rows(text.notes, allowed_by_rule(text.setup.profile))

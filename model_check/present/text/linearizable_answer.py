@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from model_check.linearizability.explanation import SHOWN, headline
 from model_check.linearizability.history import Completed
@@ -28,6 +28,8 @@ from model_check.present.text.linearizable import history_headline, history_rows
 from raft_ref.files.text import abridged, listed
 
 _PROPERTY = "Each operation takes effect at one moment between its call and its answer (§8)."
+_PAIRS = "; a call and its answer count as one"
+_STOPPED = "the check stopped at this wrong answer, so there may be others"
 
 
 def linearizable_answer(outcomes: Sequence[HistoryOutcome], options: Sequence[str]) -> ShortAnswer:
@@ -38,14 +40,26 @@ def linearizable_answer(outcomes: Sequence[HistoryOutcome], options: Sequence[st
     files = listed([name for each in outcomes for name in _names(each)], 2)
     replay, is_pass = history_replay(outcomes), verdict == "linearizable"
     return ShortAnswer(
-        headline=f"{verdict}: {tally(outcomes)}" if outcomes[1:] else history_headline(outcomes[0]),
+        headline=f"{verdict}: {tally(outcomes)}" if outcomes[1:] else _headline(outcomes[0]),
         is_pass=is_pass,
         causes=history_causes(outcomes),
         checked=f"{files}: {operations:,} operations, {pending:,} of unknown outcome",
+        effort=_PAIRS * (not is_pass and any(each.history.is_jepsens for each in judged)),
         caveats=[*_caveats(outcomes)],
         advice=_advice(outcomes),
         replay=replay and (*replay, *options),
     )
+
+
+def _headline(outcome: HistoryOutcome) -> str:
+    if isinstance(outcome, JudgedHistory) and isinstance(outcome.found, RefutedLines):
+        return f"not linearizable: {_reason(outcome.found, outcome.history.line_numbers())}"
+    return history_headline(outcome)
+
+
+def _reason(refuted: RefutedLines, lines: Mapping[float, int]) -> str:
+    time = refuted.found.impasse.refusals[0].operation.responded
+    return headline(refuted.found, f"on line {lines[time]}" if time in lines else f"at time {time}")
 
 
 def _advice(outcomes: Sequence[HistoryOutcome]) -> str:
@@ -76,6 +90,9 @@ def _caveats(outcomes: Sequence[HistoryOutcome]) -> Iterator[Caveat]:
             )
         if isinstance(each, JudgedHistory):
             yield from rows_without(history_rows(each), ("read", "history", "searched", "answer"))
+            if isinstance(each.found, RefutedLines):
+                shown = len(each.found.found.impasse.order) + 1
+                yield "limits", _STOPPED * (each.operations > shown)
 
 
 def history_replay(outcomes: Sequence[HistoryOutcome]) -> tuple[str, ...]:
@@ -87,26 +104,34 @@ def history_replay(outcomes: Sequence[HistoryOutcome]) -> tuple[str, ...]:
 def history_causes(outcomes: Sequence[HistoryOutcome]) -> list[AnswerCause]:
     """One for each history that is not linearizable."""
     return [
-        AnswerCause(
-            severity="SAFETY BUG",
-            title="a client got an answer that no single copy of the data could have given",
-            summary=f"{listed(_names(each), 1)}: {headline(each.found.found)}",
-            rows=[
-                ("property", _PROPERTY),
-                ("answer", dict(history_rows(each)).get("answer", "")),
-                ("note", NOT_FURTHEST * (not each.found.is_furthest)),
-                ("order", "the operations that can be explained, and then one that cannot:"),
-            ],
-            steps=[*_steps(each.found)],
-        )
+        _cause(each, each.found)
         for each in outcomes
         if isinstance(each, JudgedHistory) and isinstance(each.found, RefutedLines)
     ]
 
 
-def _steps(refuted: RefutedLines) -> Iterator[KeyStep]:
+def _cause(judged: JudgedHistory, refuted: RefutedLines) -> AnswerCause:
+    lines, place = judged.history.line_numbers(), dict(history_rows(judged)).get("answer", "")
+    return AnswerCause(
+        severity="SAFETY BUG",
+        title="a client got an answer that no single copy of the data could have given",
+        summary=f"{listed(_names(judged), 1)}: {_reason(refuted, lines)}",
+        rows=[
+            ("property", _PROPERTY),
+            ("answer", place.rpartition("; times")[0] if lines else place),
+            ("note", NOT_FURTHEST * (not refuted.is_furthest)),
+            ("order", "the operations that can be explained, and then one that cannot:"),
+        ],
+        steps=[*_steps(refuted, lines)],
+    )
+
+
+def _steps(refuted: RefutedLines, lines: Mapping[float, int]) -> Iterator[KeyStep]:
     order, refusal = refuted.found.impasse.order, refuted.found.impasse.refusals[0]
     for at, each in enumerate([*order[-SHOWN:], refusal.operation], max(len(order) - SHOWN, 0)):
-        end = f" to {each.responded}" if isinstance(each, Completed) else " on"
+        start = f"line {lines[each.invoked]}" if each.invoked in lines else f"time {each.invoked}"
+        end = "on"
+        if isinstance(each, Completed):
+            end = f"to {lines.get(each.responded, each.responded)}"
         mark = f"the answer should be {abridged(repr(refusal.expected), 100)}" * (at == len(order))
-        yield KeyStep(str(at + 1), f"{abridged(str(each), 100)} (from {each.invoked}{end})", mark)
+        yield KeyStep(str(at + 1), f"{abridged(str(each), 100)} (from {start} {end})", mark)

@@ -25,7 +25,7 @@ _PREVENTED = {
 
 
 def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity:
-    """The severity of a cause that violates ``names``. No ``harmful`` rule is called safe."""
+    """The severity of a cause that violates ``names``. No ``harmful`` rule is called minor."""
     if any(name in SAFETY for name in names):
         return "SAFETY BUG"
     if TOTALITY in names:
@@ -33,16 +33,16 @@ def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity
     if PROGRESS in names:
         return "PROGRESS BUG"
     is_safe = all(risks_no_data(name) and name not in harmful for name in names)
-    return "safe" if is_safe else "BROKEN RULE"
+    return "minor" if is_safe else "BROKEN RULE"
 
 
 def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
     """The risk of a cause that violates ``names``, in words."""
     if names[0] in SAFETY:
         return SAFETY[names[0]]
-    if severity_of(names, harmful) == "safe":
+    if severity_of(names, harmful) == "minor":
         return f"no data is at risk, since the rule serves only liveness; {at_worst(names)}"
-    if severity_of(names) == "safe":
+    if severity_of(names) == "minor":
         return "a harmful run of another cause breaks this rule, too"
     if all(name in RULES_BY_ID and RULES_BY_ID[name].group == "client" for name in names):
         return "clients may be sent to the wrong server"

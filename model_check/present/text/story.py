@@ -1,13 +1,16 @@
 """The decisive steps of a run, as sentences.
 
 A step weighs as much as its most important effect. It weighs more if it comes before the broken
-rule and concerns its server or its topic, and if it sends the message on which the rule is broken.
+rule and concerns its server or its topic, if it sends the message on which the rule is broken,
+and if it leads from the broken rule to the harm.
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from string import ascii_lowercase
 from typing import NamedTuple
 
 from model_check.drive.cost import ANSWERS, DAMAGE
@@ -23,6 +26,14 @@ from model_check.oracle.describe import (
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.folding import describe_move, shown_moves
 from model_check.present.text.answer import KeyStep
+from model_check.present.text.causality import (
+    Delivery,
+    deliveries_in,
+    is_delayed,
+    next_restart,
+    path_from,
+    stays_in_memory,
+)
 from raft_ref import (
     NOOP,
     AppendEntries,
@@ -85,8 +96,9 @@ _NOUNS: Mapping[type, _Clause] = {
 def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]) -> list[KeyStep]:
     """The steps of ``run`` that matter, with the ``marks`` of some actions, numbered from 1."""
     moments: tuple[AnyMoment, ...] = run.moments
-    origins, repeats = _deliveries(moments)
-    sent = {origins[at]: moments[at - 1].action for at in marks if at in origins}
+    deliveries, reads = deliveries_in(moments), _names_of_reads(moments)
+    sent = {deliveries[at].sent: moments[at - 1].action for at in marks if at in deliveries}
+    path = path_from(breach, moments, deliveries) if breach else set()
     is_harm = run.violation is not None and run.violation.property in DAMAGE
     steps, at_stake = [], _last_commit(moments) if is_harm else None
     for move in shown_moves(run, [*marks, *([breach.action] if breach else [])]):
@@ -94,11 +106,13 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
         if moment.outcome is None:
             steps.append(KeyStep(move.place, describe_move(move)))
             continue
-        clauses = _clauses(moment, is_marked=number in marks, is_repeat=number in repeats)
+        is_decisive = number in marks or number in path
+        clauses = _clauses(moment, _lateness(moments, number, deliveries.get(number)), is_decisive)
         if move.summary:
             clauses = [_Clause(move.summary, 2 * MAJOR), *_effects(moment)]
         elif run.violation is not None and run.violation.property == ANSWERS:
             clauses += _answers_to_writes(moment)
+        clauses = [_with_durability(each, moments, number) for each in clauses]
         delivery = next((it for at, it in sent.items() if at in move.numbers), None)
         if isinstance(delivery, Deliver) and (
             not move.summary or delivery.message.source == moment.node
@@ -110,9 +124,11 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
         if breach and number < breach.action:
             weight += 3 * any(breach.rule.group in each.topics.split() for each in clauses)
             weight += bool(weight) and moment.node == breach.node
-        weight += 2 * MAJOR * (number == at_stake)
+        weight += 2 * MAJOR * (number == at_stake) + (MAJOR + 2) * (number in path)
         text = f"{server_name(moment.node)} {joined([each.text for each in clauses])}"
-        steps.append(KeyStep(move.place, text, marks.get(number, ""), weight))
+        names = {it.id: it.name for it in reads if it.node == moment.node and it.begins <= number}
+        text, mark = (_with_names(each, names) for each in (text, marks.get(number, "")))
+        steps.append(KeyStep(move.place, text, mark, weight))
     noise = [each for each in steps if not each.weight and not each.mark]
     dropped = {*noise[: max(0, len(steps) - FEW_STEPS)]}
     return [each for each in steps if each not in dropped]
@@ -129,39 +145,69 @@ def joined(parts: Sequence[str]) -> str:
     return " and ".join(filter(None, [", ".join(parts[:-1]), *parts[-1:]]))
 
 
-def _deliveries(moments: Sequence[AnyMoment]) -> tuple[dict[int, int], set[int]]:
-    """For each delivery the action that sent its message, and the deliveries of duplicates."""
-    senders: dict[AnyMessage, int] = {}
-    in_flight, origins, repeats = Counter[AnyMessage](), {}, set()
-    for number, moment in enumerate(moments, start=1):
-        if isinstance(moment.action, Deliver) and (message := moment.action.message) in senders:
-            origins[number] = senders[message]
-            if in_flight[message]:
-                in_flight[message] -= 1
-            else:
-                repeats.add(number)
-        for each in moment.outcome.messages if moment.outcome else ():
-            senders[each] = number
-            in_flight[each] += 1
-    return origins, repeats
+class _NamedRead(NamedTuple):
+    begins: int
+    node: int
+    id: str
+    name: str
 
 
-def _clauses(moment: AnyMoment, *, is_marked: bool, is_repeat: bool) -> list[_Clause]:
+def _names_of_reads(moments: Sequence[AnyMoment]) -> list[_NamedRead]:
+    """Each server numbers its own reads. Those that share a number become 1a, 1b, and so on."""
+    reads = [
+        (number, each.action.node, str(each.action.event.id))
+        for number, each in enumerate(moments, start=1)
+        if isinstance(each.action, Occur) and isinstance(each.action.event, ReadRequest)
+    ]
+    uses, seen, named = Counter(read for *_, read in reads), Counter[str](), []
+    for number, node, read in reads:
+        laps, letter = divmod(seen[read], len(ascii_lowercase))
+        seen[read] += 1
+        if uses[read] > 1:
+            name = read + ascii_lowercase[letter] * (laps + 1)
+            named.append(_NamedRead(number, node, read, name))
+    return named
+
+
+def _with_names(text: str, names: Mapping[str, str]) -> str:
+    return re.sub(r"(?<=\bread )\d+\b", lambda found: names.get(found[0], found[0]), text)
+
+
+def _lateness(moments: Sequence[AnyMoment], number: int, delivery: Delivery | None) -> _Clause:
+    """The words for a message that is repeated or out of date."""
+    if delivery and delivery.is_repeat:
+        return _Clause(f" again (a duplicate, sent in step {delivery.made})", MAJOR)
+    if delivery and is_delayed(moments, number, delivery):
+        return _Clause(f" (delayed since step {delivery.made})")
+    return _Clause("")
+
+
+def _with_durability(clause: _Clause, moments: Sequence[AnyMoment], number: int) -> _Clause:
+    if not clause.text.startswith(("stores entr", "appends entr")):
+        return clause
+    if not stays_in_memory(moments, number):
+        return clause
+    text = f"{clause.text.replace('stores', 'holds', 1)} in memory only"
+    if next_restart(moments, number):
+        return clause._replace(text=text, weight=MAJOR)
+    return clause._replace(text=text) if clause.text.startswith("stores") else clause
+
+
+def _clauses(moment: AnyMoment, lateness: _Clause, is_decisive: bool) -> list[_Clause]:
     """The trigger of a step, unless its effects imply it; and these effects."""
-    effects = [each for each in _effects(moment) if each.weight or is_marked]
+    effects = [each for each in _effects(moment) if each.weight or is_decisive]
     if isinstance(moment.action, Deliver):
         message = moment.action.message
         noun = _message(message)
-        text = f"gets {noun.text} from {server_name(message.source)}"
-        if is_repeat:
-            return [_Clause(f"{text} again", MAJOR, noun.topics), *effects]
-        trigger, is_implied = noun._replace(text=text), not noun.weight
+        text = f"gets {noun.text} from {server_name(message.source)}{lateness.text}"
+        trigger = _Clause(text, max(noun.weight, lateness.weight), noun.topics)
+        is_implied = not trigger.weight
     else:
         assert isinstance(moment.action, Occur)
         trigger = _event(moment)
         requests = ElectionTimeout | ClientRequest | ChangeRequest | Compact | WriteCompleted
         is_implied = isinstance(moment.action.event, requests)
-    return effects if effects and is_implied and not is_marked else [trigger, *effects]
+    return effects if effects and is_implied and not is_decisive else [trigger, *effects]
 
 
 def _answers_to_writes(moment: AnyMoment) -> Iterator[_Clause]:

@@ -10,6 +10,7 @@ from model_check.drive.cost import SAFETY
 from model_check.oracle.describe import server_name
 from model_check.oracle.traces.claims import EVENT_NAMES, Claims
 from model_check.oracle.traces.describe import (
+    NO_CHANGE,
     describe_observed_fields,
     describe_sent,
     describe_step,
@@ -109,7 +110,6 @@ def _advice(verdict: TraceVerdict) -> str:
 def _cause(violation: TraceViolation) -> AnswerCause:
     name, step = violation.name, violation.step
     is_known = name in RULES_BY_ID or name in SAFETY
-    allowed = "; or ".join(violation.allowed)
     steps = [
         *(
             KeyStep("or" if at else "before", it, weight=-at)
@@ -122,9 +122,18 @@ def _cause(violation: TraceViolation) -> AnswerCause:
     return AnswerCause(
         severity=severity_of([name]),
         title=risk_of([name]) if is_known else "no run of Raft explains this line",
-        rows=[rule_row(name), ("Raft allows", allowed and f"only these changes here: {allowed}")],
+        rows=[rule_row(name), ("expected", _expected(violation))],
         steps=[each for each in steps if each.text],
     )
+
+
+def _expected(violation: TraceViolation) -> str:
+    """The changes of state that Raft allows in the violating step, as a sentence."""
+    role = r"(^|, )(follower|pre.candidate|candidate|leader)(?=,|$)"
+    changes = [re.sub(role, r"\1the role \2", it) for it in violation.allowed if it != NO_CHANGE]
+    ways = ["keeps its state"] * (NO_CHANGE in violation.allowed)
+    ways += [f"changes only to {'; or to '.join(changes)}"] * bool(changes)
+    return f"in this step, S{violation.step.server} {', or '.join(ways)}" if ways else ""
 
 
 def _unjudged(verdict: TraceVerdict) -> Iterator[tuple[str, str]]:

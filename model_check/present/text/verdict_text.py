@@ -162,7 +162,7 @@ def describe_finding(finding: Finding, cost: Cost | None = None) -> str:
             words = "\n".join([words, *as_rows([("consequence", harm)])])
     else:
         words = f"violates: {describe_violation(violation, actions)}"
-        if cost is None and severity_of(finding.labels) == "safe":
+        if cost is None and severity_of(finding.labels) == "minor":
             words = "\n".join([words, *as_rows([("safe", risk_of(finding.labels))])])
     words, breach = "\n".join([words, *describe_cost(cost)]), finding.breach
     if breach is None or finding.is_broken_rule:

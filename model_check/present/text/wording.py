@@ -113,14 +113,18 @@ def _broken_condition(found: re.Match[str]) -> str:
     return f"it breaks the condition {condition} of your deviation {name} (observed {observed})"
 
 
-def note_rows(notes: Iterable[str]) -> Iterator[Caveat]:
-    """The notes and warnings of a verbose text as caveats, but for the allowed deviations."""
+def note_rows(notes: Iterable[str], allowed: Mapping[str, str] | None = None) -> Iterator[Caveat]:
+    """The notes and warnings of a verbose text as caveats, but for the allowed deviations.
+
+    ``allowed`` has the words for these deviations, by their rule.
+    """
     untested, used = list[str](), dict[str, list[str]]()
     for note in notes:
         if found := _VACUOUS.match(note):
             untested += found[1].split(", ")
         elif found := _USED.match(note):
-            used.setdefault(found[1], []).append(f"[{found[2]}]")
+            behaviour = (allowed or {}).get(found[1], f"breaking {found[1]}")
+            used.setdefault(behaviour, []).append(f"[{found[2]}]")
         else:
             yield next(
                 (label, *(plain(match.expand(each)) for each in wordings))
@@ -128,7 +132,7 @@ def note_rows(notes: Iterable[str]) -> Iterator[Caveat]:
                 if (match := re.fullmatch(pattern, note))
             )
     if used:
-        uses = "; ".join(f"from {rule} in {', '.join(causes)}" for rule, causes in used.items())
+        uses = "; ".join(f"{what} in {', '.join(causes)}" for what, causes in used.items())
         causes = ", ".join(sorted({it for each in used.values() for it in each}))
         start = "an allowed deviation may add to the harm"
         yield "warning", f"{start}: {uses}", f"{start} of {causes}"

@@ -1,0 +1,95 @@
+"""A default answer blames the right step, and gives only advice that is true."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.liveness.answer import liveness_answer
+from model_check.liveness.assumptions import Assumptions
+from model_check.liveness.table import LivenessTable, core_column
+from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
+from model_check.present.text.causes import decisive_breach
+from model_check.present.text.story import story
+from model_check.present.text.wording import note_rows
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.runs.replays import run_of_mutant
+from raft_ref import Restart
+from spec.monitor.profiles import PROFILES, profile_named
+from spec.monitor.run import RuleViolation
+from spec.rules import RULES_BY_ID
+from tests.support.answers import flat
+
+LOCAL_TERM = "prevote-reply-carries-local-term"
+
+
+def breach(run, action, rule):
+    return RuleViolation(action, run.moments[action - 1].node, RULES_BY_ID[rule], None)
+
+
+def test_an_early_message_is_blamed_only_before_a_crash_of_its_sender():
+    run = run_of_mutant(ALL_MUTANTS["entries-acknowledged-before-durable"])
+    events = [getattr(each.action, "event", None) for each in run.moments]
+    crash = next(at for at, each in enumerate(events) if isinstance(each, Restart))
+    breaches = [breach(run, at + 1, "ACK-DURABLE") for at in range(len(events)) if at != crash]
+    node = run.moments[crash].node
+    last = [each for each in breaches if each.node == node and each.action <= crash][-1]
+    assert decisive_breach(run, breaches, None) == last
+    assert "in memory only" in {it.place: it.text for it in story(run, last, {})}[str(last.action)]
+
+
+def test_a_stale_read_is_blamed_on_a_rule_of_reads():
+    run = run_of_mutant(ALL_MUTANTS["read-without-round"])
+    last = len(run.moments)
+    breaches = [breach(run, 1, "VOTE-ONCE"), breach(run, last, "VOTE-REQUEST-DURABLE")]
+    breaches.insert(1, read := breach(run, 2, "READ-CONFIRMED"))
+    assert decisive_breach(run, breaches, None) == read
+
+
+def test_a_breach_that_follows_from_another_is_not_blamed():
+    run = run_of_mutant(ALL_MUTANTS["campaign-with-unapplied-configuration"])
+    breaches = [breach(run, 1, "CAMPAIGN-APPLIED"), breach(run, len(run.moments), "ELECT-QUORUM")]
+    assert decisive_breach(run, breaches, None) == breaches[0]
+
+
+def test_a_warning_names_a_deviation_as_the_allowed_row_does():
+    note = "warning: the profile tolerates a departure from REMOVED-LEADER, but so (cause 2)"
+    (warning,) = note_rows([note], allowed_by_rule(PROFILES["etcd"]))
+    assert warning[1].endswith(": leading after removal in [2]")
+    assert "leading after removal" in allowed_caveat(PROFILES["etcd"])[1]
+    assert allowed_caveat(profile_named("counts-a-late-pre-vote"))[1].startswith("by default")
+
+
+def test_a_mutant_is_not_excused_by_missing_features(answer):
+    text = flat(answer(1, f"liveness --dead 3 --features all --max-log 0 --mutant {LOCAL_TERM}"))
+    assert "mutant A server grants a pre-vote with its own term" in text
+    assert "has a failure that the unchanged core lacks" in text
+    assert "Raft needs" not in text
+    assert "strongly" not in text
+
+
+def test_only_missing_features_are_advised(answer):
+    text = flat(answer(1, "liveness --dead '1>2,2>3' --features pre-vote --max-log 0"))
+    assert "dead: from S1 to S2, from S2 to S3" in text
+    assert "this case lacks sticky and check-quorum" in text
+
+
+def test_without_a_comparison_a_case_with_all_features_leads():
+    assumed = Assumptions(dead="3", max_log=0)
+    row = [core_column(3, each, LOCAL_TERM).check(assumed) for each in ("pre-vote", "all")]
+    found = liveness_answer(LivenessTable("", "", [row], mutant=LOCAL_TERM))
+    assert "all" in found.replay
+    assert "Raft needs" not in found.advice
+
+
+@pytest.mark.parametrize(("separator", "place"), [("\n", "on line 4"), (" ", "at time 3")])
+def test_a_wrong_answer_has_its_line(answer, tmp_path, separator, place):
+    events = [("write", 1), ("read", 2), ("read", 1)]
+    lines = [
+        f"{{:process 0, :type :{kind}, :f :{function}, :value {value}}}"
+        for function, value in events
+        for kind in ("invoke", "ok")
+    ]
+    (path := tmp_path / "history.edn").write_text(f"[{separator.join(lines)}]\n")
+    text = flat(answer(1, "linearizable", path))
+    assert f"which client 0 got {place}" in text
+    assert "the check stopped at this wrong answer" in text
