@@ -17,7 +17,7 @@ from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import RuleViolation
 
 
-class Delivery(NamedTuple):
+class MessageOrigin(NamedTuple):
     """The origin of a message that arrives."""
 
     made: int
@@ -26,14 +26,14 @@ class Delivery(NamedTuple):
     is_repeat: bool
 
 
-def deliveries_in(moments: Sequence[AnyMoment]) -> dict[int, Delivery]:
+def deliveries_in(moments: Sequence[AnyMoment]) -> dict[int, MessageOrigin]:
     """By the action that delivers the message."""
     origins: dict[AnyMessage, tuple[int, int]] = {}
     waiting: dict[AnyMessage, int] = {}
-    in_flight, found = Counter[AnyMessage](), dict[int, Delivery]()
+    in_flight, found = Counter[AnyMessage](), dict[int, MessageOrigin]()
     for number, moment in enumerate(moments, start=1):
         if isinstance(moment.action, Deliver) and (message := moment.action.message) in origins:
-            found[number] = Delivery(*origins[message], is_repeat=not in_flight[message])
+            found[number] = MessageOrigin(*origins[message], is_repeat=not in_flight[message])
             in_flight[message] -= bool(in_flight[message])
         if (outcome := moment.outcome) is not None:
             for output in outcome.outputs:
@@ -45,7 +45,7 @@ def deliveries_in(moments: Sequence[AnyMoment]) -> dict[int, Delivery]:
     return found
 
 
-def is_delayed(moments: Sequence[AnyMoment], number: int, delivery: Delivery) -> bool:
+def is_delayed(moments: Sequence[AnyMoment], number: int, delivery: MessageOrigin) -> bool:
     """Whether a message is out of date: on its way, one of its two servers has entered a later
     term or has restarted, or its receiver has got a read."""
     sender, receiver = moments[delivery.sent - 1].node, moments[number - 1].node
@@ -80,7 +80,7 @@ def stays_in_memory(moments: Sequence[AnyMoment], number: int) -> bool:
 
 
 def path_from(
-    breach: RuleViolation, moments: Sequence[AnyMoment], deliveries: dict[int, Delivery]
+    breach: RuleViolation, moments: Sequence[AnyMoment], deliveries: dict[int, MessageOrigin]
 ) -> set[int]:
     """The actions that carry ``breach`` to the last one: the arrival of its messages and of the
     replies to them, and the crash that loses what should have been durable."""

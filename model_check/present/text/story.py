@@ -27,7 +27,7 @@ from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.folding import describe_move, shown_moves
 from model_check.present.text.answer import KeyStep
 from model_check.present.text.causality import (
-    Delivery,
+    MessageOrigin,
     deliveries_in,
     is_delayed,
     next_restart,
@@ -173,7 +173,7 @@ def _with_names(text: str, names: Mapping[str, str]) -> str:
     return re.sub(r"(?<=\bread )\d+\b", lambda found: names.get(found[0], found[0]), text)
 
 
-def _lateness(moments: Sequence[AnyMoment], number: int, delivery: Delivery | None) -> _Clause:
+def _lateness(moments: Sequence[AnyMoment], number: int, delivery: MessageOrigin | None) -> _Clause:
     """The words for a message that is repeated or out of date."""
     if delivery and delivery.is_repeat:
         return _Clause(f" again (a duplicate, sent in step {delivery.made})", MAJOR)
