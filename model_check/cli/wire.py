@@ -59,7 +59,7 @@ def wire_command(
 ) -> int:
     """Judge an unchanged Raft by its recorded messages.
 
-    Each FILE is one run of a new cluster, as its network saw it; see spec/formats/wire_format.md.
+    Each FILE is one run of a cluster, as its network saw it; see spec/formats/wire_format.md.
     - is standard input. Fields are recognised by their names; --verbose shows how. A finding
     names the rule, and shows the messages that prove it.
 

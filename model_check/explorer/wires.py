@@ -21,7 +21,7 @@ from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import ForeignSend
 from model_check.oracle.wire.messages import ForeignMessage
-from model_check.wiretap.calls import TappedReply, TappedRequest
+from model_check.wiretap.calls import OF_LEADERS, RESPONSES, TappedReply, TappedRequest
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.judge import quoted
 from model_check.wiretap.recording import WireRecording
@@ -49,7 +49,7 @@ class _WireAction:
 
 
 def wire_run(wire: WireRecording, verdict: WireVerdict) -> TracedRun:
-    """The requests and replies of a wire that has been judged, without pre-votes."""
+    """The requests and replies of a wire that has been judged."""
     numbers = {name: n for n, name in enumerate(sorted(wire.servers, key=_in_order), start=1)}
     end = verdict.findings[0].line if verdict.findings else None
     first = max((end or 0) - MOST_LINES, 0)
@@ -134,6 +134,7 @@ class _WireActions:
     ) -> _WireAction | None:
         sender, receiver = self._numbers[request.sender], self._numbers[request.receiver]
         event, is_vote = record["e"], request.kind == "vote"
+        is_binding = not request.is_posthumous
         reply = self._wire.reply_of(record["call"]) if event in ("handled", "return") else None
         if reply is None and event not in ("send", "deliver"):
             return None
@@ -150,9 +151,13 @@ class _WireActions:
             server = message.destination
             return _WireAction(server, Deliver(message), "", self._states[server], [shown])
         server, state = message.source, self._states[message.source]
-        if reply is None and not request.is_posthumous:
+        if reply is None and is_binding and (is_vote or request.kind in OF_LEADERS):
             role: RoleName = "candidate" if is_vote else "leader"
             state = self._shown(server, request.term, role, server)
+        elif reply is None and is_binding and request.kind in RESPONSES - {"pre-vote grant"}:
+            if request.term > state.current_term or request.kind in ("grant", "ack"):
+                vote = receiver if request.kind == "grant" else None
+                state = self._shown(server, request.term, "follower", vote)
         elif reply is not None and reply.is_binding and reply.success:
             state = self._shown(server, request.term, "follower", sender if is_vote else None)
         elif reply is not None and reply.is_binding and reply.term > state.current_term:
@@ -190,9 +195,9 @@ def _continues(current: _WireAction, action: _WireAction) -> bool:
 
 
 def _kind_of(reply: TappedReply) -> str:
-    if reply.call.request.kind == "vote":
-        return "vote granted " if reply.success else "vote refused "
-    if reply.call.request.kind == "append":
+    if (kind := reply.call.request.kind) in ("vote", "pre-vote"):
+        return f"{kind} granted " if reply.success else f"{kind} refused "
+    if kind == "append":
         return f"ack of {reply.call.request.end} " if reply.success else "rejection "
     return "reply "
 

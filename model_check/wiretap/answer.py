@@ -28,6 +28,7 @@ from model_check.wiretap.text import quoted_what, summary_rows, wire_headline, w
 
 ONLY_MESSAGES: AnswerRow = "limits", "only these runs, and only what their messages show"
 CHECK_FIELDS = "see in the details how the fields were read, and correct that with --fields FILE"
+_RECORD_AGAIN = "record another run, from the start of its cluster and with all messages"
 _DETAILS = "read", "reached", "not judged"
 
 
@@ -64,7 +65,8 @@ def _worst_rank(wire: WireVerdict) -> int:
 def _advice(wire: WireVerdict) -> str:
     if wire.verdict == "conforms":
         return "--verbose shows how the fields were read"
-    return next_step(wire_headline(wire), CHECK_FIELDS)
+    is_read = wire.withheld and len(wire.withheld) == len(wire.reasons)
+    return next_step(wire_headline(wire), _RECORD_AGAIN if is_read else CHECK_FIELDS)
 
 
 def _short_names(wires: Sequence[WireVerdict]) -> dict[str, str]:
@@ -166,7 +168,7 @@ def _cause(finding: WireFinding, places: Mapping[str, str]) -> AnswerCause:
         severity=severity_of([finding.rule]),
         title=finding.summary,
         summary=f"{finding.rule} at line {finding.line}: {finding.summary}",
-        rows=[("rule", f"{finding.rule}: {finding.explanation}")],
+        rows=[("rule", f"{finding.rule}: {finding.explanation}"), ("or", finding.alternative)],
         steps=steps,
     )
 

@@ -11,6 +11,12 @@ from model_check.wiretap.format import ServerLabel
 NO_TERM: Final = -(1 << 62)
 """Below every term, wherever an implementation begins to count."""
 
+OF_LEADERS: Final = frozenset({"append", "heartbeat", "snapshot"})
+RESPONSES: Final = frozenset(
+    {"grant", "refusal", "pre-vote grant", "pre-vote refusal", "ack", "rejection", "response"}
+)
+"""The one-way messages that answer. A `response` shows nothing but its sender's term."""
+
 EntryPlace: TypeAlias = tuple[int, int]
 """The index and the term of an entry."""
 
@@ -20,10 +26,10 @@ class _Tapped(Struct, array_like=True, gc=False):
 
 
 class TappedRequest(_Tapped, tag=6):
-    """A request of a candidate or a leader."""
+    """A request, or a one-way response."""
 
     kind: str
-    """`vote`, `append`, `heartbeat` or `snapshot`."""
+    """`vote`, `pre-vote`, `transfer` for a TimeoutNow, or one of `OF_LEADERS` or `RESPONSES`."""
     method: str
     line: int
     time: float | None
@@ -34,7 +40,7 @@ class TappedRequest(_Tapped, tag=6):
     """Whether it left after its sender's crash. It may allow a step, but proves nothing."""
     term: int
     index: int
-    """That of the entry that it names: the last, the previous, or the last included."""
+    """That of the entry that it names: the last, previous, last included or acknowledged."""
     index_term: int
     commit: int | None
     has_commit_term: bool
@@ -98,6 +104,19 @@ class TappedStart(_Tapped, tag=4):
     has_async_disk: bool
 
 
+class MemberChange(Struct, array_like=True, gc=False, frozen=True):
+    """A configuration, or a change of one. Servers have the names or ids of the entry."""
+
+    voters: tuple[str, ...] | None = None
+    """None if it is a change."""
+    outgoing: tuple[str, ...] = ()
+    steps: tuple[tuple[str, str], ...] = ()
+    """Each server that it changes, and what that becomes: `voter`, `learner` or `removed`."""
+    enters_joint: bool = False
+    leaves_joint: bool = False
+    is_known: bool = True
+
+
 class TappedItem(_Tapped):
     """An element of a list, read as an entry of a log."""
 
@@ -108,6 +127,7 @@ class TappedItem(_Tapped):
     command: Any = None
     """None if it has none, or if it is not known."""
     own_index: int | None = None
+    change: MemberChange | None = None
 
 
 class TappedReturn(_Tapped, tag=5):

@@ -8,6 +8,7 @@ from typing import NamedTuple, TypeAlias
 Citation: TypeAlias = tuple[int, str]
 """The number of a line, and what it shows."""
 
+_MOST_NOTES = 10
 _OR_MISSTATES = "The server has lost entries, or misstates its log"
 
 REASONS: Mapping[str, str] = {
@@ -17,6 +18,9 @@ REASONS: Mapping[str, str] = {
     "A former leader that builds a request with its new term overwrites the real leader's entries.",
     "ELECT-QUORUM": "A candidate leads only with the votes of a majority, granted for its current "
     "term (§5.2). With fewer, or with votes of an earlier term, two servers can win one term.",
+    "PREVOTE-QUORUM": "A server that asks for pre-votes starts an election only once a majority "
+    "has granted them, or its leader has told it to (dissertation §9.6). Otherwise it can depose "
+    "a working leader, although no data is at risk (§5.2).",
     "VOTE-ONCE": "A server votes for at most one candidate in a term, and a candidate has voted "
     "for itself (§5.2). A second vote can give a majority to two candidates.",
     "RESTART-VOTE": "A server stores its vote before it replies, and keeps it across a restart "
@@ -44,6 +48,8 @@ REASONS: Mapping[str, str] = {
     "committed too early, was lost, or a server with a stale log won an election.",
     "FOLLOWER-PREV-MATCH": "A follower accepts entries only if it has the entry before them "
     "(§5.3). Otherwise the leader counts it for entries that it does not hold.",
+    "ACK-CONFIRMED": "A follower acknowledges only entries that a request of this term has matched "
+    "with the leader's log (§5.3). Otherwise the leader counts it for entries that it lacks.",
     "FOLLOWER-SPLICE-CONFLICT": "A follower deletes entries only if they conflict with the "
     "leader's, since a commit may rest on those that it has acknowledged (§5.3). "
     f"{_OR_MISSTATES}: a late AppendEntries may have truncated it.",
@@ -72,13 +78,33 @@ class WireBreach(NamedTuple):
     line: int
     summary: str
     citations: tuple[Citation, ...]
+    alternative: str = ""
+    """Another cause that the messages allow."""
 
 
-class FirstBreaches(dict[str, WireBreach]):
-    """The first breach of each rule."""
+class WireFindings:
+    """The first breach of each rule, and the evidence that the checks have set aside."""
 
-    def add(self, rule: str, line: int, summary: str, *citations: Citation | None) -> None:
+    def __init__(self) -> None:
+        self.breaches: dict[str, WireBreach] = {}
+        self.withheld: dict[str, str] = {}
+        """By topic, the first reason why something that may be a violation was not judged."""
+        self.notes: dict[str, None] = {}
+
+    def add(
+        self, rule: str, line: int, summary: str, *citations: Citation | None, alternative: str = ""
+    ) -> None:
         """Note a breach at ``line``, unless the rule is broken earlier."""
-        if rule not in self or line < self[rule].line:
+        if rule not in self.breaches or line < self.breaches[rule].line:
             by_line = dict(each for each in reversed(citations) if each and each[0])
-            self[rule] = WireBreach(rule, line, summary, tuple(sorted(by_line.items())))
+            cited = tuple(sorted(by_line.items()))
+            self.breaches[rule] = WireBreach(rule, line, summary, cited, alternative)
+
+    def withhold(self, topic: str, reason: str) -> None:
+        """Make the verdict `inconclusive`, unless there is a breach."""
+        self.withheld.setdefault(topic, reason)
+
+    def note(self, text: str) -> None:
+        """Tell the user of something that hides no violation."""
+        if len(self.notes) < _MOST_NOTES:
+            self.notes[text] = None

@@ -20,12 +20,16 @@ from model_check.wiretap.calls import (
     TappedReply,
     TappedRequest,
 )
-from model_check.wiretap.checks import FirstBreaches
+from model_check.wiretap.checks import WireFindings
 from model_check.wiretap.elections import MOST_OPEN_CALLS, ShownTerms
 from model_check.wiretap.format import ServerLabel
+from model_check.wiretap.late_start import LateStart
 from model_check.wiretap.logs import EntryTree
-from model_check.wiretap.origins import WireOrigins
+from model_check.wiretap.membership import Membership
+from model_check.wiretap.names import READ_INDEX
+from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.storage import BLOCK_BITS, PackedTable
+from model_check.wiretap.voters import ALL, ANY_INDEX, Matches
 from raft_ref.files.text import shortened
 
 
@@ -54,45 +58,50 @@ class CommitKnowledge:
 class LeaderProgress:
     """The acknowledgements that have returned to the leader of a term."""
 
-    matches: dict[ServerLabel, int] = field(default_factory=dict)
+    matches: dict[ServerLabel, int]
+    """The leader's own is `ANY_INDEX`."""
     lines: dict[ServerLabel, tuple[int, int]] = field(default_factory=dict)
-    """The lines of the request and of the return that gave each match."""
-    ranked: list[int] = field(default_factory=list)
-    """The matches, from the lowest."""
-    announced: int = NO_TERM
-    committed: tuple[EntryPlace, int] | None = None
-    """The last entry that it has called committed, and the line."""
+    """By follower, the line that states its match, and the line in which that arrives."""
+    announced: tuple[int, int] = (NO_TERM, 0)
+    """The highest index that it has called committed, and the line."""
     own_copy: tuple[EntryPlace, int] | None = None
-    """The same, of the commits that needed its own copy."""
+    """The last entry whose commit needed its own copy, and the line."""
+
+
+class _AllProgress(dict[tuple[ServerLabel, int], LeaderProgress]):
+    """By leader and term."""
+
+    def __missing__(self, key: tuple[ServerLabel, int]) -> LeaderProgress:
+        found = self[key] = LeaderProgress({key[0]: ANY_INDEX})
+        return found
 
 
 class CommitChecks:
     """Checks commit indexes and applied commands.
 
-    If the wire ``has_read_indexes``, any server may know what any leader may commit: such an index
-    is committed, and some followers adopt it.
+    If the wire has read indexes, any server may know what any leader may commit: such an index is
+    committed, and some followers adopt it.
     """
 
     def __init__(
         self,
-        servers: int,
-        origins: WireOrigins,
+        wire: WireRecording,
         tree: EntryTree,
-        breaches: FirstBreaches,
-        *,
-        has_read_indexes: bool = False,
+        members: Membership,
+        past: LateStart | None,
+        findings: WireFindings,
     ) -> None:
-        self._servers, self._origins, self._tree, self._breaches = servers, origins, tree, breaches
-        # Half of an even number of servers suffices: it meets every majority of voters.
-        self._quorum = (servers + 1) // 2
-        empty = origins.empty
+        self._origins, self._tree, self._members = wire.origins, tree, members
+        self._servers, self._past, self._findings = wire.servers, past, findings
+        self._is_one_way, start = wire.messages.is_one_way, wire.start_index
         self.known: dict[ServerLabel, CommitKnowledge] = defaultdict(
-            lambda: CommitKnowledge(empty, empty, empty)
+            lambda: CommitKnowledge(start, start, start)
         )
-        self._has_read_indexes, self._known_to_all = has_read_indexes, empty
-        self.progress: dict[tuple[ServerLabel, int], LeaderProgress] = defaultdict(LeaderProgress)
+        self._has_read_indexes = any(READ_INDEX.search(name) for name, _ in wire.shapes.reading)
+        self._known_to_all = start
+        self.progress = _AllProgress()
         self._applied: PackedTable[tuple[Any, int]] = PackedTable(tuple[Any, int])
-        self.highest, self.highest_line = empty, 0
+        self.highest, self.highest_line = start, 0
         """The highest index that anybody has called committed, and where first."""
 
     def reach(self, request: TappedRequest) -> int:
@@ -161,22 +170,40 @@ class CommitChecks:
             own = self.known[follower]
             held = max(self._confirmed(own), self._matched(own, term))
             match = max(match, min(reply.stated + 1, held))
-        progress = self.progress[leader, term]
-        if match <= progress.matches.get(follower, origins.empty):
-            return
-        progress.matches[follower], progress.lines[follower] = match, (request.line, line)
-        progress.ranked = sorted(progress.matches.values())
-        index, own = self._held_by(progress, self._quorum), self.known[leader]
-        if index > own.justified:
-            found = self._tree.term_at(term, index)
-            if found and found[0] != term:  # an old entry is safe only if all servers hold it
-                index = self._held_by(progress, self._servers)
-            if index > own.justified:
-                own.justified = index
-            if self._has_read_indexes and index > self._known_to_all:
-                self._known_to_all = index
-            if term > own.led:
-                own.led = term
+        self._acknowledged(leader, term, follower, match, (request.line, line))
+
+    def acknowledges(self, ack: TappedRequest) -> bool:
+        """A one-way acknowledgement leaves. Returns whether its server can hold that much: by the
+        requests of this term, or since it knows the entries to be committed."""
+        own, term, index = self.known[ack.sender], ack.term, ack.index
+        calls = own.open_calls
+        for line, request in list(calls.items()):
+            if request.term < term or self.reach(request) <= index:
+                self._match(own, calls.pop(line))
+        if index <= max(self._matched(own, term), own.told, own.justified, self._known_to_all):
+            return True
+        if self._may_know(ack.sender, term, index, ack.line):
+            return True
+        reached = own.matched_line, f"the furthest request that has reached server {ack.sender}"
+        self._findings.add(
+            "ACK-CONFIRMED",
+            ack.line,
+            f"server {ack.sender} acknowledges index {index}, but no request of term {term} that "
+            "has reached it goes that far",
+            (ack.line, f"it acknowledges index {index}"),
+            reached if own.matched_line else (self._first_line(term), "its leader's first request"),
+        )
+        return False
+
+    def arrives(self, response: TappedRequest, line: int) -> None:
+        """A one-way response arrives."""
+        if response.commit:
+            self._learn(self.known[response.receiver], response.commit)
+        if response.kind == "ack":
+            lines = response.line, line
+            self._acknowledged(
+                response.receiver, response.term, response.sender, response.index, lines
+            )
 
     def apply(self, applied: TappedApply, terms: ShownTerms) -> None:
         """A server that has shown ``terms`` applies a command."""
@@ -184,7 +211,7 @@ class CommitChecks:
         block = self._applied[applied.index >> BLOCK_BITS]
         command, earlier = block.setdefault(applied.index, (applied.command, line))
         if command != applied.command:
-            self._breaches.add(
+            self._findings.add(
                 "StateMachineSafety",
                 line,
                 f"server {server} applies {shortened(repr(applied.command), 40)} at index "
@@ -194,30 +221,44 @@ class CommitChecks:
             )
         own, index = self.known[server], applied.index + self._origins.apply.least
         if index > own.told and own.led >= terms.shown[0] > NO_TERM:
-            self._commits(server, own.led, index, line, "applies")
+            # A sole voter may lead a later term, without any message.
+            if server not in self._members.sole_voters or self._tree.term_at(own.led, index):
+                self._commits(server, own.led, index, line, "applies")
         elif own.confirmed < index > own.justified and (
             self._known_to_all < index > self._confirmed(own)
         ):
             self._applied_early(own, applied, index, terms.started)
 
-    def finish(self) -> None:
-        """Compare each leader's log with what was committed in earlier terms (§5.4)."""
-        earlier: list[tuple[EntryPlace, int]] = []
-        for term, log in sorted(self._tree.leaders.items()):
-            for (index, committed), line in earlier:
-                found = self._tree.term_at(term, index)
-                if found and found[0] != committed:
-                    self._breaches.add(
-                        "LeaderCompleteness",
-                        max(line, log.first.line),
-                        f"entry {index} of term {committed} is committed, but server "
-                        f"{log.first.sender}, leader of term {term}, has term {found[0]} there",
-                        (line, f"index {index} is committed"),
-                        (found[1], f"its log has term {found[0]} at index {index}"),
-                        (log.first.line, f"server {log.first.sender} leads term {term}"),
-                    )
-            if latest := self.progress[log.first.sender, term].committed:
-                earlier = [max([*earlier, latest], key=lambda each: each[0][0]), latest]
+    def _acknowledged(
+        self,
+        leader: ServerLabel,
+        term: int,
+        follower: ServerLabel,
+        match: int,
+        lines: tuple[int, int],
+    ) -> None:
+        progress, own = self.progress[leader, term], self.known[leader]
+        matches = progress.matches
+        if match <= matches.get(follower, self._origins.empty):
+            return
+        matches[follower], progress.lines[follower] = match, lines
+        if self._past:
+            self._past.answered(term, follower, lines[1])
+        if match > own.justified and (held := self._members.held(term, matches)) > own.justified:
+            self._justify(own, term, match if held == ANY_INDEX else held, matches)
+
+    def _justify(self, own: CommitKnowledge, term: int, index: int, matches: Matches) -> None:
+        found = self._tree.term_at(term, index)
+        if found and found[0] != term:  # an old entry is safe only if all voters hold it
+            index = min(index, self._members.held(term, matches, ALL))
+        if index > own.justified:
+            own.justified = index
+        if self._has_read_indexes and index > self._known_to_all:
+            self._known_to_all = index
+        if term > own.led:
+            own.led = term
+        if self._past:
+            self._past.commits(term, index)
 
     def _learn(self, own: CommitKnowledge, index: int) -> None:
         own.told, own.confirmed = max(own.told, index), max(own.confirmed, index)
@@ -240,64 +281,98 @@ class CommitChecks:
         ends = [min(own.heard[each.term], self.reach(each)) for each in own.open_calls.values()]
         return max(own.confirmed, own.justified, *ends)
 
-    def _held_by(self, progress: LeaderProgress, servers: int) -> int:
-        """The highest index that so many servers hold, with the leader."""
-        others, matches = servers - 1 or 1, progress.ranked
-        return matches[-others] if len(matches) >= others else self._origins.empty
+    def _first_line(self, term: int) -> int:
+        log = self._tree.leaders.get(term)
+        return log.first.line if log else 0
 
     def _commits(self, server: ServerLabel, term: int, index: int, line: int, verb: str) -> None:
         progress = self.progress[server, term]
-        if index <= progress.announced or index <= self._origins.empty:
+        if index <= progress.announced[0] or index <= self._origins.empty:
             return
-        own = self.known[server]
-        progress.announced, found = index, self._tree.term_at(term, index)
+        own, members = self.known[server], self._members
+        progress.announced, found = (index, line), self._tree.term_at(term, index)
         if index > self.highest:
             self.highest, self.highest_line = index, line
-        if own.justified < index > own.told and index > self._known_to_all and self._quorum > 1:
-            self._unjustified(server, term, index, (line, f"{verb} index {index}"))
+        if own.justified < index > own.told and index > self._known_to_all:
             own.justified = index  # one fault, one finding
-        elif found and found[0] == term and self._held_by(progress, self._quorum + 1) < index:
-            progress.own_copy = (index, term), line
-        if self._quorum == 1:
-            own.justified = max(own.justified, index)
-        # If the field may be one more, this entry is committed all the same.
-        if found:
-            progress.committed = (index, found[0]), line
+            if members.held(term, {server: ANY_INDEX}) < index:
+                if not self._lacks_evidence(term, index, line):
+                    self._unjustified(server, term, index, (line, f"{verb} index {index}"))
+                return
+        if found and found[0] == term and not members.doubt:
+            others = self._most_matches(server, term) | {server: NO_TERM}
+            if members.held(term, others) < index:
+                progress.own_copy = (index, term), line
+
+    def _most_matches(self, leader: ServerLabel, term: int) -> dict[ServerLabel, int]:
+        """With what may have been acknowledged before the wire."""
+        matches, past = self.progress[leader, term].matches, self._past
+        if past is None or not past.is_older(term):
+            return matches
+        unseen = past.unseen(term, self._servers)
+        return matches | {it: max(most, matches.get(it, most)) for it, most in unseen.items()}
+
+    def _lacks_evidence(self, term: int, index: int, line: int) -> bool:
+        """Whether the wire cannot tell if this index was committed by the leader of ``term``."""
+        if doubt := self._members.doubt:
+            self._findings.withhold("quorums", f"line {line} may commit too early, but {doubt}")
+            return True
+        if (past := self._past) is None:
+            return False
+        log, found = self._tree.leaders.get(term), self._tree.term_at(term, index)
+        if index > past.index and log and found and found[0] == term:
+            most = self._most_matches(log.first.sender, term)
+            if self._members.held(term, most) < index:
+                return False
+        return past.excuses(term, index, line)
+
+    def _may_know(self, server: ServerLabel, term: int, index: int, line: int) -> bool:
+        """Whether a server can know of an index that no recorded message has brought it."""
+        # It may have committed alone, as a leader whose requests are still to leave.
+        return server in self._members.sole_voters or self._lacks_evidence(term, index, line)
 
     def _unjustified(self, server: ServerLabel, term: int, index: int, at: tuple[int, str]) -> None:
-        progress, log = self.progress[server, term], self._tree.leaders.get(term)
-        held = self._held_by(progress, self._quorum)
-        best = sorted(progress.matches, key=progress.matches.__getitem__, reverse=True)
+        progress, voters = self.progress[server, term], self._members.at(term, index).everyone
+        held = self._members.held(term, progress.matches)
+        best = sorted(progress.lines, key=progress.matches.__getitem__, reverse=True)
+        needed = (len(voters) + 1) // 2 - (server in voters)
+        shown = [each for each in best if each in voters][max(needed - 2, 0) : needed]
+        shown += [it for it in best if it not in voters and progress.matches[it] >= index]
         does = f"server {server}, leader of term {term}, {at[1]}"
         citations = [(at[0], f"it {at[1]}")]
-        for each in best[max(self._quorum - 3, 0) : self._quorum - 1]:
-            request, returned = progress.lines[each]
-            citations.append((request, f"a request that ends at {progress.matches[each]}"))
-            citations.append((returned, f"the best acknowledgement of server {each} arrives"))
-        if log and not citations[1:]:
-            citations.append((log.first.line, "it leads, and no acknowledgement has arrived since"))
-        if log and len({line for line, _ in citations}) == 1:
+        states = "an acknowledgement of" if self._is_one_way else "a request that ends at"
+        for each in shown[:2]:
+            stated, returned = progress.lines[each]
+            whose = f"server {each}{', which is no voter,' * (each not in voters)}"
+            citations.append((stated, f"{states} {progress.matches[each]}"))
+            citations.append((returned, f"the best acknowledgement of {whose} arrives"))
+        if not citations[1:]:
+            leads = (
+                f"it leads, and no acknowledgement{' of a voter' * bool(best)} has arrived since"
+            )
+            citations.append((self._first_line(term), leads))
+        if len({line for line, _ in citations}) == 1:
             citations.append((self.known[server].told_line, "the highest commit that it heard of"))
         if index <= held and (found := self._tree.term_at(term, held)):
             summary = (
                 f"{does}, but no entry of term {term} is on a majority yet: a majority holds only "
                 f"entries up to {held}, of term {found[0]}"
             )
-            self._breaches.add("COMMIT-CURRENT-TERM", at[0], summary, *citations)
+            self._findings.add("COMMIT-CURRENT-TERM", at[0], summary, *citations)
         else:
-            reached = "no entry" if held == self._origins.empty else f"only index {held}"
+            reached = "no entry" if held <= self._origins.empty else f"only index {held}"
             summary = f"{does}, but a majority has acknowledged {reached} to it in this term"
-            self._breaches.add("COMMIT-QUORUM", at[0], summary, *citations)
+            self._findings.add("COMMIT-QUORUM", at[0], summary, *citations)
 
     def _applied_early(
         self, own: CommitKnowledge, applied: TappedApply, index: int, started: int
     ) -> None:
         is_told = index <= own.told
         most = self._confirmed(own) if is_told else max(own.told, own.justified)
-        if self._quorum == 1:
-            return  # it may have committed alone, as a leader whose requests are still to leave
+        if self._may_know(applied.server, own.newest_term, index, applied.line):
+            return
         but = "the requests that it accepted confirm" if is_told else "it can know of"
-        self._breaches.add(
+        self._findings.add(
             "COMMIT-CONFIRMED" if is_told else "APPLY-COMMITTED",
             applied.line,
             f"server {applied.server} applies index {index}, but {but} commits only up to {most}",

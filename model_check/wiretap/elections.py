@@ -8,15 +8,22 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from model_check.wiretap.calls import NO_TERM, TappedCall, TappedReply, TappedRequest, TappedStart
-from model_check.wiretap.checks import FirstBreaches
+from model_check.wiretap.checks import Citation, WireFindings
 from model_check.wiretap.format import ServerLabel
+from model_check.wiretap.late_start import LateStart
+from model_check.wiretap.membership import Membership
 
 MOST_OPEN_CALLS = 256
 """The limit for one server. Older calls are taken as never answered."""
 FOR_THE_WINNER = ", after the latter has won it"
 """Ends the summary if a candidate gives up its own vote for the leader, which elects nobody."""
+_CLEARED = "it may clear its vote when it accepts a leader's request of that term (VOTE-ONCE)"
+_FORGOTTEN = (
+    "it may have lost its vote in the restart, and refused for another reason (RESTART-VOTE)"
+)
 
 
 @dataclass(slots=True)
@@ -29,6 +36,10 @@ class ShownTerms:
     before_start: tuple[int, int] = (NO_TERM, 0)
     started: int = 0
     has_async_disk: bool = False
+    followed: TappedReply | None = None
+    """Its last success in reply to a leader, in any life."""
+    unstored: list[int] = field(default_factory=list)
+    """The terms in which it has asked for votes, perhaps before it has stored its own."""
     before_calls: dict[int, tuple[int, int]] = field(default_factory=dict)
     """By the line of each open call, what was shown before it."""
 
@@ -40,42 +51,95 @@ class ShownTerms:
             self.durable = term, line
 
 
-class ElectionChecks:
-    """Checks terms, votes and the right to lead."""
+class CastVote(NamedTuple):
+    """A vote, and the line that shows it."""
 
-    def __init__(self, servers: int, breaches: FirstBreaches) -> None:
-        self._servers, self._breaches = servers, breaches
+    candidate: ServerLabel
+    line: int
+    asked: int
+    """The line of the request; 0 if it is not known."""
+
+
+class ElectionChecks:
+    """Checks terms, votes and the right to lead.
+
+    If the wire ``is_one_way``, a candidate with an asynchronous disk may ask for votes at once, as
+    in etcd raft: it counts its own vote only when that is stored.
+    """
+
+    def __init__(
+        self,
+        members: Membership,
+        past: LateStart | None,
+        findings: WireFindings,
+        *,
+        is_one_way: bool,
+    ) -> None:
+        self._members, self._past, self._findings = members, past, findings
+        self._is_one_way = is_one_way
         self.terms: dict[ServerLabel, ShownTerms] = defaultdict(ShownTerms)
         self.campaigns: dict[tuple[ServerLabel, int], TappedRequest] = {}
         """By server and term, the first RequestVote."""
-        self._votes: dict[tuple[ServerLabel, int], tuple[TappedRequest, int]] = {}
+        self._votes: dict[tuple[ServerLabel, int], dict[ServerLabel, CastVote]] = defaultdict(dict)
+        """By voter, term and candidate."""
         self._grants: dict[tuple[ServerLabel, int], dict[ServerLabel, int]] = defaultdict(dict)
+        self._refusals: dict[tuple[ServerLabel, int], dict[ServerLabel, int]] = defaultdict(dict)
+        """Both by candidate, term and voter: the line."""
         self._latest_grant: dict[ServerLabel, int] = {}
+        self._leaders: set[tuple[ServerLabel, int]] = set()
 
     def up(self, start: TappedStart) -> None:
         """A server starts."""
-        durable = self.terms[start.server].durable
+        old = self.terms[start.server]
+        durable = old.durable
+        for key in {(start.server, term) for term in old.unstored} - self._leaders:
+            self.campaigns.pop(key, None)
+            self._votes[key].pop(start.server, None)
         self.terms[start.server] = ShownTerms(
-            durable, durable, durable, start.line, start.has_async_disk
+            durable, durable, durable, start.line, start.has_async_disk, old.followed
         )
 
     def send(self, request: TappedRequest) -> None:
-        """A request leaves."""
+        """A request of a candidate or a leader leaves."""
         server, term, line = request.sender, request.term, request.line
         own = self.terms[server]
         if term < own.before_start[0]:
             self._fell_back(server, own.before_start, (line, f"it sends in term {term}"))
         if term > own.durable[0]:
-            own.show(term, line, is_promise=True)
+            may_wait = self._is_one_way and own.has_async_disk and request.kind == "vote"
+            own.unstored += [term] * may_wait
+            own.show(term, line, is_promise=not may_wait)
         if request.kind != "vote":
-            if 2 * (len(self._grants[server, term]) + 1) <= self._servers:
-                self._not_elected(request)
+            if (server, term) not in self._leaders:
+                self._leaders.add((server, term))
+                self._leads(request)
             return
         first = self.campaigns.setdefault((server, term), request)
         if first.life != request.life:
             again = line, f"it begins term {term} again"
             self._fell_back(server, (term, first.line), again)
-        self._vote(server, request, line)
+        self._vote(server, term, CastVote(server, line, line))
+
+    def pre_vote(self, request: TappedRequest) -> None:
+        """A pre-vote request leaves. It has the sender's term or the next."""
+        server, term = request.sender, request.term
+        if term < (before := self.terms[server].before_start)[0]:
+            self._fell_back(
+                server, before, (request.line, f"it asks for pre-votes for term {term}")
+            )
+
+    def respond(self, response: TappedRequest, *, acknowledges: bool) -> None:
+        """A one-way response leaves, in the term of its sender."""
+        server, term, line = response.sender, response.term, response.line
+        own, is_grant = self.terms[server], response.kind == "grant"
+        if 0 < term < own.before_start[0]:
+            self._fell_back(server, own.before_start, (line, f"it responds in term {term}"))
+        own.show(term, line, is_promise=is_grant or acknowledges)
+        if is_grant:
+            asked = self.campaigns.get((response.receiver, term))
+            self._vote(server, term, CastVote(response.receiver, line, asked.line if asked else 0))
+        elif response.kind == "refusal":
+            self._refusals[response.receiver, term][server] = line
 
     def deliver(self, call: TappedCall) -> bool:
         """A call begins. Returns whether its request is certainly of a past term."""
@@ -100,37 +164,70 @@ class ElectionChecks:
         if reply.term > own.durable[0]:
             own.show(reply.term, reply.line, is_promise=False)
         if is_grant:
-            self._vote(server, request, reply.line)
+            self._vote(server, term, CastVote(request.sender, reply.line, request.line))
+        elif reply.success:
+            own.followed = reply
+        elif request.kind == "vote" and reply.term <= term:
+            self._refusals[request.sender, term][server] = reply.line
 
-    def returned(self, reply: TappedReply, line: int) -> None:
-        """The reply to a RequestVote arrives."""
-        request = reply.call.request
-        if reply.success:
-            self._grants[request.sender, request.term].setdefault(request.receiver, line)
-            self._latest_grant[request.sender] = line
+    def granted(self, candidate: ServerLabel, term: int, voter: ServerLabel, line: int) -> None:
+        """A vote reaches its candidate."""
+        self._grants[candidate, term].setdefault(voter, line)
+        self._latest_grant[candidate] = line
 
-    def _vote(self, server: ServerLabel, request: TappedRequest, line: int) -> None:
-        first, earlier = self._votes.setdefault((server, request.term), (request, line))
-        if first.sender == request.sender:
+    def _has_won(self, server: ServerLabel, term: int) -> bool:
+        votes = {server, *self._grants[server, term]}
+        return self._members.elects(votes, self.campaigns.get((server, term)), term)
+
+    def _vote(self, server: ServerLabel, term: int, vote: CastVote) -> None:
+        votes, started = self._votes[server, term], self.terms[server].started
+        if (same := votes.get(vote.candidate)) is not None:
+            if same.line < started:  # it knows this vote since its restart
+                votes[vote.candidate] = vote
             return
-        started = self.terms[server].started
-        has_won = 2 * (len(self._grants[request.sender, request.term]) + 1) > self._servers
-        self._breaches.add(
-            "RESTART-VOTE" if started > earlier else "VOTE-ONCE",
-            line,
-            f"server {server} votes for {first.sender} and for {request.sender} in term "
-            f"{request.term}{FOR_THE_WINNER * (has_won and first.sender == server)}",
-            (earlier, f"it votes for {'itself' if first.sender == server else first.sender}"),
-            (line, f"it votes for {'itself' if request.sender == server else request.sender}"),
-            (started, "it restarts") if started > earlier else None,
-            (first.line, "the first request"),
-            (request.line, "the second request"),
+        if votes:
+            self._voted_twice(server, term, max(votes.values(), key=lambda it: it.line), vote)
+        votes[vote.candidate] = vote
+
+    def _voted_twice(
+        self, server: ServerLabel, term: int, first: CastVote, second: CastVote
+    ) -> None:
+        own = self.terms[server]
+        restart = (own.started, "it restarts") if own.started > first.line else None
+        refused = self._refusals[second.candidate, term].get(server, 0)
+        is_kept = restart is not None and refused > own.started
+        reply = own.followed
+        has_followed = reply and reply.call.request.term == term and reply.line > first.line
+        signs: list[Citation | None] = [
+            restart,
+            (refused, f"it refuses {second.candidate}, as if it knew its vote")
+            if is_kept
+            else None,
+            (reply.line, "it accepts the leader's request") if reply and has_followed else None,
+        ]
+        if sum(map(bool, signs)) <= 1:
+            signs += [(each.asked, f"the request of {each.candidate}") for each in (first, second)]
+        is_for_winner = first.candidate == server and self._has_won(second.candidate, term)
+        self._findings.add(
+            "RESTART-VOTE" if restart and not is_kept else "VOTE-ONCE",
+            second.line,
+            f"server {server} votes for {first.candidate} and for {second.candidate} in term "
+            f"{term}{FOR_THE_WINNER * is_for_winner}",
+            *[
+                (
+                    each.line,
+                    f"it votes for {'itself' if each.candidate == server else each.candidate}",
+                )
+                for each in (first, second)
+            ],
+            *signs,
+            alternative=_FORGOTTEN if is_kept else _CLEARED * bool(restart and has_followed),
         )
 
     def _fell_back(
         self, server: ServerLabel, shown: tuple[int, int], *now: tuple[int, str]
     ) -> None:
-        self._breaches.add(
+        self._findings.add(
             "RESTART-TERM",
             now[0][0],
             f"server {server} was in term {shown[0]} before its restart, and now {now[0][1]}",
@@ -147,7 +244,7 @@ class ElectionChecks:
         if before[1] < self.terms[server].started:
             self._fell_back(server, before, accepts, asked)
             return
-        self._breaches.add(
+        self._findings.add(
             "VOTE-GRANT-TERM" if request.kind == "vote" else "FOLLOWER-CURRENT-TERM",
             reply.line,
             f"server {server} has shown term {before[0]}, and then {accepts[1]}",
@@ -156,6 +253,36 @@ class ElectionChecks:
             (reply.call.line, "the request arrives after that"),
             accepts,
         )
+
+    def _leads(self, request: TappedRequest) -> None:
+        server, term, past = request.sender, request.term, self._past
+        has_won = self._has_won(server, term)
+        if past and not has_won and self._may_have_won_earlier(past, request):
+            return
+        if past and (self._grants[server, term] or past.was_below(server, term) or not has_won):
+            past.elected(term)
+        if has_won:
+            return
+        if self._members.doubt:
+            reason = f"the votes for term {term} may be too few, but {self._members.doubt}"
+            self._findings.withhold("quorums", reason)
+        else:
+            self._not_elected(request)
+
+    def _may_have_won_earlier(self, past: LateStart, request: TappedRequest) -> bool:
+        server, term = request.sender, request.term
+        campaign, refusals = self.campaigns.get((server, term)), self._refusals[server, term]
+        if past.was_below(server, term):
+            return False
+        if campaign is None:
+            past.unelected[term] = None
+            return True
+        voters = self._members.of_candidate(campaign, term).everyone
+        unseen = {each for each in voters if not (each in refusals or past.was_below(each, term))}
+        if not self._members.elects({server, *unseen, *self._grants[server, term]}, campaign, term):
+            return False
+        past.withhold(request.line, f"the votes for term {term}")
+        return True
 
     def _not_elected(self, request: TappedRequest) -> None:
         server, term = request.sender, request.term
@@ -166,15 +293,22 @@ class ElectionChecks:
         if campaign is None:
             summary = f"server {server} acts as the leader of term {term}, but never stood in it"
             start = other or (self.terms[server].started, "it starts")
-            self._breaches.add("APPEND-LEADER", request.line, summary, leads, start)
+            self._findings.add("APPEND-LEADER", request.line, summary, leads, start)
             return
-        self._breaches.add(
+        voters = self._members.of_candidate(campaign, term)
+        votes = voters.everyone & {server, *grants}
+        arrivals = [
+            (line, f"the vote of {voter} arrives{', which is no voter' * (voter not in votes)}")
+            for voter, line in grants.items()
+        ]
+        self._findings.add(
             "ELECT-QUORUM",
             request.line,
-            f"server {server} leads term {term} with {len(grants) + 1} of {self._servers} votes, "
-            "its own included",
+            f"server {server} leads term {term} with {len(votes)} of {len(voters.everyone)} votes"
+            + ", its own included" * (server in votes)
+            + ", in a joint configuration" * bool(voters.outgoing),
             leads,
             (campaign.line, "it stands for election"),
-            *[(line, f"the vote of {voter} arrives") for voter, line in grants.items()][:2],
+            *arrivals[:2],
             None if latest in grants.values() else other,
         )

@@ -22,7 +22,7 @@ _SEE = "see spec/formats/wire_format.md"
 _FORMAT: RecordFormat[WireRecord] = RecordFormat(
     msgspec.json.Decoder(WireRecord).decode,
     lambda value: "e" in value,
-    re.compile(r'"e\\*"\s*:\s*\\*"(?:up|down|send|deliver|handled|return|apply|item)\b'),
+    re.compile(r'"e\\*"\s*:\s*\\*"(?:up|down|send|deliver|handled|return|apply|item|gap)\b'),
 )
 
 

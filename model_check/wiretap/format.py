@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, TypeAlias
+from typing import Annotated, Any, Literal, TypeAlias
 
-from msgspec import Struct
+from msgspec import Meta, Struct
+
+from model_check.oracle.wire.parts import MOST
 
 ServerLabel: TypeAlias = int | str
 
@@ -23,6 +25,26 @@ class UpRecord(_WireRecord, tag="up", kw_only=True):
     """A new number for each start of any server."""
     async_disk: bool = False
     """Whether it may show a term before it has stored it, in a reply that promises nothing."""
+    voter: bool | None = None
+    """False if it has no vote at its first start: it is a learner, or no member yet."""
+    running: bool = False
+    """Whether it was already running when the recording began."""
+
+
+class ClusterRecord(_WireRecord, tag="cluster", kw_only=True):
+    """The cluster at the start of the recording."""
+
+    voters: Annotated[list[ServerLabel], Meta(min_length=1)] | None = None
+    changes: Literal["on_append", "on_apply"] | None = None
+    """When a configuration takes effect."""
+    bootstrap: Annotated[int, Meta(ge=0)] | None = None
+    """Nothing precedes the wire but the voters' committed entries up to this index."""
+
+
+class GapRecord(_WireRecord, tag="gap", kw_only=True):
+    """From here on, messages may be missing."""
+
+    reason: str = ""
 
 
 class DownRecord(_WireRecord, tag="down", kw_only=True):
@@ -32,7 +54,7 @@ class DownRecord(_WireRecord, tag="down", kw_only=True):
 
 
 class SendRecord(_WireRecord, tag="send", kw_only=True):
-    """A request leaves. It may have been built long before."""
+    """A request or a one-way message leaves. It may have been built long before."""
 
     id: int
     """A new number for each request."""
@@ -87,6 +109,8 @@ class ItemRecord(_WireRecord, tag="item", kw_only=True):
 WireRecord: TypeAlias = (
     UpRecord
     | DownRecord
+    | ClusterRecord
+    | GapRecord
     | SendRecord
     | DeliverRecord
     | HandledRecord
@@ -104,3 +128,14 @@ class MalformedWire(ValueError):
     def __init__(self, line: int, cause: str, remedy: str) -> None:
         super().__init__(line, cause, remedy)
         self.line, self.cause, self.remedy = line, cause, remedy
+
+
+def require_in_range(line: int, number: int) -> None:
+    """Check a term or an index against the limit on input.
+
+    Raises:
+        MalformedWire: if it is above the limit.
+    """
+    if number > MOST:
+        cause = "a term or an index is above 2⁵³ - 1, which is the limit"
+        raise MalformedWire(line, cause, "if the field is no term or index, say so in --fields")

@@ -6,37 +6,26 @@ from collections import deque
 from collections.abc import Iterator
 from typing import Any
 
-from model_check.wiretap.calls import (
-    DELIVER,
-    TappedApply,
-    TappedReply,
-    TappedRequest,
-    TappedReturn,
-    TappedStart,
-)
-from model_check.wiretap.checks import REASONS, Citation, FirstBreaches, WireBreach
-from model_check.wiretap.commits import CommitChecks
+from model_check.wiretap.all_checks import AllChecks
+from model_check.wiretap.calls import TappedRequest
+from model_check.wiretap.checks import REASONS, Citation, WireBreach
 from model_check.wiretap.corrections import FieldCorrections
-from model_check.wiretap.elections import ElectionChecks
 from model_check.wiretap.format import NumberedRecords
-from model_check.wiretap.hints import StallSigns
-from model_check.wiretap.logs import EntryTree
-from model_check.wiretap.names import READ_INDEX
-from model_check.wiretap.origins import WireOrigins
-from model_check.wiretap.promises import PromiseChecks
 from model_check.wiretap.recording import WireRecording
-from model_check.wiretap.report import (
-    QuotedRecord,
-    ValueReading,
-    WireFinding,
-    WireHint,
-    WireVerdict,
-)
-from raft_ref.files.text import listed
+from model_check.wiretap.report import QuotedRecord, ValueReading, WireFinding, WireVerdict
+from raft_ref.files.text import listed, shortened
 
 _OF_VOTES = frozenset({"VOTE-ONCE", "RESTART-VOTE"})
 SELF_CONTAINED = _OF_VOTES | {"ElectionSafety", "StateMachineSafety"}
 """The rules whose breach no other message, and no origin of an index, could excuse."""
+_DESPITE_GAPS = SELF_CONTAINED | {
+    "LogMatching",
+    "LeaderCompleteness",
+    "LEADER-APPEND-ONLY",
+    "APPEND-TRUTHFUL",
+    "RESTART-TERM",
+}
+"""The rules whose breach no missing message could excuse."""
 
 
 def judge_wire(
@@ -54,111 +43,49 @@ def judge_wire(
 
 def judge_recording(wire: WireRecording) -> WireVerdict:
     """Judge a run that has been read."""
-    corrections = wire.corrections
-    origins = wire.survey.origins(corrections.origins)
-    checks = _AllChecks(wire, origins)
-    reasons = list(_reasons(wire))
-    breaches = sorted(checks.breaches.values(), key=lambda each: each.line)
-    proved = SELF_CONTAINED - _OF_VOTES if wire.shapes.may_have_pre_votes else SELF_CONTAINED
-    findings = [_finding(wire, each) for each in breaches if not reasons or each.rule in proved]
+    checks = AllChecks(wire)
+    doubts, withheld = list(_reasons(wire)), list(checks.findings.withheld.values())
+    breaches = sorted(checks.findings.breaches.values(), key=lambda each: each.line)
+    if doubts:
+        proved = SELF_CONTAINED - _OF_VOTES if wire.shapes.may_have_pre_votes else SELF_CONTAINED
+        breaches, withheld = [each for each in breaches if each.rule in proved], []
+    if wire.gap:
+        line, why = wire.gap
+        withheld.insert(0, f"from line {line} on, messages may be missing: {shortened(why, 200)}")
+        withheld[0] = withheld[0].removesuffix(": ")
+        breaches = [it for it in breaches if it.rule in _DESPITE_GAPS or it.citations[-1][0] < line]
+    notes = [*wire.notes, *checks.findings.notes, *_unused(wire, wire.corrections)]
+    if checks.past and not doubts:
+        notes.insert(0, checks.past.note(has_origins=_has_origins(wire)))
     return WireVerdict(
-        verdict="violates" if findings else "inconclusive" if reasons else "conforms",
-        findings=findings,
-        reasons=reasons,
-        hints=() if findings or reasons else list(checks.hints()),
-        notes=[*wire.notes, *_unused(wire, corrections)],
+        verdict="violates" if breaches else "inconclusive" if doubts or withheld else "conforms",
+        findings=[_finding(wire, each) for each in breaches],
+        reasons=[*doubts, *withheld],
+        withheld=withheld,
+        hints=() if breaches or doubts else list(checks.hints()),
+        notes=notes,
         lines=wire.lines,
         reading=[
             ValueReading(method=method, kind=kind, fields=names)
             for (method, kind), names in wire.shapes.reading.items()
         ],
-        origins=origins.by_name(),
+        origins=wire.origins.by_name(),
         reached={
             "servers": len(wire.servers),
             "terms": len(checks.signs.terms),
             "leaders": len(checks.tree.leaders),
-            "committed entries": checks.commits.highest - origins.empty,
+            "committed entries": checks.commits.highest - wire.start_index,
             "applied commands": wire.counts["applied"],
             "restarts": wire.counts["restarts"],
             "snapshots": wire.counts["snapshot"],
             "pre-votes": wire.counts["pre-vote"],
+            "membership changes": checks.members.changes,
         },
     )
 
 
-class _AllChecks:
-    """Takes the events of a wire through all checks."""
-
-    def __init__(self, wire: WireRecording, origins: WireOrigins) -> None:
-        self.breaches = breaches = FirstBreaches()
-        self.tree = tree = EntryTree(wire, origins, breaches)
-        reads = any(READ_INDEX.search(method) for method, _ in wire.shapes.reading)
-        commits = CommitChecks(len(wire.servers), origins, tree, breaches, has_read_indexes=reads)
-        self.commits = commits
-        self.signs = StallSigns(tree, commits)
-        elections = ElectionChecks(len(wire.servers), breaches)
-        self._promises = promises = PromiseChecks(origins, tree, commits, breaches)
-        for event in wire.events:
-            if type(event) is int:
-                if event & 1 == DELIVER:
-                    call = wire.call(event >> 1)
-                    is_stale = elections.deliver(call)
-                    commits.deliver(call)
-                    if call.request.kind != "vote":
-                        promises.deliver(call, is_stale=is_stale)
-                else:
-                    self._handled(wire.reply(event >> 1), elections)
-            elif type(event) is TappedRequest:
-                self._sent(event, elections)
-            elif type(event) is TappedReturn:
-                reply = wire.reply(event.call)
-                commits.returned(reply, event.line)
-                if reply.call.request.kind == "vote":
-                    elections.returned(reply, event.line)
-            elif type(event) is TappedApply:
-                commits.apply(event, elections.terms[event.server])
-            elif type(event) is TappedStart:
-                elections.up(event)
-                promises.servers[event.server].started = event.line
-        commits.finish()
-        promises.finish()
-
-    def hints(self) -> Iterator[WireHint]:
-        yield from self.signs.hints()
-        if reply := self._promises.unchecked_heartbeat:
-            request = reply.call.request
-            yield WireHint(
-                kind="unchecked-heartbeat",
-                text=f"server {request.receiver} accepts a heartbeat after entry {request.index}, "
-                "which has never reached it. That is safe only if nobody relies on it (§5.3)",
-                lines=[request.line, reply.line],
-            )
-        if lines := self._promises.refused_again:
-            yield WireHint(
-                kind="refuses-acknowledged",
-                text="a follower rejects a request after an entry that it has acknowledged in this "
-                "term. It may have lost it, unless it rejects late requests on purpose (§5.3)",
-                lines=lines,
-            )
-
-    def _sent(self, request: TappedRequest, elections: ElectionChecks) -> None:
-        elections.send(request)
-        if request.kind == "vote":
-            self._promises.vote(request.sender, request, request.line)
-            self.signs.campaign(request)
-        else:
-            self.commits.send(request)
-
-    def _handled(self, reply: TappedReply, elections: ElectionChecks) -> None:
-        request = reply.call.request
-        if reply.is_binding:
-            acknowledges = request.kind == "append" and self._promises.handled(reply)
-            elections.handled(reply, acknowledges=acknowledges)
-            if request.kind != "vote":
-                self.signs.handled(reply)
-            elif reply.success:
-                self._promises.vote(request.receiver, request, reply.line)
-        self.commits.handled(reply)
+def _has_origins(wire: WireRecording) -> bool:
+    return wire.messages.is_one_way or wire.survey.begins_empty or bool(wire.corrections.origins)
 
 
 def _reasons(wire: WireRecording) -> Iterator[str]:
@@ -173,10 +100,10 @@ def _reasons(wire: WireRecording) -> Iterator[str]:
     if first is None:
         if not (wire.doubts or others):
             yield "it has no RequestVote and no AppendEntries"
-    elif not wire.survey.is_new_cluster and not wire.doubts:
+    elif wire.survey.has_unusual_start and not (_has_origins(wire) or wire.doubts):
         yield (
-            f"its first request, in line {first.line}, is no RequestVote of an empty log: record a "
-            "new cluster from its start"
+            f"its first request, in line {first.line}, is no RequestVote of an empty log, and it "
+            "does not count as the paper does: give [origins] in --fields"
         )
     elif wire.counts["applied"] and not (wire.counts["append"] or wire.doubts):
         yield "commands are applied, but no request is known as an AppendEntries"
@@ -201,6 +128,7 @@ def _finding(wire: WireRecording, breach: WireBreach) -> WireFinding:
         line=breach.line,
         summary=breach.summary,
         explanation=REASONS[breach.rule],
+        alternative=breach.alternative,
         messages=[quoted(wire, each) for each in breach.citations],
     )
 
@@ -233,7 +161,7 @@ def quoted(wire: WireRecording, citation: Citation) -> QuotedRecord:
 
 
 def _first_and_last(wire: WireRecording, request: TappedRequest) -> list[Any]:
-    items, count = wire.items(request), request.end - request.index
+    items, count = wire.entries.recorded(request), request.end - request.index
     if count <= 3:
         return list(items)
     return [next(items), f"... {count - 2:,} more", *deque(items, maxlen=1)]

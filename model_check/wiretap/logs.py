@@ -11,9 +11,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeAlias
 
-from model_check.wiretap.calls import NO_TERM, EntryPlace, TappedItem, TappedRequest
-from model_check.wiretap.checks import FirstBreaches
-from model_check.wiretap.origins import WireOrigins
+from model_check.wiretap.calls import NO_TERM, EntryPlace, MemberChange, TappedItem, TappedRequest
+from model_check.wiretap.checks import WireFindings
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.shapes import NotUnderstood
 from model_check.wiretap.storage import BLOCK_BITS, PackedTable
@@ -53,11 +52,17 @@ class RunStart(NamedTuple):
 
 
 class EntryTree:
-    """All logs of leaders. Contradictions between them go to ``breaches``."""
+    """All logs of leaders. Contradictions between them go to ``findings``."""
 
-    def __init__(self, wire: WireRecording, origins: WireOrigins, breaches: FirstBreaches) -> None:
-        self._wire, self._origins, self._breaches = wire, origins, breaches
+    def __init__(self, wire: WireRecording, findings: WireFindings) -> None:
+        self._wire, self._origins, self._findings = wire, wire.origins, findings
         self.leaders: dict[int, ShownLog] = {}
+        self.changes: dict[EntryPlace, tuple[MemberChange, int]] = {}
+        """The entries that change the members, each with its first line."""
+        self.carried: dict[int, int] = {}
+        """By the term of entries, the highest index that a request has carried."""
+        self._strangers: set[tuple[int, int]] = set()
+        """The terms and lives of crashed leaders whose last requests contradict the tree."""
         self._starts: dict[int, RunStart] = {}
         self._lowest: dict[int, tuple[int, int]] = {}
         """By term: the lowest index at which any leader has shown it, and the line."""
@@ -66,16 +71,25 @@ class EntryTree:
         self._checked: dict[tuple[int, int], tuple[int, int]] = {}
         """Leaders repeat their logs. By term and offset from item to index: the items seen."""
         self._index_offset: int | None = None
-        for request in wire.of_leaders:
+        for request in wire.of_leaders():
             try:
                 self._add(request)
             except NotUnderstood as problem:
                 wire.doubt(request.method, request.line, problem)
+        for request in wire.of_leaders(are_dead=True):
+            self._add_posthumous(request)
 
     def is_of_leader(self, request: TappedRequest) -> bool:
         """Whether a request is part of the tree."""
         log = self.leaders.get(request.term)
-        return log is not None and log.first.sender == request.sender and not request.is_posthumous
+        if log is None or log.first.sender != request.sender:
+            return False
+        return not (request.is_posthumous and (request.term, request.life) in self._strangers)
+
+    def last_shown(self, leader_term: int) -> EntryPlace | None:
+        """The last entry that a leader has shown."""
+        log = self.leaders.get(leader_term)
+        return (log.runs[log.last_term].high, log.last_term) if log and log.runs else None
 
     def term_at(self, leader_term: int, index: int) -> tuple[int, int] | None:
         """The term of a leader's entry, with a line that shows it; None if it is not known."""
@@ -90,8 +104,9 @@ class EntryTree:
         return None
 
     def shared(self, position: EntryPlace, leader_term: int) -> EntryPlace | None:
-        """The last entry that the log up to ``position`` is known to share with a leader's."""
-        index, term = position
+        """The last entry that the log up to ``position`` is known to share with a leader's.
+        Its term is `NO_TERM` if they are known to share none."""
+        (index, term), leaders = position, NO_TERM
         for high, leaders, _ in self._ends(leader_term):
             while term > leaders:
                 if term not in self._starts:
@@ -99,7 +114,8 @@ class EntryTree:
                 index, term = self._starts[term].first - 1, self._starts[term].parent
             if term == leaders:
                 return min(index, high), term
-        return None
+        is_whole = leaders in self._starts and self._starts[leaders].parent == NO_TERM
+        return (NO_TERM, NO_TERM) if term == NO_TERM or is_whole else None
 
     def _ends(self, leader_term: int) -> Iterator[tuple[int, int, int]]:
         """The last known index of each term in a leader's log, with the term and a line, from the
@@ -121,13 +137,26 @@ class EntryTree:
             if term not in self._lowest:
                 return
 
+    def _add_posthumous(self, request: TappedRequest) -> None:
+        """A leader runs on for a while after its line ``down``. It is not blamed for anything, but
+        its followers' promises are about its log."""
+        if (key := (request.term, request.life)) in self._strangers:
+            return
+        self._findings = WireFindings()
+        try:
+            self._add(request)
+        except NotUnderstood:
+            self._strangers.add(key)
+        if self._findings.breaches:
+            self._strangers.add(key)
+
     def _add(self, request: TappedRequest) -> None:
         log = self.leaders.get(request.term)
         if log is None:
             log = self.leaders[request.term] = ShownLog(request)
         first, origins = log.first, self._origins
         if first.sender != request.sender:
-            self._breaches.add(
+            self._findings.add(
                 "ElectionSafety",
                 request.line,
                 f"servers {first.sender} and {request.sender} both lead term {request.term}",
@@ -144,6 +173,8 @@ class EntryTree:
             return
         if index > origins.empty:
             self._show(log, request, index, before)
+        if request.runs and self._wire.has_fillers:
+            self._require_new_entry(request)
         for run in request.runs:
             before = self._add_run(log, request, index + 1 - run[0], run, before)
             index += run[1] - run[0] + 1
@@ -155,12 +186,12 @@ class EntryTree:
         (number, high), key = run, (request.term, offset)
         seen_low, seen_high = self._checked.get(key, (0, -1))
         while number <= high:
-            entry = self._wire.entry(number, request.line)
+            entry = self._wire.entries.entry(number, request.line)
             if number + offset > self._origins.empty:
                 self._add_entry(log, request, number + offset, entry, before)
             if seen_low <= number < seen_high:
                 number = min(seen_high, high)
-                entry = self._wire.entry(number, request.line)
+                entry = self._wire.entries.entry(number, request.line)
             number, before = number + 1, entry.term
         if len(self._checked) > _MOST_REMEMBERED:
             self._checked.clear()
@@ -176,14 +207,14 @@ class EntryTree:
             self._require_offset(entry.own_index - index)
         if not self._show(log, request, index, term):
             return
+        if index > self.carried.get(term, NO_TERM):
+            self.carried[term] = index
+        if entry.change:
+            self.changes.setdefault((index, term), (entry.change, line))
         if index == self._origins.empty + 1:
             before = NO_TERM
         if term > before:
-            start = self._starts.setdefault(term, RunStart(index, before, line))
-            if start[:2] != (index, before):
-                self._differ(start.line, line, f"the entries of term {term} begin in two ways")
-            elif self._lowest[term][0] < index:
-                self._differ(self._lowest[term][1], line, f"term {term} begins at two indexes")
+            self._begin_run(term, RunStart(index, before, line))
         if entry.command is not None:
             commands = self._commands[index >> BLOCK_BITS].setdefault(index, {})
             command, earlier = commands.setdefault(term, (entry.command, line))
@@ -194,6 +225,23 @@ class EntryTree:
                         "any failure; its entries may not be those after the previous index"
                     )
                 self._differ(earlier, line, f"entry {index} of term {term} has two commands")
+
+    def _begin_run(self, term: int, new: RunStart) -> None:
+        start = self._starts.setdefault(term, new)
+        if start[:2] != new[:2]:
+            self._differ(start.line, new.line, f"the entries of term {term} begin in two ways")
+        elif self._lowest[term][0] < new.first:
+            self._differ(self._lowest[term][1], new.line, f"term {term} begins at two indexes")
+
+    def _require_new_entry(self, request: TappedRequest) -> None:
+        """A leader that is off by one sends its placeholder, and later each previous entry."""
+        first, previous = next(self._wire.entries.of(request)), self._commands.at(request.index)
+        known = (previous or {}).get(request.index_term)
+        if known and (first.term, first.command) == (request.index_term, known[0]):
+            raise NotUnderstood(
+                "its first entry is the same as the previous one, and other requests begin with a "
+                "placeholder: the leader may send entries from one index too early"
+            )
 
     def _require_offset(self, offset: int) -> None:
         if self._index_offset is None:
@@ -209,7 +257,7 @@ class EntryTree:
 
     def _differ(self, one: int, other: int, summary: str) -> None:
         citations = (one, "one version"), (other, "another version")
-        self._breaches.add("LogMatching", max(one, other), summary, *citations)
+        self._findings.add("LogMatching", max(one, other), summary, *citations)
 
     def _show(self, log: ShownLog, request: TappedRequest, index: int, term: int) -> bool:
         """Note that a leader has this entry, and return whether that is possible."""
@@ -242,7 +290,7 @@ class EntryTree:
         for other, run in log.runs.items():
             if (other < term and run.high >= index) or (other > term and run.low <= index):
                 at, line = (run.high, run.high_line) if other < term else (run.low, run.low_line)
-                self._breaches.add(
+                self._findings.add(
                     "LEADER-APPEND-ONLY" if run.low <= index <= run.high else "APPEND-TRUTHFUL",
                     request.line,
                     f"{shows}, and term {other} at index {at}",
@@ -254,7 +302,7 @@ class EntryTree:
         if self._origins.first_term <= term <= request.term:
             return False
         summary = f"{shows}, which no entry of its log can have"
-        self._breaches.add(
+        self._findings.add(
             "APPEND-TRUTHFUL", request.line, summary, here, (log.first.line, "it leads")
         )
         return True

@@ -40,6 +40,12 @@ READ_INDEX = re.compile(r"read[\W_]*index", re.IGNORECASE)
 OF_RAFT = re.compile(r"term|epoch|commit|entries|(log|prev|last)(index|idx)")
 """Is found in the name of some field of any message that may be one of Raft."""
 OF_MEMBERSHIP = re.compile(r"(new|old)?(members(hip)?|config(uration)?|voters|peers|servers)")
+OF_CHANGE = re.compile(r"changes?|(entry)?type")
+"""A field of an entry that may mark it as a change of the members."""
+TRANSFER = re.compile(r"timeoutnow|transfer")
+"""Is found in the name of a method that may let its receiver campaign without pre-votes."""
+REFUSING_FLAG = re.compile(r"reject|den(y|ied)|refus|err|fail")
+"""Is found in the name of a flag that may be false in a grant."""
 HARMLESS_FLAG = re.compile(r".*(transfer|force|disrupt).*")
 """A flag of a vote request that does not make it a pre-vote."""
 MAY_MARK_PRE_VOTE = re.compile(r".*(type|kind|phase|stage|mode|pre(vote|elect).*)")
@@ -128,7 +134,7 @@ _PROGRESS = {
 
 ROLES: Mapping[str, Mapping[str, FieldRole]] = {
     "vote": _VOTE,
-    "pre-vote": {},
+    "pre-vote": _VOTE,
     "other": {},
     "append": {
         "term": _LEADER_TERM,
@@ -194,7 +200,7 @@ ROLES: Mapping[str, Mapping[str, FieldRole]] = {
     "heartbeat reply": _REPLY,
     "entry": {
         "term": FieldRole(int, (_TERM, f"(?!.*(snap|includ|pre|commit)).*{_TERM}.*")),
-        "index": FieldRole(int, (r"(log|entry)?(index|idx)",), False),
+        "index": FieldRole(int, (r"(log|entry)?(index|idx)", r"cur(rent)?(index|idx)"), False),
         "command": FieldRole(object, _COMMAND, False, may_be_unread=True),
     },
     "apply": {
@@ -213,10 +219,10 @@ _OF_REPLY = ("term", "success", "match_index", "next_index", "commit")
 READ_ORDER: Mapping[str, tuple[str, ...]] = {
     **{kind: _OF_REPLY for kind in ROLES if kind.endswith("reply")},
     **dict.fromkeys(
-        ("append", "heartbeat", "pre-vote", "other"),
+        ("append", "heartbeat", "other"),
         ("term", "prev_log_index", "prev_log_term", *_OF_LEADER),
     ),
-    "vote": ("term", "last_log_index", "last_log_term", *_OF_LEADER),
+    **dict.fromkeys(("vote", "pre-vote"), ("term", "last_log_index", "last_log_term", *_OF_LEADER)),
     "snapshot": ("term", "last_included_index", "last_included_term", *_OF_LEADER),
     "entry": tuple(ROLES["entry"]),
     "apply": tuple(ROLES["apply"]),
@@ -224,7 +230,10 @@ READ_ORDER: Mapping[str, tuple[str, ...]] = {
 """The order in which roles are read. All requests are alike in it, and so are all replies."""
 
 
-_WORDS = ("term", "prev", "index", "commit", "entries", "success", "granted", "included")
+_WORDS = (
+    *("term", "prev", "index", "commit", "entries", "success", "granted", "included"),
+    *("candidate", "leader", "current"),
+)
 
 
 def respelt(name: str) -> str:

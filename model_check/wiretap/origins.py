@@ -1,4 +1,4 @@
-"""Finds where terms and indexes begin, from the first messages of a new cluster.
+"""Finds where terms and indexes begin, from the first messages of a cluster.
 
 Each field has its own origin: the value that it has for an empty log. If a field's origin is not
 that of ``prevLogIndex``, the field may count entries, or it may only have another initial value.
@@ -7,11 +7,14 @@ The wire cannot tell which, so every check takes the reading that is best for th
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from model_check.wiretap.calls import TappedApply, TappedRequest
+from model_check.wiretap.calls import NO_TERM, TappedApply, TappedItem, TappedRequest
+
+_LAST_FIRST_TERM = 2
+"""The first election of a cluster usually has a term up to this."""
 
 
 class IndexShift(NamedTuple):
@@ -57,54 +60,126 @@ class OriginSurvey:
     def __init__(self) -> None:
         self.first: TappedRequest | None = None
         self.first_term = 1 << 62
-        self._prev: int | None = None
-        self._commit: int | None = None
-        self._first_command: Any = None
+        """The lowest term of a request."""
+        self.first_append: TappedRequest | None = None
         self.first_applied: TappedApply | None = None
         """The first command that is applied."""
+        self.has_past = False
+        """Whether the cluster is known to be older than the wire."""
+        self.has_entries = False
+        """Whether the logs are known not to be empty at the start."""
+        self.has_placeholders = False
+        self.has_plain_entries = False
+        """Whether the entries of some request begin without a placeholder."""
+        self._prev: int | None = None
+        self._placeholders, self._placeholder_term = 0, 1
+        self._first_command: Any = None
+        self._first_real = 1 << 62
+        """The lowest previous index that has a real term, if it is near the origin."""
+        self._commit: int | None = None
+        self._last_commit = self._last_index = NO_TERM
+
+    @property
+    def begins_empty(self) -> bool:
+        """Whether the wire begins with a candidate whose log is empty."""
+        first = self.first
+        if first is None or first.kind != "vote" or self.has_entries:
+            return first is None
+        # Some implementations count a placeholder, or begin with one entry of the term before.
+        is_new = not self.has_past and first.term <= _LAST_FIRST_TERM
+        return -1 <= first.index <= (1 if is_new or first.index_term <= 0 else 0)
 
     @property
     def is_new_cluster(self) -> bool:
-        """Whether the wire begins with a candidate whose log is empty."""
-        return self.first is None or (self.first.kind == "vote" and -1 <= self.first.index <= 1)
+        """Whether nothing has happened before the wire."""
+        return self.begins_empty and not self.has_past
+
+    @property
+    def has_unusual_start(self) -> bool:
+        """Whether some message shows that terms or indexes do not begin as in the paper."""
+        return min(self.first_term, self._placeholder_term) < 1 or (self._commit or 0) < 0
 
     def request(self, request: TappedRequest) -> None:
-        """Note any request."""
-        if self.first is None:
-            self.first = request
+        """Note a request of a candidate or a leader."""
+        if (first := self.first) is None:
+            first = self.first = request
         if request.term < self.first_term:
             self.first_term = request.term
-        commit = request.commit if request.kind == "append" else None
-        if commit is not None and (self._commit is None or commit < self._commit):
-            self._commit = commit
+        if first.term > _LAST_FIRST_TERM:
+            is_old = request.index > 1 and first.index_term < request.index_term < self.first_term
+            self.has_past |= is_old or request.term < first.term
+        if request.kind != "append" or (commit := request.commit) is None:
+            return
+        if self._commit is None or commit < self._commit:
+            self._commit, self.first_append = commit, self.first_append or request
+        if commit > self._last_commit:
+            self._last_commit = commit
+        if request.end > self._last_index:
+            self._last_index = request.end
+        if request.index <= 1 and request.index_term >= self.first_term and request.index > 0:
+            self._first_real = min(self._first_real, request.index)
 
-    def entries(self, request: TappedRequest, placeholders: int, command: Any) -> None:
-        """Note an AppendEntries whose first real entry, after ``placeholders``, has ``command``."""
+    def entries(self, request: TappedRequest, entries: Iterable[TappedItem]) -> None:
+        """Note the first entries of an AppendEntries."""
         assert self.first is not None
-        before = request.index + placeholders
-        has_no_term = request.index_term < self.first_term
-        is_at_start = has_no_term or request.index_term == self.first.index_term
-        if is_at_start and before <= 1 and (self._prev is None or before < self._prev):
-            self._prev, self._first_command = before, command
+        for placeholders, entry in enumerate(entries):
+            if entry.term < self.first_term:
+                self.has_placeholders = True
+                self._placeholder_term = min(self._placeholder_term, entry.term)
+                continue
+            self.has_plain_entries |= not placeholders
+            before = request.index + placeholders
+            has_no_term = request.index_term < self.first_term
+            is_at_start = has_no_term or request.index_term == self.first.index_term
+            if is_at_start and before <= 1 and (self._prev is None or before < self._prev):
+                self._prev, self._placeholders = before, placeholders
+                self._first_command = entry.command
+            return
 
     def origins(self, given: Mapping[Any, int]) -> WireOrigins:
         """The origins, unless they are ``given``."""
-        last = self.first.index if self.first and self.is_new_cluster else 0
-        empty = given.get("prev", last if self._prev is None else self._prev)
+        if not self.begins_empty:
+            return self._assumed(given)
+        last, prev = self.first.index if self.first else 0, self._prev
+        if prev is not None and self._first_real <= prev:  # so the placeholders have no index
+            prev -= self._placeholders
+        empty = given.get("prev", last if prev is None else prev)
+        if self.first and self.has_past:
+            return self._assumed({"prev": empty, "last": last, **given})
         commit = empty if self._commit is None else max(-1, min(self._commit, 1))
         first, apply = self.first_applied, max(empty, 0)
         if first and first.command == self._first_command and 0 <= first.index <= 2:
             apply = first.index - 1
+        possible = {"last": (last, empty), "commit": (commit, empty), "apply": (apply,)}
+        return _origins(self.first_term, empty, possible, given)
 
-        def shift(name: str, *possible: int) -> IndexShift:
-            possible = (given[name],) if name in given else possible
-            return IndexShift(empty - max(possible), empty - min(possible))
+    def _assumed(self, given: Mapping[Any, int]) -> WireOrigins:
+        """Without an empty log, the origins cannot be seen. Messages are taken to number entries
+        alike, unless the commit index ends just behind the log."""
+        empty = given.get("prev", 0)
+        counts = self._last_commit == self._last_index + 1 or empty < 0
+        possible = {
+            "last": (empty,),
+            "commit": (empty, empty + counts),
+            "apply": (empty,) if self.has_entries else (empty, empty + 1),
+        }
+        return _origins(min(self.first_term, 1), empty, possible, given)
 
-        return WireOrigins(
-            self.first_term,
-            empty,
-            last=shift("last", last, empty),
-            commit=shift("commit", commit, empty),
-            snapshot=shift("snapshot", empty, given.get("apply", apply)),
-            apply=shift("apply", apply),
-        )
+
+def _origins(
+    first_term: int, empty: int, possible: Mapping[str, tuple[int, ...]], given: Mapping[Any, int]
+) -> WireOrigins:
+    apply = (given["apply"],) if "apply" in given else possible["apply"]
+
+    def shift(name: str, values: tuple[int, ...]) -> IndexShift:
+        values = (given[name],) if name in given else values
+        return IndexShift(empty - max(values), empty - min(values))
+
+    return WireOrigins(
+        first_term,
+        empty,
+        last=shift("last", possible["last"]),
+        commit=shift("commit", possible["commit"]),
+        snapshot=shift("snapshot", (empty, min(apply))),
+        apply=shift("apply", apply),
+    )

@@ -1,25 +1,29 @@
-"""A server holds what it acknowledges, and keeps it (§5.3, §5.4.1).
+"""What each server acknowledges, and what it later says of its log (§5.3, §5.4.1).
 
-Terms order what time does not: what a server accepted in one term precedes its votes and
-candidacies in later ones. So each server is followed in the order of its terms, with the last entry
-that it must have. An acknowledgement raises that. A newer leader lowers it to what the two are
-known to share, since the rest may be dropped.
+`losses` compares the two.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from model_check.wiretap.calls import NO_TERM, EntryPlace, TappedCall, TappedReply, TappedRequest
-from model_check.wiretap.checks import Citation, FirstBreaches
+from model_check.wiretap.calls import (
+    NO_TERM,
+    EntryPlace,
+    TappedCall,
+    TappedReply,
+    TappedRequest,
+    TappedStart,
+)
+from model_check.wiretap.checks import Citation, WireFindings
 from model_check.wiretap.commits import CommitChecks
+from model_check.wiretap.elections import MOST_OPEN_CALLS
 from model_check.wiretap.format import ServerLabel
+from model_check.wiretap.late_start import LateStart
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.origins import WireOrigins
-
-_MOST_CITATIONS = 5
 
 
 class PromisedEntry(NamedTuple):
@@ -27,30 +31,39 @@ class PromisedEntry(NamedTuple):
 
     position: EntryPlace
     citations: tuple[Citation, ...]
+    set_aside: int = 0
+    """The line of a request from an unknown log, which may have replaced the entry."""
 
 
-class CastVote(NamedTuple):
-    """A vote, with the voter's last start, snapshot and accepted AppendEntries before it."""
+class LogClaim(NamedTuple):
+    """A vote, a pre-vote request or a one-way rejection, with what its server did before."""
 
     request: TappedRequest
     line: int
     started: int
     snapshot: TappedCall | None
     accepted: TappedReply | None
+    furthest: TappedReply | None
+    before_start: dict[int, list[PromisedEntry]]
+    newest_term: int
 
 
 @dataclass(slots=True)
 class TermPledges:
     """The acts of one server in one term."""
 
-    met_leader: int | None = None
-    """The line of the first delivery of a leader's request."""
-    met_stranger: bool = False
-    """Whether such a request came from a log that the tree does not have."""
+    met_leader: int = 0
+    """The line of the first delivery of a leader's request that may replace entries."""
+    met_stranger: int = 0
+    """The same, of a request from a log that the tree does not have."""
     acknowledged: dict[bool, tuple[int, int, int, int]] = field(default_factory=dict)
     """By whether the request had entries: the highest index, its term, and the two lines."""
-    votes: dict[tuple[ServerLabel, int, int], CastVote] = field(default_factory=dict)
+    votes: dict[tuple[ServerLabel, int, int], LogClaim] = field(default_factory=dict)
     """By candidate and the end of its log, the first."""
+    pre_votes: dict[tuple[int, int, int], LogClaim] = field(default_factory=dict)
+    """By life and the end of its log, its first request."""
+    rejections: dict[int, LogClaim] = field(default_factory=dict)
+    """By life, the one-way rejection of the lowest index."""
 
 
 @dataclass(slots=True)
@@ -64,33 +77,65 @@ class ServerPledges:
     """Any entry up to this index may have reached it."""
     unfounded: int = 0
     """The line of its last delivery, if the previous entry of that request had not reached it."""
+    asked: deque[TappedRequest] = field(default_factory=lambda: deque(maxlen=MOST_OPEN_CALLS))
+    """The last one-way requests that have reached it."""
     started: int = 0
     snapshot: TappedCall | None = None
-    """The last one that has reached it."""
+    """The last snapshot that has reached it."""
     accepted: TappedReply | None = None
     """Its last success."""
+    furthest: TappedReply | None = None
+    """Since its start, the success that goes furthest."""
+    before_start: dict[int, list[PromisedEntry]] = field(default_factory=dict)
+    """By term, the last promises of its earlier lives."""
+    newest_term: int = NO_TERM
+    """Of the leaders that it has met."""
+    promised_term: int = NO_TERM
+
+    def claim(self, request: TappedRequest, line: int) -> LogClaim:
+        """What it says of its log in ``line``."""
+        past = self.snapshot, self.accepted, self.furthest, self.before_start, self.newest_term
+        return LogClaim(request, line, self.started, *past)
 
 
 class PromiseChecks:
-    """Checks acknowledgements, and the votes that follow them."""
+    """Checks acknowledgements, and collects the claims that follow them."""
 
     def __init__(
-        self, origins: WireOrigins, tree: EntryTree, commits: CommitChecks, breaches: FirstBreaches
+        self,
+        origins: WireOrigins,
+        tree: EntryTree,
+        commits: CommitChecks,
+        past: LateStart | None,
+        findings: WireFindings,
+        *,
+        is_one_way: bool,
     ) -> None:
-        self._origins, self._tree, self._commits, self._breaches = origins, tree, commits, breaches
+        self._origins, self._tree, self._commits, self._findings = origins, tree, commits, findings
+        self._past, self._is_one_way = past, is_one_way
         self.servers: dict[ServerLabel, ServerPledges] = defaultdict(ServerPledges)
         self._checks_heartbeats = False
         self.unchecked_heartbeat: TappedReply | None = None
         self.refused_again: tuple[int, ...] = ()
         """The lines of an acknowledgement, and of a later refusal of the same entry."""
-        self._loss: tuple[str, int, str, list[Citation | None]] | None = None
+
+    def up(self, start: TappedStart) -> None:
+        """A server starts."""
+        server, own = start.server, self.servers[start.server]
+        own.started, own.furthest = start.line, None
+        own.asked.clear()
+        terms = {own.promised_term, self._commits.known[server].led} - {NO_TERM}
+        own.before_start = {it: self.promised(server, it, is_final=False) for it in terms}
 
     def vote(self, server: ServerLabel, request: TappedRequest, line: int) -> None:
         """A server votes for the sender of ``request``, which may be itself."""
-        key = request.sender, request.index, request.index_term
-        own = self.servers[server]
-        vote = CastVote(request, line, own.started, own.snapshot, own.accepted)
-        own.terms[request.term].votes.setdefault(key, vote)
+        own, key = self.servers[server], (request.sender, request.index, request.index_term)
+        own.terms[request.term].votes.setdefault(key, own.claim(request, line))
+
+    def pre_vote(self, request: TappedRequest) -> None:
+        """A pre-vote request leaves."""
+        own, key = self.servers[request.sender], (request.life, request.index, request.index_term)
+        own.terms[request.term].pre_votes.setdefault(key, own.claim(request, request.line))
 
     def deliver(self, call: TappedCall, *, is_stale: bool) -> None:
         """A leader's request arrives."""
@@ -98,27 +143,29 @@ class PromiseChecks:
         own, is_known = self.servers[request.receiver], self._tree.is_of_leader(request)
         if not is_stale:
             pledges = own.terms[request.term]
-            pledges.met_leader = pledges.met_leader or call.line
-            pledges.met_stranger |= not is_known
+            if not (pledges.met_leader and is_known) and self._may_replace(request):
+                pledges.met_leader = pledges.met_leader or call.line
+                pledges.met_stranger = pledges.met_stranger or call.line * (not is_known)
+                own.newest_term = max(own.newest_term, request.term)
         own.unfounded = 0 if self._has_reached(own, request) else call.line
         if request.kind == "snapshot":
             own.snapshot = call
+        elif self._is_one_way and request.kind == "append":
+            own.asked.append(request)
         if request.snapshot_index is not None or not is_known:
             own.covered = max(own.covered, self._commits.reach(request))
         elif request.runs:
             if request.end > own.offered.get(request.end_term, NO_TERM):
                 own.offered[request.end_term] = request.end
             if request.index_term != request.end_term:
-                for term, run in self._tree.leaders[request.term].runs.items():
-                    if request.index < run.high and term < request.end_term:
-                        own.offered[term] = max(own.offered.get(term, NO_TERM), run.high)
+                self._offer_earlier_terms(own, request)
 
     def handled(self, reply: TappedReply) -> bool:
         """A living server answers an AppendEntries. Returns whether it acknowledges an entry."""
         request, origins = reply.call.request, self._origins
-        end, term = request.end, request.end_term
+        own, end, term = self.servers[request.receiver], request.end, request.end_term
         if reply.success:
-            self.servers[request.receiver].accepted = reply
+            own.accepted = reply
         if reply.term > request.term or end <= origins.empty or origins.names_no_entry(request):
             return False
         if not reply.success:
@@ -132,57 +179,74 @@ class PromiseChecks:
         if not reply.is_plain or end < request.end:
             return False
         if self._tree.is_of_leader(request) and self._holds_previous(reply):
-            best = self.servers[request.receiver].terms[request.term].acknowledged
-            has_entries = bool(request.runs)
-            if has_entries not in best or end > best[has_entries][0]:
-                best[has_entries] = end, term, request.line, reply.line
+            promise = end, term, request.line, reply.line
+            self._promise(own, request.term, promise, has_entries=bool(request.runs))
+            if own.furthest is None or end > own.furthest.call.request.end:
+                own.furthest = reply
         return True
 
-    def finish(self) -> None:
-        """Compare each vote with what its server had promised in earlier terms."""
-        for server, own in self.servers.items():
-            promise: PromisedEntry | None = None
-            for term, pledges in sorted(own.terms.items()):
-                kept = promise
-                if promise and pledges.met_leader:
-                    shared = self._tree.shared(promise.position, term)
-                    is_known = shared and not pledges.met_stranger
-                    kept = promise._replace(position=shared) if shared and is_known else None
-                for vote in pledges.votes.values():
-                    is_after = pledges.met_leader is not None and pledges.met_leader < vote.line
-                    if due := kept if is_after else promise:
-                        self._compare(server, due, vote)
-                new = [] if pledges.met_stranger else self._promised(server, term, pledges)
-                promise = max(
-                    filter(None, [*new, kept]), key=lambda each: each.position[0], default=None
-                )
-        if self._loss:
-            self._breaches.add(*self._loss[:3], *self._loss[3])
+    def acknowledges(self, ack: TappedRequest) -> None:
+        """A one-way acknowledgement leaves, of an entry in the log of its term's leader."""
+        log, found = self._tree.leaders.get(ack.term), self._tree.term_at(ack.term, ack.index)
+        if log and found and log.first.sender == ack.receiver:
+            promise = ack.index, found[0], 0, ack.line
+            self._promise(self.servers[ack.sender], ack.term, promise, has_entries=True)
 
-    def _promised(
-        self, server: ServerLabel, term: int, pledges: TermPledges
-    ) -> list[PromisedEntry]:
+    def rejects(self, rejection: TappedRequest) -> None:
+        """A one-way rejection leaves: its server lacks the previous entry of a request."""
+        own, named = self.servers[rejection.sender], (rejection.term, rejection.index)
+        lowest = own.terms[rejection.term].rejections
+        if rejection.life in lowest and lowest[rejection.life].request.index <= rejection.index:
+            return
+        asked = next((it for it in reversed(own.asked) if (it.term, it.index) == named), None)
+        if asked and asked.index > self._origins.empty and self._tree.is_of_leader(asked):
+            lowest[rejection.life] = own.claim(asked, rejection.line)
+
+    def promised(self, server: ServerLabel, term: int, *, is_final: bool) -> list[PromisedEntry]:
+        """The entries that a server has promised in a term. Only once the wire ``is_final`` is it
+        known whether heartbeats count."""
         # Some followers accept every heartbeat, and their leaders do not count on those.
-        counts_heartbeats = self._checks_heartbeats and not self.unchecked_heartbeat
-        found = [
-            PromisedEntry(
-                (index, last),
-                ((asked, f"a request up to entry {index}"), (line, "it acknowledges that")),
-            )
-            for has_entries, (index, last, asked, line) in pledges.acknowledged.items()
-            if has_entries or counts_heartbeats
-        ]
+        counts_heartbeats = is_final and self._checks_heartbeats and not self.unchecked_heartbeat
+        pledges, found = self.servers[server].terms[term], []
+        for has_entries, (index, last, asked, line) in pledges.acknowledged.items():
+            request = asked, f"a request up to entry {index}"
+            ack = line, f"it acknowledges entry {index}"
+            if has_entries or counts_heartbeats:
+                found.append(PromisedEntry((index, last), (request, ack), pledges.met_stranger))
         progress = self._commits.progress.get((server, term))
         if progress and progress.own_copy:
             position, line = progress.own_copy
-            found.append(PromisedEntry(position, ((line, "it commits, counting its own copy"),)))
+            commits = line, "it commits, counting its own copy"
+            found.append(PromisedEntry(position, (commits,), pledges.met_stranger))
         return found
+
+    def _promise(
+        self, own: ServerPledges, term: int, new: tuple[int, int, int, int], *, has_entries: bool
+    ) -> None:
+        best = own.terms[term].acknowledged
+        old = best.get(has_entries)
+        if old is None or new[0] > old[0] or (new[0] == old[0] and old[3] < own.started):
+            best[has_entries] = new
+        if term > own.promised_term:
+            own.promised_term = term
+
+    def _offer_earlier_terms(self, own: ServerPledges, request: TappedRequest) -> None:
+        for term, run in self._tree.leaders[request.term].runs.items():
+            if request.index < run.high and term < request.end_term:
+                own.offered[term] = max(own.offered.get(term, NO_TERM), run.high)
+
+    def _may_replace(self, request: TappedRequest) -> bool:
+        """A request that names no entry conflicts with nothing, unless it shows an empty log."""
+        if request.kind == "heartbeat":
+            return False
+        is_blind = request.snapshot_index is None and self._origins.names_no_entry(request)
+        return not (is_blind and self._tree.last_shown(request.term))
 
     def _has_reached(self, own: ServerPledges, request: TappedRequest) -> bool:
         return request.index <= own.offered.get(request.index_term, self._origins.empty)
 
     def _holds_previous(self, reply: TappedReply) -> bool:
-        request = reply.call.request
+        request, past = reply.call.request, self._past
         server, index, term = request.receiver, request.index, request.index_term
         own, author = self.servers[server], self._tree.leaders.get(term)
         # A request that arrived during the call may have been handled first.
@@ -194,10 +258,13 @@ class PromiseChecks:
             return True
         if index <= self._commits.known[server].confirmed:
             return True
+        may_be_older = past and not past.was_below(server, term)
+        if past and may_be_older and past.excuses(request.term, index, reply.line):
+            return True
         if not request.runs:
             self.unchecked_heartbeat = self.unchecked_heartbeat or reply
             return False
-        self._breaches.add(
+        self._findings.add(
             "FOLLOWER-PREV-MATCH",
             reply.line,
             f"server {server} accepts entries after entry {index} of term {term}, which has never "
@@ -215,33 +282,3 @@ class PromiseChecks:
         is_uncommitted = request.index > self._commits.known[request.receiver].told
         if best and is_uncommitted and request.index <= best[0] and best[3] < reply.call.line:
             self.refused_again = self.refused_again or (best[3], request.line, reply.line)
-
-    def _compare(self, server: ServerLabel, promise: PromisedEntry, vote: CastVote) -> None:
-        (index, term), request, line = promise.position, vote.request, vote.line
-        if (request.index_term, request.index + self._origins.last.most) >= (term, index):
-            return
-        since = promise.citations[-1][0]
-        ends = f"a log that ends with entry {request.index} of term {request.index_term}"
-        must = f"server {server} must hold entry {index} of term {term}, but in term {request.term}"
-        proof = [
-            *promise.citations,
-            (vote.started, "it restarts") if vote.started > since else None,
-        ]
-        if request.sender != server:
-            proof += (request.line, ends), (line, "it grants its vote")
-            self._breaches.add("VOTE-UP-TO-DATE", line, f"{must} it votes for {ends}", *proof)
-            return
-        # The wire does not show the step that lost the entry, so the rule is that of the likeliest.
-        rule = "RESTART-LOG" if vote.started > since else "FOLLOWER-SPLICE-CONFLICT"
-        if vote.snapshot and (vote.snapshot.line > since or vote.snapshot.request.index >= index):
-            rule = "SNAPSHOT-KEEPS"
-            proof.append((vote.snapshot.request.line, "a snapshot, which reaches it"))
-        if self._loss is None or line < self._loss[1]:
-            proof.append((line, f"it asks for votes with {ends}"))
-            late = vote.accepted.call.request if vote.accepted else None
-            is_cut_there = late and (late.end, late.end_term) == (request.index, request.index_term)
-            is_since = vote.accepted and vote.accepted.line > since
-            if late and is_cut_there and is_since and sum(map(bool, proof)) < _MOST_CITATIONS:
-                remark = f"a request up to entry {late.end}, the last that server {server} accepts"
-                proof.append((late.line, remark))
-            self._loss = rule, line, f"{must} it asks for votes with {ends}", proof

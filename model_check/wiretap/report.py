@@ -42,6 +42,8 @@ class WireFinding(ReportPart, frozen=True, kw_only=True):
     explanation: str
     """The rule and its reason, with the section of the paper."""
     messages: Sequence[QuotedRecord]
+    alternative: str = ""
+    """Another cause that the messages allow."""
 
 
 class WireHint(ReportPart, frozen=True, kw_only=True):
@@ -79,7 +81,9 @@ class WireVerdict(ReportPart, frozen=True, kw_only=True):
     findings: Sequence[WireFinding] = ()
     """By line. Later ones may follow from the first."""
     reasons: Sequence[str] = ()
-    """The parts that are malformed, or were not understood."""
+    """The parts that are malformed, were not understood, or could not be judged."""
+    withheld: Sequence[str] = ()
+    """Those of the reasons in which evidence is missing, so that no other reading would help."""
     hints: Sequence[WireHint] = ()
     notes: Sequence[str] = ()
     lines: Count = 0

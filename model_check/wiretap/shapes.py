@@ -19,6 +19,7 @@ from model_check.wiretap.names import (
     MAY_MARK_PRE_VOTE,
     METHODS,
     NO_PROGRESS,
+    OF_CHANGE,
     OF_MEMBERSHIP,
     OF_RAFT,
     READ_ORDER,
@@ -34,6 +35,8 @@ FieldPath: TypeAlias = tuple[str, ...]
 FieldGetter: TypeAlias = Callable[[Mapping[str, Any]], Any]
 
 _MOST_SHAPES = 4096
+_NUMBER = re.compile(r"0|-?[1-9][0-9]{0,19}")
+_OF_SERVER = r"(?!.*(last|log|pre)).*id|me|from|to|leader|candidate|.*version"
 
 
 class NotUnderstood(Exception):
@@ -57,7 +60,9 @@ class ValueShape:
     modes: list[str] = field(default_factory=list)
     """The other fields of a vote request that may tell a pre-vote from a vote."""
     must_be_empty: list[str] = field(default_factory=list)
-    """Fields that may be entries, a configuration, or the mark of a pre-vote."""
+    """Fields that may be entries, or the mark of a pre-vote."""
+    of_members: list[str] = field(default_factory=list)
+    """Fields that may be a configuration, or mark a change of one."""
     unread_lists: list[str] = field(default_factory=list)
     problem: str = ""
     keys: tuple[Any, ...] = ()
@@ -97,7 +102,7 @@ class ShapeTable:
     """The shapes of a wire."""
 
     def __init__(self, corrections: FieldCorrections) -> None:
-        self._corrections = corrections
+        self._corrections, self.ignored = corrections, corrections.ignore
         self._known: dict[tuple[object, ...], ValueShape] = {}
         self._earlier = _UNCORRECTED if corrections == FieldCorrections() else {}
         self.reading: dict[tuple[str, str], dict[str, str]] = {}
@@ -106,11 +111,35 @@ class ShapeTable:
         self.may_have_pre_votes = False
         """Whether some of the requests that were read as votes may be pre-votes."""
         self._modes: dict[str, dict[str, object]] = {}
+        self.is_quoted = False
+        """Whether the wire has the JSON of Protocol Buffers: quoted numbers, and omitted zeros."""
 
     def shape(self, method: str, kind: str, value: Mapping[str, Any]) -> ValueShape:
         """The shape of a value. The kind of a request is given as empty, and found here."""
         key = (method, kind, *value, *map(type, value.values()))
         return self._known.get(key) or self._add(key, method, kind, value)
+
+    def unquoted(
+        self, method: str, kind: str, value: dict[str, Any]
+    ) -> tuple[ValueShape, dict[str, Any]]:
+        """The shape of a value and the value, with numbers in place of quoted numbers if the wire
+        `is_quoted`. The first value that is understood only in this way makes it so."""
+        plain_value = without_quotes(value)
+        if not self.is_quoted:
+            trial = ShapeTable(self._corrections)
+            trial._expect_quotes()
+            if plain_value == value or trial.shape(method, kind, plain_value).problem:
+                return self.shape(method, kind, value), value
+            self._expect_quotes()
+        return self.shape(method, kind, plain_value), plain_value
+
+    def note(self, method: str, kind: str, names: Mapping[str, str]) -> None:
+        """Add fields to the `reading` of a kind of value."""
+        if len(self.reading) < _MOST_SHAPES:
+            self.reading.setdefault((method, kind), {}).update(names)
+
+    def _expect_quotes(self) -> None:
+        self.is_quoted, self._known, self._earlier = True, {}, {}
 
     def require_one_mode(self, method: str, shape: ValueShape, value: Mapping[str, Any]) -> None:
         """Compare a vote request with the first of its method.
@@ -138,14 +167,17 @@ class ShapeTable:
             found = self._shape(kind, value) if kind else self._request(method, value)
         self._known[key] = self._earlier[whole] = found
         if not found.problem and len(self.reading) < _MOST_SHAPES:
-            self.reading.setdefault((method, found.kind), {}).update(found.names)
+            self.note(method, found.kind, found.names)
             self.unread_lists |= dict.fromkeys(found.unread_lists)
         return found
 
     def _request(self, method: str, value: Mapping[str, Any]) -> ValueShape:
-        if given := self._corrections.methods.get(method):
+        given = self._corrections.methods.get(method)
+        name, kind = plain(method.rpartition(".")[2]), given or kind_by_name(method)
+        if kind == "pre-vote":  # its fields need not be understood, so they are read separately
+            return ValueShape(kind)
+        if given:
             return self._shape(given, value)
-        name, kind = plain(method.rpartition(".")[2]), kind_by_name(method)
         names = [plain(path[-1]) for path, _ in _leaves(value)]
         if kind is None and not any(map(OF_RAFT.search, names)):
             return ValueShape("other")
@@ -166,9 +198,10 @@ class ShapeTable:
         return found
 
     def _shape(self, kind: str, value: Mapping[str, Any]) -> ValueShape:
-        found, ignored = ValueShape(kind), self._corrections.ignore
+        found, ignored = ValueShape(kind), self.ignored
         free = {path: each for path, each in _leaves(value) if ignored.isdisjoint(path)}
-        given = self._corrections.fields.get(kind, {})
+        fields = self._corrections.fields
+        given = fields.get(kind) or fields.get(kind.removeprefix("pre-"), {})
         try:
             for role, text in given.items():
                 self._take_given(found, role, text, free)
@@ -177,6 +210,8 @@ class ShapeTable:
                     found.getters[role] = _getter(path, wanted)
                     found.names[role] = ".".join(path)
                     del free[path]
+            if self.is_quoted:
+                _assume_zeros(found, free)
             _require_roles(found, value, free)
         except NotUnderstood as problem:
             found.problem = str(problem)
@@ -212,6 +247,31 @@ def kind_by_name(method: str) -> MethodKind | None:
     return next((kind for kind, pattern in METHODS if re.search(pattern, name)), None)
 
 
+def without_quotes(value: Mapping[str, Any]) -> dict[str, Any]:
+    """A value with numbers for the quoted numbers among its fields, and among theirs.
+
+    >>> without_quotes({"term": "7", "prev": {"index": "0"}, "data": "007"})
+    {'term': 7, 'prev': {'index': 0}, 'data': '007'}
+    """
+
+    def number(each: Any) -> Any:
+        return int(each) if type(each) is str and _NUMBER.fullmatch(each) else each
+
+    return {
+        name: {key: number(it) for key, it in each.items()} if type(each) is dict else number(each)
+        for name, each in value.items()
+    }
+
+
+def _assume_zeros(shape: ValueShape, free: Mapping[FieldPath, Any]) -> None:
+    """A number that has no role may have the missing one, under an unknown name."""
+    others = (plain(path[-1]) for path, each in free.items() if type(each) in (int, float))
+    if "term" in shape.getters and all(re.fullmatch(_OF_SERVER, each) for each in others):
+        for role, wanted in ROLES[shape.kind].items():
+            if wanted.is_required and wanted.type is int:
+                shape.getters.setdefault(role, lambda _: 0)
+
+
 def _require_roles(
     shape: ValueShape, value: Mapping[str, Any], free: Mapping[FieldPath, Any]
 ) -> None:
@@ -220,10 +280,10 @@ def _require_roles(
     for role in missing:
         for path, each in free.items():
             is_named = any(re.fullmatch(p, plain(path[-1])) for p in roles[role].patterns)
-            if is_named and re.fullmatch(r"-?\d+(\.0)?", str(each)) and type(each) is not int:
+            if is_named and re.fullmatch(r"-?\d+\.0", str(each)):
                 raise NotUnderstood(
                     f"its field {'.'.join(path)} is {json.dumps(each)}: record its numbers "
-                    "without quotes and without a point"
+                    "without a point"
                 )
     if missing:
         raise NotUnderstood(
@@ -243,8 +303,9 @@ def _note_others(shape: ValueShape, others: Mapping[str, Any]) -> None:
         elif type(value) in (int, str) and shape.kind == "vote":
             shape.modes += [name] * bool(MAY_MARK_PRE_VOTE.fullmatch(plain(name)))
         elif OF_MEMBERSHIP.fullmatch(plain(name)):
-            if shape.kind == "entry":
-                shape.must_be_empty.append(name)
+            shape.of_members.append(name)
+        elif shape.kind == "entry":
+            shape.of_members += [name] * bool(OF_CHANGE.fullmatch(plain(name)))
         elif type(value) is list and is_request and not re.search("snap|data", plain(name)):
             is_harmless = "entries" in shape.names or shape.kind == "vote"
             (shape.unread_lists if is_harmless else shape.must_be_empty).append(name)
@@ -285,7 +346,11 @@ def _recognised(role: str, wanted: FieldRole, free: Mapping[FieldPath, Any]) -> 
     if not wanted.is_required and role not in ("entries", "success"):
         return None
     fitting = [path for path in free if not path[1:] and _fits(free[path], wanted)]
-    misspelt = [path for path in fitting if re.fullmatch(wanted.patterns[0], respelt(path[0]))]
+    misspelt = [
+        path
+        for path in fitting
+        if any(re.fullmatch(each, respelt(path[0])) for each in wanted.patterns[:2])
+    ]
     return misspelt[0] if len(misspelt) == 1 else None
 
 

@@ -68,7 +68,7 @@ def summary_rows(wire: WireVerdict) -> Iterator[tuple[str, str]]:
     if lacking := [name for name in kinds if not wire.reached[name]]:
         yield "not reached", f"{', '.join(lacking)}: the verdict says nothing about these"
     yield from (("unknown", each) for each in wire.reasons[not wire.findings :])
-    if wire.reasons:
+    if len(wire.reasons) > len(wire.withheld):
         yield "remedy", REMEDY
     for hint in wire.hints:
         yield "hint", f"{hint.text}. See line {listed(hint.lines)}"
@@ -122,6 +122,9 @@ def finding_lines(finding: WireFinding, places: Mapping[str, str]) -> Iterator[s
     yield ""
     yield as_line(f"{finding.rule}, line {finding.line}: {abridged(finding.summary)}")
     yield from textwrap.wrap(finding.explanation, 100, initial_indent="  ", subsequent_indent="  ")
+    if finding.alternative:
+        other = f"Another cause fits, too: {finding.alternative}."
+        yield from textwrap.wrap(other, 100, initial_indent="  ", subsequent_indent="  ")
     for each in finding.messages:
         yield from (f"  {line}" for line in quoted_lines(each))
         if place := places.get(str(each.line)):

@@ -124,7 +124,7 @@ def test_a_wire_opens_at_its_finding(opened: Opened, tmp_path: Path) -> None:
     assert "This action breaks" in page
     assert "<i>=" not in page
     proof = re.findall(r'id="proof-[^>]*value="(\d+)"[^>]*><b>(.*?)</b>', page)
-    assert len(proof) == 5
+    assert len(proof) == 4
     (restart,) = (at for at, remark in proof if remark == "It restarts.")
     there = opened(f"--wire={tmp_path}/wire", request=f"at={restart}&view=detail")
     assert re.search(r'id="now".*line 16, 1 starts', there)

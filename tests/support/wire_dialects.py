@@ -35,6 +35,14 @@ class Dialect:
     def term(self, term):
         return term + self.first_term - 1
 
+    def members(self, members):
+        if members is None:
+            return {}
+        voters, outgoing = (
+            list(map(self.server, sorted(it))) for it in (members.voters, members.outgoing)
+        )
+        return {"Members": {"voters": voters, "outgoing": outgoing} if outgoing else voters}
+
     def request(self, message, items):
         vote, append, snapshot = self.methods.split()
         term = self.term(message.term)
@@ -47,12 +55,12 @@ class Dialect:
             return "Raft.PreVote" if is_pre else vote, value
         if isinstance(message, InstallSnapshot):
             last = message.last_included_index + self.empty, self.term(message.last_included_term)
-            return snapshot, _named(self.snapshot, term, *last)
+            return snapshot, _named(self.snapshot, term, *last) | self.members(message.members)
         if not isinstance(message, AppendEntries):
             return type(message).__name__, {"Term": term}
         index, entries = message.prev_log_index + self.empty, []
         for each in message.entries:
-            members = {"Members": sorted(each.members.voters)} if each.members else {}
+            members = self.members(each.members)
             entries.append(_named(self.entry, self.term(each.term), each.payload) | members)
         if self.sends_placeholder and message.prev_log_index == 0 and len(entries) % 2:
             index, entries = index - 1, [_named(self.entry, self.term(0), None), *entries]

@@ -46,7 +46,7 @@ WEIGHTS = {
     ElectionTimeout: 0.35,
     Restart: 0.12,
     TransferRequest: 0.1,
-    ChangeRequest: 0.1,
+    ChangeRequest: 0.3,
     ClientRequest: 2,
     Compact: 4,
     HeartbeatTimeout: 2,
@@ -88,8 +88,9 @@ def end_of(request):
 class Run:
     """A cluster whose messages are paired into calls."""
 
-    def __init__(self, node, *, is_async=False):
-        self.node, self.is_async, self.now = node, is_async, 0
+    def __init__(self, node, bounds=None):
+        self.node, self.bounds, self.now = node, bounds, 0
+        self.is_async = bounds is not None and bounds.disk == "async"
         self.servers = range(1, node.count + 1)
         self.states = {server: node.initial(server) for server in self.servers}
         self.life = {server: server for server in self.servers}
@@ -117,12 +118,15 @@ class Run:
             (self.now, life, each) for each in outcome.outputs if isinstance(each, Apply)
         ]
         for message in self.chosen(server, outcome.messages, random):
-            if type(message) in REQUESTS_OF:
-                carrier = self._answered(message, direct)
-            else:
-                self.sent.append(carrier := Sent(message, life, self.now))
-            if carrier:
+            if carrier := self.carrier(message, life, direct):
                 self.flying.append((message, carrier))
+
+    def carrier(self, message, life, direct):
+        """The request that a message is, or the call that it ends."""
+        if type(message) in REQUESTS_OF:
+            return self._answered(message, direct)
+        self.sent.append(sent := Sent(message, life, self.now))
+        return sent
 
     def outcome(self, outcomes, random):
         return outcomes[0]
@@ -263,7 +267,13 @@ class Run:
             timed.append((latest[life], {"e": "apply", "life": life, "v": dialect.apply(applied)}))
         timed.sort(key=itemgetter(0))
         written = [{"e": "item", "n": number, "v": value} for number, value in items.values()]
-        return written + [record for _, record in timed]
+        return self._cluster(dialect) + written + [record for _, record in timed]
+
+    def _cluster(self, dialect):
+        if self.bounds is None or self.bounds.membership == "none":
+            return []
+        voters = list(map(dialect.server, self.servers[: self.bounds.voters]))
+        return [{"e": "cluster", "voters": voters, "changes": f"on_{self.bounds.effective}"}]
 
 
 _FURTHEST = {}

@@ -8,10 +8,12 @@ from tests.support.wires import judged
 
 
 class Script:
-    """Servers count from 0. An entry is its term, or its term and its command."""
+    """Servers count from 0. An entry is its term, or its term and its command or fields."""
 
-    def __init__(self, servers=3):
+    def __init__(self, servers=3, **cluster):
         self.records, self.life, self.targets, self.numbers = [], {}, {}, count(1)
+        if cluster:
+            self.add("cluster", **cluster)
         for server in range(servers):
             self.restart(server)
 
@@ -39,16 +41,23 @@ class Script:
         if returns:
             self.add("return", call=call)
 
-    def stand(self, source, target, term, last=(0, 0)):
+    def stand(self, source, target, term, last=(0, 0), method="RequestVote"):
         fields = {"Term": term, "LastLogIndex": last[0], "LastLogTerm": last[1]}
-        return self.send(source, target, "RequestVote", **fields)
+        return self.send(source, target, method, **fields)
+
+    def pre_vote(self, source, target, term, last=(0, 0), *, granted=True):
+        self.reply(self.deliver(self.stand(source, target, term, last, "PreVote")), Granted=granted)
+
+    def tell(self, source, target, method, term, index=0, log_term=0, **more):
+        """A one-way message, which arrives."""
+        fields = {"From": f"id{source}", "Term": term, "Index": index, "LogTerm": log_term}
+        self.deliver(self.send(source, target, method, **fields, **more))
 
     def vote(self, source, target, term, last=(0, 0), *, granted=True, returns=True):
         call = self.deliver(self.stand(source, target, term, last))
         self.reply(call, returns=returns, Term=term, VoteGranted=granted)
 
     def offer(self, source, target, term, prev=(0, 0), entries=(), commit=0, **more):
-        pairs = (each if isinstance(each, tuple) else (each, "x") for each in entries)
         return self.send(
             source,
             target,
@@ -56,7 +65,7 @@ class Script:
             Term=term,
             PrevLogIndex=prev[0],
             PrevLogTerm=prev[1],
-            Entries=[{"Term": term, "Command": command} for term, command in pairs],
+            Entries=list(map(_entry, entries)),
             LeaderCommit=commit,
             **more,
         )
@@ -74,6 +83,11 @@ class Script:
 
     def verdict(self, corrections=None):
         return judged(self.records, corrections)
+
+
+def _entry(entry):
+    term, rest = entry if isinstance(entry, tuple) else (entry, "x")
+    return {"Term": term} | (rest if isinstance(rest, dict) else {"Command": rest})
 
 
 def led():

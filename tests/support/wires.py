@@ -19,7 +19,9 @@ from model_check.raft.runs.stored import kept_actions
 from model_check.wiretap.format import WireRecord
 from model_check.wiretap.judge import judge_wire
 from spec.most_general.scope import Scope
-from tests.support.wire_dialects import DIALECTS
+from tests.support.wire_dialects import DIALECTS, PAPER
+from tests.support.wire_edits import begun_at, with_noise
+from tests.support.wire_one_way import ETCD, ONE_WAY_DIALECTS, OneWayRun
 from tests.support.wire_runs import GeneralRun, Run
 from tests.support.wire_steps import RememberedNode
 
@@ -63,44 +65,86 @@ def random_bounds(random):
     def coin():
         return random.random() < 0.4
 
+    servers, members = random.choice([2, 3, 3, 3, 4, 5]), {}
+    if coin():
+        members = {
+            "membership": random.choice(["single", "joint", "both"]),
+            "effective": random.choice(["append", "apply"]),
+            "voters": random.randint(1, servers),
+            "learners": coin(),
+        }
     return Bounds(
-        servers=random.choice([2, 3, 3, 3, 4, 5]),
+        servers=servers,
         max_term=30,
         max_log=40,
         max_entries=random.choice([1, 3]),
         conflict_hints=coin(),
         window=3 if coin() else None,
-        noop=coin(),
+        noop=coin() or bool(members),
         pre_vote=coin(),
         transfer=coin(),
         snapshots=coin(),
         restarts=True,
-        disk="async" if random.random() < 0.2 else "sync",
+        disk="async" if random.random() < 0.3 and not members else "sync",
         max_writes=3,
+        **members,
     )
 
 
 def runs_of(subject, seed):
-    """A function that starts a run of ``core``, ``general``, ``general-free`` or a control. The
-    seed chooses the features. Its runs share the steps that have been computed."""
+    """A function that starts a kind of run of ``core``, ``general``, ``general-free`` or a control.
+    The seed chooses the features. Its runs share the steps that have been computed."""
     random = Random(f"{subject} {seed}")  # noqa: S311 - no secret
     if subject.startswith("general"):
         node = general_node(random.random() < 0.3)
-        return lambda: GeneralRun(node, asks_freely=subject == "general-free")
+        return lambda _: GeneralRun(node, asks_freely=subject == "general-free")
     if subject == "core":
         bounds, mutant = random_bounds(random), None
     else:
-        bounds = replace(widened(MUTANTS[subject].bounds), restarts=True, voters=None)
+        bounds = replace(widened(MUTANTS[subject].bounds), restarts=True)
         mutant = subject
     node = RememberedNode(node_of(bounds, mutant))
-    return lambda: Run(node, is_async=bounds.disk == "async")
+    return lambda kind: kind(node, bounds)
+
+
+def records_of(subject, seed, steps=150, start=None):
+    """A random run of a correct subject, in a random dialect, with threads. Some wires have noise,
+    begin late, or end early."""
+    random = Random(f"run of {subject} {seed}")  # noqa: S311 - no secret
+    is_one_way = random.random() < 0.3 and subject == "core"
+    dialect = random.choice(ONE_WAY_DIALECTS if is_one_way else DIALECTS)
+    run = (start or runs_of(subject, seed))(OneWayRun if is_one_way else Run).walk(steps, random)
+    if run.bounds and run.bounds.voters == 1 and not is_one_way:
+        dialect = PAPER  # no RequestVote shows where its indexes begin
+    records = run.wire(dialect, random, random.choice([0, 2, 10, 40]))
+    if random.random() < 0.2:
+        records = with_noise(records, random)
+    if random.random() < 0.2:
+        records = records[: random.randint(len(records) // 2, len(records))]
+    if random.random() < 0.3 and (is_one_way or dialect is PAPER):
+        records = late_wire(run, records, random)
+    return records
+
+
+def late_wire(run, records, random):
+    """From any line on, but before the members change: its recorder would have to know them."""
+    changes = [n for n, each in enumerate(records) if run.bounds and "embers" in str(each)]
+    start = random.randrange(min(changes, default=len(records)) + 1)
+    sends_late = random.random() < 0.5
+    # A wire that begins with a young candidate looks new, unless it says otherwise.
+    first = next(
+        (it for it in begun_at(records, start, sends_late=sends_late) if _is_request(it)), None
+    )
+    says_running = first is None or "Vote" in first["method"] or random.random() < 0.5
+    return begun_at(records, start, says_running=says_running, sends_late=sends_late)
+
+
+def _is_request(record):
+    return re.search("(?<!Pre)Vote$|App(end(Entries)?)?$|Snap", record.get("method", ""))
 
 
 def verdict_on(subject, seed, steps=150, start=None):
-    """The verdict on a random run of a correct subject, in a random dialect, with threads."""
-    random = Random(f"run of {subject} {seed}")  # noqa: S311 - no secret
-    run = (start or runs_of(subject, seed))().walk(steps, random)
-    return judged(run.wire(random.choice(DIALECTS), random, random.choice([0, 2, 10, 40])))
+    return judged(records_of(subject, seed, steps, start))
 
 
 def accusations(subject, verdict):
@@ -116,22 +160,22 @@ def accusations(subject, verdict):
     return [each for each in verdict.findings if not is_assumed(each)]
 
 
-def finding_of(bug, attempts=10, steps=60):
-    """The first finding in the stored run of a bug, continued at random; None if there is none.
-
-    Bugs that need changes of the members are not tried.
-    """
-    bounds = MUTANTS[bug].bounds
-    if bounds.membership != "none":
-        return None
+def wire_of(bug, *, is_one_way=False, attempts=10, steps=60):
+    """The first wire with a finding, of the stored run of a bug continued at random; None if there
+    is none."""
+    bounds = widened(MUTANTS[bug].bounds)
+    kind, dialect = (OneWayRun, ETCD) if is_one_way else (Run, PAPER)
     for seed in range(attempts):
         random = Random(seed)  # noqa: S311 - no secret
-        run = Run(node_of(widened(bounds), bug), is_async=bounds.disk == "async")
-        if findings := judged(
-            run.follow(kept_actions(bug), random).walk(steps, random).wire()
-        ).findings:
-            return findings[0]
+        run = kind(node_of(bounds, bug), bounds).follow(kept_actions(bug), random)
+        if judged(records := run.walk(steps, random).wire(dialect)).findings:
+            return records
     return None
+
+
+def verdicts_with_noise(records, seeds):
+    noisy = (with_noise(records, Random(seed)) for seed in range(seeds))  # noqa: S311 - no secret
+    return {judged(each).verdict for each in noisy}
 
 
 def subject_of(batch):

@@ -132,13 +132,36 @@ def test_it_does_not_guess(wire, names, reason):
     assert reason in text
 
 
-@pytest.mark.parametrize("number", ["1", 1.0])
-def test_a_number_of_another_type_is_named(wire, number):
+def test_a_number_of_another_type_is_named(wire):
     script = led()
-    script.records[6]["v"]["Term"] = number
+    script.records[6]["v"]["Term"] = 1.0
     code, _, text = wire(script.records)
     assert code == 4
-    assert f"its field Term is {json.dumps(number)}: record its numbers without" in text
+    assert "its field Term is 1.0: record its numbers without" in text
+
+
+def test_numbers_in_quotes_are_read(wire):
+    quoted = re.sub(r'("\w*(?:Term|Index)"):(\d+)', r'\1:"\2"', EXAMPLE)
+    assert '"Term":"1"' in quoted
+    assert [each["rule"] for each in wire(quoted.encode())[1]["findings"]] == ["RESTART-VOTE"]
+
+
+def test_the_limits_on_servers_and_numbers_hold(wire, monkeypatch):
+    script = led()
+    script.tell(1, 0, "MsgAppResp", 1, str(2**53))
+    assert "is above 2⁵³ - 1" in wire(script.records)[2]
+    monkeypatch.setattr("model_check.wiretap.roster.MAX_SERVERS", 2)
+    code, _, text = wire(led().records)
+    assert (code, "more than 2 servers" in text) == (2, True)
+
+
+def test_missing_evidence_is_not_blamed_on_the_fields(wire):
+    script = led()
+    script.add("gap", reason="a frame was cut")
+    code, report, text = wire(script.records)
+    assert (code, report["withheld"]) == (4, report["reasons"])
+    assert "a frame was cut" in text
+    assert "--fields" not in text
 
 
 def test_methods_without_any_known_name_are_listed(wire):
@@ -178,12 +201,10 @@ def test_a_misspelt_name_is_read(wire):
     assert "entries = Entires" in text
 
 
-def test_a_wire_that_begins_late_or_contradicts_itself_at_once_is_inconclusive():
-    late = Script()
-    late.append(0, 1, 7, (5, 7))
-    odd = led()
-    odd.offer(0, 1, 1, (0, 0), [(1, "y")])
-    assert late.verdict().verdict == odd.verdict().verdict == "inconclusive"
+def test_a_wire_that_contradicts_itself_at_once_is_inconclusive():
+    script = led()
+    script.offer(0, 1, 1, (0, 0), [(1, "y")])
+    assert script.verdict().verdict == "inconclusive"
 
 
 def test_the_documented_corrections_are_followed(wire):

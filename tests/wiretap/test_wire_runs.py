@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import re
 from itertools import islice
 from random import Random
 
@@ -17,12 +16,15 @@ from model_check.raft.runs.stored import kept_actions
 from model_check.wiretap import storage
 from tests.support.wire_dialects import DIALECTS
 from tests.support.wire_runs import Run
+from tests.support.wire_scripts import led
 from tests.support.wires import (
     CONTROLS,
     accusations,
     judged,
     node_of,
     verdict_on,
+    verdicts_with_noise,
+    wire_of,
 )
 
 FIGURE_8 = next(
@@ -33,8 +35,10 @@ FIGURE_8 = next(
 
 
 def test_the_core_is_never_accused():
-    verdicts = [verdict_on("core", seed) for seed in range(16)]
+    verdicts = [verdict_on("core", seed) for seed in range(24)]
     assert {each.verdict for each in verdicts} == {"conforms"}
+    assert any("begins late" in note for each in verdicts for note in each.notes)
+    assert any(it.kind == "ack" for each in verdicts for it in each.reading)
     for name in verdicts[0].reached:
         assert any(each.reached[name] for each in verdicts), name
 
@@ -53,6 +57,14 @@ def test_figure_8_is_found_in_every_dialect(dialect):
     assert judged(run.wire(dialect)).findings[0].rule == "COMMIT-CURRENT-TERM"
 
 
+@pytest.mark.parametrize("is_one_way", [False, True])
+@pytest.mark.parametrize("bug", [FIGURE_8, "learner-vote-counted", "joint-commit-by-new-voters"])
+def test_a_finding_survives_noise(bug, is_one_way):
+    records = wire_of(bug, is_one_way=is_one_way, attempts=1)
+    assert judged(records).findings[0].rule == MUTANTS[bug].breaks
+    assert verdicts_with_noise(records, 3) == {"violates"}
+
+
 def test_a_proof_may_lie_in_parts_that_have_left_the_memory(monkeypatch):
     monkeypatch.setattr(storage, "BLOCKS_IN_MEMORY", 2)
     records = list(islice(busy_wire(), 3000))
@@ -66,10 +78,9 @@ def test_a_proof_may_lie_in_parts_that_have_left_the_memory(monkeypatch):
     assert [each.fields["Command"] for each in finding.messages] == [[1 << 80, "\ud800"], "other"]
 
 
-def test_a_follower_may_commit_up_to_a_read_index(monkeypatch):
-    def judge():
-        return verdict_on("read-index-committed", 865021, steps=50)
-
-    assert judge().verdict == "conforms"
-    monkeypatch.setattr("model_check.wiretap.judge.READ_INDEX", re.compile("no such method"))
-    assert judge().findings[0].rule == "APPLY-COMMITTED"
+@pytest.mark.parametrize(("method", "verdict"), [("ReadIndex", "conforms"), ("Get", "violates")])
+def test_a_follower_may_commit_up_to_a_read_index(method, verdict):
+    script = led()
+    script.deliver(script.send(1, 0, method, Id=1))
+    script.apply(1, 2)
+    assert script.verdict().verdict == verdict

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support.paths import ROOT
-from tests.support.wires import BATCH, BUGS, accused_in, finding_of
+from tests.support.wires import BATCH, BUGS, accused_in, verdicts_with_noise, wire_of
 
 RUNS = 1_000_000
 
@@ -18,7 +18,10 @@ def test_no_correct_run_is_accused(batch):
     assert reached["inconclusive"] < BATCH // 5, reached
 
 
-def test_the_number_of_bugs_that_are_found_is_published():
-    found = sum(finding_of(each) is not None for each in BUGS)
+@pytest.mark.parametrize(("is_one_way", "words"), [(False, "finds {} of the"), (True, "and {} in")])
+def test_the_bugs_that_are_found_survive_noise_and_their_number_is_published(is_one_way, words):
+    wires = {bug: found for bug in BUGS if (found := wire_of(bug, is_one_way=is_one_way))}
+    assert [it for it, each in wires.items() if verdicts_with_noise(each, 20) != {"violates"}] == []
     page = (ROOT / "docs/reference/measurements.md").read_text("utf-8")
-    assert f"finds {found} of the {len(BUGS)} bugs" in page
+    assert words.format(len(wires)) in page
+    assert f"of the {len(BUGS)} bugs" in page

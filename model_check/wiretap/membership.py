@@ -1,0 +1,222 @@
+"""Whose votes and acknowledgements count, at each point of a leader's log (§6).
+
+The wire does not show when a server appends or applies a configuration. So a quorum may be that of
+any configuration which the server can have used, and which is safe to use.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from functools import lru_cache
+from typing import NamedTuple
+
+from model_check.wiretap.calls import NO_TERM, EntryPlace, MemberChange, TappedRequest
+from model_check.wiretap.checks import WireFindings
+from model_check.wiretap.format import ClusterRecord, ServerLabel
+from model_check.wiretap.logs import EntryTree
+from model_check.wiretap.recording import WireRecording
+from model_check.wiretap.voters import ANY_INDEX, HALF, MAJORITY, Matches, Voters
+
+_DECLARE = 'write the first "voters" and when "changes" take effect in a line "cluster"'
+
+
+class Configuration(NamedTuple):
+    """The voters from an entry on."""
+
+    since: int
+    term: int
+    voters: Voters
+
+
+class _ShownChange(NamedTuple):
+    place: EntryPlace
+    change: MemberChange
+    line: int
+
+
+class Membership:
+    """The configurations in all logs that the wire shows."""
+
+    def __init__(self, wire: WireRecording, tree: EntryTree, findings: WireFindings) -> None:
+        self._wire, self._tree, self._findings = wire, tree, findings
+        self._cluster = cluster = wire.roster.cluster or ClusterRecord()
+        self._names = {str(each): each for each in wire.servers} | wire.roster.ids
+        entries = [_ShownChange(place, *each) for place, each in tree.changes.items()]
+        entries = sorted(filter(self._is_after_start, entries), key=lambda each: each.place)
+        has_steps = any(each.change.voters is None for each in entries)
+        is_etcd = has_steps or wire.messages.is_one_way
+        self._is_on_apply = cluster.changes == "on_apply" if cluster.changes else is_etcd
+        self._may_change = bool(entries or cluster.changes or is_etcd)
+        self._changes = sorted([*entries, *self._of_snapshots()], key=lambda each: each.place)
+        self._first = Voters(frozenset(cluster.voters or self._first_voters(entries)))
+        self._configurations = lru_cache(64)(self._configurations_of)
+        everywhere = {self._first}
+        for term in tree.leaders if self._changes else ():
+            everywhere.update(each.voters for each in self._configurations(term))
+        self.changes = len(everywhere) - 1
+        self.sole_voters = {it for each in everywhere if len(each[0]) <= 2 for it in each[0]}
+        """The servers that may at some time commit alone."""
+        self.doubt = next(self._unknowns(entries, everywhere), "")
+        """Why the voters may be others, so that a missing quorum proves nothing."""
+        if self.doubt:
+            findings.withhold("quorums", f"quorums are not checked: {self.doubt}")
+        elif not cluster.voters:
+            self.doubt = next(self._newcomers(entries), "")
+
+    def of_candidate(self, request: TappedRequest | None, term: int) -> Voters:
+        """The last configuration of the candidate of ``term``, which sends ``request``."""
+        return self._at_end_of(request, term, self._wire.origins.last.least)[-1].voters
+
+    def at(self, term: int, index: int) -> Voters:
+        """The last configuration up to ``index`` in the log of the leader of ``term``."""
+        return [each for each in self._configurations(term) if each.since <= index][-1].voters
+
+    def elects(
+        self, votes: Collection[ServerLabel], request: TappedRequest | None, term: int
+    ) -> bool:
+        """Whether ``votes`` are a quorum for the candidate of ``term``, which sends ``request``."""
+        for shift in set(self._wire.origins.last):
+            usable = self._at_end_of(request, term, shift)[-1 - self._is_on_apply :]
+            if any(each.voters.include(votes) for each in usable):
+                return True
+        # An entry that has never been sent may be the next configuration.
+        may_hide = self._may_change and not self._is_on_apply and self._has_unsent_entry(request)
+        return may_hide and Voters(self.of_candidate(request, term).incoming).include(votes, HALF)
+
+    def held(self, term: int, matches: Matches, share: int = HALF) -> int:
+        """The highest index that a quorum holds, in the log of the leader of ``term``.
+
+        Half of an even number of voters meets every majority. It also allows for a change on append
+        that has not been sent yet.
+        """
+        if not self._changes:
+            return self._first.held(matches, share)
+        found, majority = self._configurations(term), max(share, MAJORITY)
+        end, following = ANY_INDEX, Voters(found[-1].voters.incoming)
+        for at in reversed(range(len(found))):
+            since, author, voters = found[at]
+            before = found[at - 1].voters.held(matches, majority) if at else NO_TERM
+            if self._is_on_apply:
+                index = max(voters.held(matches, majority), before)
+            else:
+                # The change itself may be committed before the leader has switched its voters.
+                index = max(voters.held(matches, share), min(before, since))
+                if index >= since or author < term:  # only then can it append the next change
+                    index = max(index, following.held(matches, majority))
+            if index >= since:
+                return min(index, end)
+            end, following = since - 1, voters
+        return NO_TERM
+
+    def _is_after_start(self, shown: _ShownChange) -> bool:
+        """The first voters include the changes before the wire, which a new member still gets."""
+        (index, term), wire = shown.place, self._wire
+        is_old = index <= wire.start_index or term < wire.survey.first_term
+        return wire.survey.is_new_cluster or not is_old
+
+    def _of_snapshots(self) -> Iterator[_ShownChange]:
+        for place, (change, line) in self._wire.messages.snapshots.items():
+            is_readable = not self._names.keys().isdisjoint(change.voters or ())
+            shown = _ShownChange(place, change, line)
+            if self._may_change and is_readable and self._is_after_start(shown):
+                yield shown
+
+    def _first_voters(self, entries: list[_ShownChange]) -> set[ServerLabel]:
+        roster, first = self._wire.roster, self._wire.survey.first
+        voters = set(roster.lives)
+        voters -= {server for server, up in roster.first_starts.items() if up.voter is False}
+        steps = dict(reversed([step for each in entries for step in each.change.steps]))
+        for name, becomes in steps.items():
+            if (server := self._names.get(name)) is not None:
+                is_late = first is not None and roster.named[server] > first.line
+                if becomes == "voter" or (becomes == "learner" and is_late):
+                    voters.discard(server)
+        return voters
+
+    def _unknowns(self, entries: list[_ShownChange], everywhere: set[Voters]) -> Iterator[str]:
+        cluster, roster = self._cluster, self._wire.roster
+        all_have_ids = set(roster.ids.values()) >= roster.lives.keys()
+        for _, change, line in entries:
+            if not change.is_known:
+                yield f"line {line} changes the members, but does not say how"
+            elif change.voters is not None and not (cluster.voters and cluster.changes):
+                yield f"line {line} has a configuration; {_DECLARE}"
+            elif change.voters and self._names.keys().isdisjoint(change.voters):
+                yield f'line {line} has a configuration whose servers are in no line "up"'
+            for name, becomes in change.steps:
+                if name not in self._names and not all_have_ids:
+                    yield f'line {line} changes server {name}, which is in no line "up"'
+                elif name not in self._names and becomes == "voter":
+                    # etcd may refuse a change as it applies it.
+                    self._findings.note(f"server {name} is added, but never heard of or counted")
+        if roster.remarked and not entries:
+            yield f'"voter" changes in line {roster.remarked}, but no entry changes the members'
+        if self._wire.survey.first and not all(each.incoming for each in everywhere):
+            yield f"a configuration has no voter; {_DECLARE}"
+
+    def _newcomers(self, entries: list[_ShownChange]) -> Iterator[str]:
+        """A voter is asked for its vote, so the wire names it before anybody leads."""
+        roster = self._wire.roster
+        led = min((each.first.line for each in self._tree.leaders.values()), default=ANY_INDEX)
+        changed = {self._names.get(name) for each in entries for name, _ in each.change.steps}
+        for server, line in roster.named.items():
+            is_marked = server in roster.first_starts and roster.first_starts[server].voter
+            if line > led and server in self._first.incoming - changed and not is_marked:
+                remedy = 'say in its line "up" if it is a "voter"'
+                yield f"server {server} first appears in line {line}; {remedy}"
+
+    def _configurations_of(self, term: int) -> list[Configuration]:
+        """Those in the log of the leader of ``term``, from the first."""
+        found = [Configuration(NO_TERM, NO_TERM, self._first)]
+        for place, change, _ in self._changes:
+            if self._is_in_log(place, term):
+                voters = self._changed(found[-1].voters, change)
+                if voters != found[-1].voters:
+                    found.append(Configuration(*place, voters))
+        return found
+
+    def _changed(self, old: Voters, change: MemberChange) -> Voters:
+        if change.voters is not None:
+            halves = change.voters, change.outgoing
+            return Voters(*(frozenset(self._names.get(it, it) for it in each) for each in halves))
+        voters = set(old.incoming)
+        for name, becomes in change.steps:
+            if name in self._names:
+                (voters.add if becomes == "voter" else voters.discard)(self._names[name])
+        outgoing = old.incoming if change.enters_joint else old.outgoing
+        return Voters(frozenset(voters), frozenset() if change.leaves_joint else outgoing)
+
+    def _is_in_log(self, place: EntryPlace, leader_term: int) -> bool:
+        index, term = place
+        while term < leader_term:
+            if found := self._tree.term_at(leader_term, index):
+                return found[0] == term
+            if (campaign := self._winner(leader_term)) is None:
+                return True
+            if index > campaign.index + self._wire.origins.last.least:
+                return False
+            leader_term = min(campaign.index_term, leader_term - 1)
+        return term == leader_term
+
+    def _winner(self, term: int) -> TappedRequest | None:
+        """The RequestVote of the leader of a term."""
+        log = self._tree.leaders.get(term)
+        return self._wire.messages.campaigns.get((log.first.sender, term)) if log else None
+
+    def _at_end_of(
+        self, request: TappedRequest | None, term: int, shift: int
+    ) -> list[Configuration]:
+        if request is None:
+            return [each for each in self._configurations(term) if each.term < term]
+        found = self._configurations(request.index_term)
+        return [each for each in found if each.since <= request.index + shift] or found[:1]
+
+    def _has_unsent_entry(self, request: TappedRequest | None) -> bool:
+        """Whether a candidate's log may have an entry that no request has carried."""
+        is_unknown, start = request is None, self._wire.start_index
+        while request and request.index > start:
+            if request.index > self._tree.carried.get(request.index_term, NO_TERM):
+                return True
+            is_earlier = request.index_term < request.term
+            request = self._winner(request.index_term) if is_earlier else None
+        return is_unknown

@@ -1,0 +1,159 @@
+"""Reads the one-way messages of etcd raft and raft-rs, which all have the same fields.
+
+A response names no request, and need not: its term and index are a promise by themselves.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from model_check.wiretap.calls import NO_TERM, MemberChange
+from model_check.wiretap.configurations import configuration_in
+from model_check.wiretap.shapes import NotUnderstood
+from raft_ref.files.loggers import plain
+
+_KINDS = {
+    "vote": "vote",
+    "prevote": "pre-vote",
+    "app": "append",
+    "heartbeat": "heartbeat",
+    "snap": "snapshot",
+    "timeoutnow": "transfer",
+    "voteresp": "grant",
+    "prevoteresp": "pre-vote grant",
+    "appresp": "ack",
+    "heartbeatresp": "response",
+    **dict.fromkeys(("prop", "readindex", "readindexresp", "transferleader"), "other"),
+    **dict.fromkeys(("forgetleader", "unreachable", "snapstatus"), "other"),
+}
+"""By etcd's name, without its prefix. A response has this kind unless it rejects."""
+_REJECTED = {"ack": "rejection", "grant": "refusal", "pre-vote grant": "pre-vote refusal"}
+_OF_RAFT_RS = {
+    "request": "",
+    "response": "resp",
+    "append": "app",
+    "snapshot": "snap",
+    "propose": "prop",
+}
+_OF_CALLS = re.compile(r"prev|last|leadercommit|success|grant")
+"""Is found in some field of a call that only borrows the name of a method from etcd."""
+_ROLES = {
+    "vote": {"term": "term", "last_log_index": "index", "last_log_term": "logterm"},
+    "append": {
+        "term": "term",
+        "prev_log_index": "index",
+        "prev_log_term": "logterm",
+        "entries": "entries",
+        "commit": "commit",
+    },
+    "heartbeat": {"term": "term", "commit": "commit"},
+    "snapshot": {"term": "term", "last_included_index": "snapshot"},
+    "ack": {"term": "term", "match_index": "index", "rejects": "reject"},
+    "grant": {"term": "term", "rejects": "reject"},
+    "response": {"term": "term"},
+}
+"""For the reader of a verdict: by kind, the field of each role."""
+_TRANSFER = ("CampaignTransfer", "Q2FtcGFpZ25UcmFuc2Zlcg==")
+"""The context of a vote request after a TimeoutNow, also in Base64."""
+
+
+class OneWayMessage(NamedTuple):
+    """A message with the kinds and numbers of a `TappedRequest`."""
+
+    kind: str
+    term: int
+    named_index: int = NO_TERM
+    index_term: int = NO_TERM
+    commit: int | None = None
+    entries: list[Any] | None = None
+    members: MemberChange | None = None
+    is_transfer: bool = False
+
+
+class OneWayShape(NamedTuple):
+    """How to read the messages of one method that have certain fields."""
+
+    kind: str
+    names: Mapping[str, str]
+    """By its plain name, each field."""
+
+    @property
+    def roles(self) -> dict[str, str]:
+        """By role, the field."""
+        roles = _ROLES.get(re.sub("pre-(vote )?", "", self.kind), {})
+        return {role: self.names[name] for role, name in roles.items() if name in self.names}
+
+    def id_of(self, end: str, value: Mapping[str, Any]) -> str | None:
+        """The id by which configurations name the server that a message is ``from`` or ``to``."""
+        return str(value[self.names[end]]) if value.get(self.names.get(end, "")) else None
+
+    def read(self, value: Mapping[str, Any]) -> OneWayMessage:
+        """The message. Zeros may be omitted, and numbers quoted.
+
+        Raises:
+            NotUnderstood: if a field has the wrong type.
+        """
+        kind, fields = self.kind, {name: value[key] for name, key in self.names.items()}
+        if kind == "other":
+            return OneWayMessage(kind, NO_TERM)
+        term, commit = _number(fields, "term"), _number(fields, "commit")
+        if kind == "snapshot":
+            return _snapshot(term, fields.get("snapshot"))
+        index, before = _number(fields, "index"), _number(fields, "logterm")
+        if kind == "append":
+            if not isinstance(entries := fields.get("entries") or [], list):
+                raise NotUnderstood("its entries are no list")
+            return OneWayMessage(kind, term, index, before, commit, entries)
+        if kind in ("vote", "pre-vote"):
+            is_transfer = fields.get("context") in _TRANSFER
+            return OneWayMessage(kind, term, index, before, commit, is_transfer=is_transfer)
+        if type(rejects := fields.get("reject") or False) is not bool:
+            raise NotUnderstood("its field Reject is neither true nor false")
+        if rejects:
+            # raft-rs also rejects to ask for a snapshot.
+            kind = "response" if _number(fields, "requestsnapshot") else _REJECTED.get(kind, kind)
+        return OneWayMessage(kind, term, index if self.kind == "ack" else NO_TERM, commit=commit)
+
+
+@lru_cache(4096)
+def one_way_kind(method: str) -> str | None:
+    """The kind of message that a method of etcd raft or raft-rs names.
+
+    >>> one_way_kind("MsgAppResp"), one_way_kind("MsgRequestPreVote"), one_way_kind("Append")
+    ('ack', 'pre-vote', None)
+    """
+    name = plain(method.rpartition(".")[2])
+    short = re.sub("|".join(_OF_RAFT_RS), lambda found: _OF_RAFT_RS[found[0]], name)
+    return _KINDS.get(short.removeprefix("msg")) if name.startswith("msg") else None
+
+
+@lru_cache(4096)
+def one_way_shape(kind: str, fields: tuple[str, ...]) -> OneWayShape | None:
+    """The shape of a message with these fields; None if they are not those of etcd."""
+    names = {plain(each): each for each in fields}
+    return None if any(map(_OF_CALLS.search, names)) else OneWayShape(kind, names)
+
+
+def _snapshot(term: int, snapshot: object) -> OneWayMessage:
+    fields = _fields(snapshot)
+    fields = _fields(fields.get("metadata")) or fields
+    if not (index := _number(fields, "index")):
+        raise NotUnderstood("it has no Snapshot with the Index and the Term of its Metadata")
+    members = configuration_in(fields.get("confstate"))
+    return OneWayMessage("snapshot", term, index, _number(fields, "term"), members=members)
+
+
+def _fields(value: object) -> dict[str, Any]:
+    return {plain(name): each for name, each in value.items()} if isinstance(value, dict) else {}
+
+
+def _number(fields: Mapping[str, Any], name: str) -> int:
+    value = fields.get(name) or 0
+    if type(value) is int:
+        return value
+    if type(value) is str and re.fullmatch("[0-9]{1,20}", value):
+        return int(value)
+    raise NotUnderstood(f"its field {name} is no whole number")

@@ -1,0 +1,64 @@
+"""The servers of a wire, their lives, and what its recorder says of their membership."""
+
+from __future__ import annotations
+
+from model_check.wiretap.format import ClusterRecord, MalformedWire, ServerLabel, UpRecord
+from raft_ref.files.limits import MAX_SERVERS
+
+
+class WireRoster:
+    """Grows with the servers and their restarts."""
+
+    def __init__(self) -> None:
+        self.lives: dict[ServerLabel, int | None] = {}
+        """By server, its present life."""
+        self.owners: dict[int, ServerLabel] = {}
+        """By life."""
+        self.named: dict[ServerLabel, int] = {}
+        """By server, the first line that names it."""
+        self.first_starts: dict[ServerLabel, UpRecord] = {}
+        self.remarked: int | None = None
+        """The first line in which a server starts with another ``voter`` than at first."""
+        self.ids: dict[str, ServerLabel] = {}
+        """By the id under which it sends, the server."""
+        self.cluster: ClusterRecord | None = None
+
+    def name(self, line: int, server: ServerLabel) -> None:
+        """Note a server that a line names.
+
+        Raises:
+            MalformedWire: if it is one too many.
+        """
+        self.lives.setdefault(server, None)
+        self.named.setdefault(server, line)
+        if len(self.lives) > MAX_SERVERS:
+            cause = f"more than {MAX_SERVERS:,} servers, which is the limit"
+            raise MalformedWire(line, cause, "name each server in one way")
+
+    def start(self, line: int, record: UpRecord) -> bool:
+        """Note a start, and return whether it is a restart.
+
+        Raises:
+            MalformedWire: if its life is not new.
+        """
+        if record.life in self.owners:
+            raise MalformedWire(line, f"life {record.life} begins twice", "give each run a file")
+        self.name(line, record.server)
+        self.owners[record.life], self.lives[record.server] = record.server, record.life
+        first = self.first_starts.setdefault(record.server, record)
+        if record.voter is not None and record.voter != (first.voter is not False):
+            self.remarked = self.remarked or line
+        return first is not record
+
+    def declare(self, line: int, record: ClusterRecord, *, is_late: bool) -> None:
+        """Note the line ``cluster``.
+
+        Raises:
+            MalformedWire: if it is not the only such line, or if it ``is_late``.
+        """
+        if self.cluster or is_late:
+            cause = 'a line "cluster" follows a request, or another such line'
+            raise MalformedWire(line, cause, "write it once, at the start; give each run a file")
+        self.cluster = record
+        for server in record.voters or ():
+            self.name(line, server)

@@ -1,0 +1,235 @@
+"""``raft-ref wire`` on what production servers do. Each fault has a correct wire beside it."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.support.wire_scripts import Script, led
+
+
+def outcome(script):
+    """The broken rules, or else the verdict."""
+    found = script.verdict()
+    return " ".join(each.rule for each in found.findings) or found.verdict
+
+
+def after_a_late_request(prev, entries=()):
+    script = led()
+    script.add("down", server=0)
+    script.deliver(script.offer(0, 1, 1, prev, entries))
+    script.restart(1)
+    return script
+
+
+def test_a_late_request_of_a_dead_leader_excuses_no_loss():
+    script = after_a_late_request((2, 1), [1])
+    assert outcome(script) == "conforms"
+    script.stand(1, 2, 2, (1, 1))
+    assert outcome(script) == "RESTART-LOG"
+
+
+def test_a_late_request_from_another_log_makes_a_loss_inconclusive():
+    script = after_a_late_request((0, 0), [(1, "other")])
+    script.stand(1, 2, 2, (1, 1))
+    assert outcome(script) == "inconclusive"
+    assert "may have replaced" in script.verdict().withheld[0]
+
+
+def test_a_heartbeat_of_a_newer_leader_excuses_no_loss():
+    script = led()
+    script.vote(0, 2, 2, (2, 1))
+    script.deliver(script.send(0, 1, "Heartbeat", Term=2))
+    script.stand(1, 2, 3)
+    assert outcome(script) == "FOLLOWER-SPLICE-CONFLICT"
+
+
+@pytest.mark.parametrize(
+    ("last", "prev", "entries", "result"),
+    [
+        ((3, 1), (1, 1), [1], "conforms"),
+        ((3, 1), (1, 1), [2], "LeaderCompleteness"),
+        ((1, 1), (1, 1), [], "LeaderCompleteness"),
+    ],
+)
+def test_a_leader_that_shows_less_than_is_committed(last, prev, entries, result):
+    script = Script(5)
+    for each in (1, 2):
+        script.vote(0, each, 1)
+    for each in (1, 2):
+        script.append(0, each, 1, (0, 0), [1, 1, 1])
+    script.apply(0, 3)
+    script.vote(3, 4, 2, last)
+    call = script.deliver(script.stand(3, 1, 2, last))
+    script.add("handled", call=call, v={"VoteGranted": True}, uncertain=True)
+    script.add("return", call=call)
+    script.offer(3, 4, 2, prev, entries)
+    assert outcome(script) == result
+
+
+@pytest.mark.parametrize(
+    ("votes", "acknowledges", "result"),
+    [(1, 1, "conforms"), (3, 1, "ELECT-QUORUM"), (1, 3, "COMMIT-QUORUM")],
+)
+def test_a_learner_does_not_count(votes, acknowledges, result):
+    script = Script()
+    script.restart(3, voter=False)
+    script.vote(0, votes, 1)
+    script.append(0, acknowledges, 1, (0, 0), [1])
+    script.apply(0, 1)
+    assert outcome(script) == result
+
+
+@pytest.mark.parametrize(
+    ("others", "result"),
+    [((1, 3), "conforms"), ((1, 2), "COMMIT-QUORUM"), ((3, 4), "COMMIT-QUORUM")],
+)
+def test_a_joint_configuration_needs_both_majorities(others, result):
+    script = Script(5, voters=[0, 1, 2], changes="on_append")
+    script.vote(0, 1, 1)
+    joint = {"Members": {"voters": [0, 3, 4], "outgoing": [0, 1, 2]}}
+    for each in others:
+        script.append(0, each, 1, (0, 0), [(1, joint), 1])
+    script.apply(0, 2)
+    assert outcome(script) == result
+
+
+def test_quorums_are_withheld_while_the_first_voters_are_unknown():
+    script = led()
+    script.append(0, 1, 1, (2, 1), [(1, {"Members": [0, 1]})])
+    assert outcome(script) == "inconclusive"
+    script.stand(1, 2, 2)
+    assert outcome(script) == "FOLLOWER-SPLICE-CONFLICT"
+
+
+def etcd():
+    """Server 0 leads term 2 of a new etcd cluster, and has committed entry 4 with server 1."""
+    script = Script(bootstrap=3)
+    script.tell(0, 1, "MsgVote", 2, 3, 1)
+    script.tell(1, 0, "MsgVoteResp", 2)
+    replicate(script, 4, {"Data": "x"}, 1)
+    return script
+
+
+def replicate(script, index, entry, *followers):
+    entries, before = [{"Term": 2, "Index": index} | entry], 1 if index == 4 else 2
+    for each in followers:
+        script.tell(0, each, "MsgApp", 2, index - 1, before, Entries=entries, Commit=index - 1)
+        script.tell(each, 0, "MsgAppResp", 2, index)
+    script.tell(0, followers[0], "MsgHeartbeat", 2, Commit=index)
+
+
+@pytest.mark.parametrize(("voters", "result"), [((1, 3), "conforms"), ((3,), "ELECT-QUORUM")])
+def test_the_changes_of_etcd_take_effect(voters, result):
+    script = etcd()
+    script.restart(3, voter=False)
+    for index, change in enumerate(("AddLearnerNode", "AddNode", "UpdateNode"), 5):
+        replicate(script, index, {"Type": "EntryConfChange", "Change": change, "Node": "id3"}, 1, 3)
+    for each in voters:
+        script.tell(0, each, "MsgVote", 3, 7, 2)
+        script.tell(each, 0, "MsgVoteResp", 3)
+    script.tell(0, 1, "MsgHeartbeat", 3)
+    assert outcome(script) == result
+
+
+def test_a_change_that_is_not_decoded_withholds_the_quorums():
+    script = etcd()
+    replicate(script, 5, {"Type": 1, "Data": "CAAQABgE"}, 1)
+    assert "does not say how" in script.verdict().reasons[0]
+
+
+@pytest.mark.parametrize(("index", "result"), [(5, "conforms"), (4, "RESTART-LOG")])
+def test_a_one_way_rejection_shows_a_loss(index, result):
+    script = etcd()
+    script.restart(1)
+    script.tell(0, 1, "MsgApp", 2, index, 2)
+    script.tell(1, 0, "MsgAppResp", 2, index, Reject=True)
+    assert outcome(script) == result
+
+
+def test_a_one_way_rejection_acknowledges_nothing():
+    script = etcd()
+    script.tell(0, 2, "MsgApp", 2, 4, 2, Entries=[{"Term": 2}])
+    script.tell(2, 0, "MsgAppResp", 2, 5, Reject=True)
+    script.tell(0, 1, "MsgHeartbeat", 2, Commit=5)
+    assert outcome(script) == "COMMIT-QUORUM"
+
+
+@pytest.mark.parametrize(("is_async", "result"), [(True, "conforms"), (False, "RESTART-VOTE")])
+def test_etcd_may_ask_for_votes_before_it_has_stored_its_own(is_async, result):
+    script = etcd()
+    script.restart(2, async_disk=is_async)
+    script.tell(2, 0, "MsgVote", 3, 3, 1)
+    script.restart(2)
+    script.tell(1, 2, "MsgVote", 3, 4, 2)
+    script.tell(2, 1, "MsgVoteResp", 3)
+    assert outcome(script) == result
+
+
+def begun_late():
+    script = Script()
+    script.append(0, 1, 7, (100, 7), [7, 7], 100)
+    script.append(0, 1, 7, (102, 7), [], 102)
+    return script
+
+
+def test_a_late_start_says_what_is_not_checked():
+    found = begun_late().verdict()
+    assert (found.verdict, found.reached["committed entries"]) == ("conforms", 2)
+    assert "the election of term 7, and how entries up to index 102" in found.notes[0]
+
+
+@pytest.mark.parametrize(
+    ("then", "result"),
+    [
+        (lambda s: (s.restart(1), s.stand(1, 2, 8, (101, 7))), "RESTART-LOG"),
+        (lambda s: s.offer(1, 2, 8, (102, 7)), "APPEND-LEADER"),
+        (
+            lambda s: (s.offer(0, 1, 7, (102, 7), [7], 102), s.offer(0, 1, 7, (103, 7), [], 103)),
+            "inconclusive",
+        ),
+    ],
+)
+def test_what_follows_a_late_start_is_judged(then, result):
+    then(script := begun_late())
+    assert outcome(script) == result
+
+
+def test_a_commit_after_a_late_start_is_judged_once_all_followers_have_answered():
+    script = begun_late()
+    for _ in range(2):
+        script.append(0, 2, 7, (102, 7), [], 102)
+    script.offer(0, 1, 7, (102, 7), [7], 102)
+    script.offer(0, 1, 7, (103, 7), [], 103)
+    assert outcome(script) == "COMMIT-QUORUM"
+
+
+def test_a_late_start_needs_the_origins_if_they_are_unusual():
+    script = Script()
+    script.append(0, 1, 0, (5, 0), [0], 5)
+    assert "[origins]" in script.verdict().reasons[0]
+
+
+@pytest.mark.parametrize(("restarts", "result"), [(True, "RESTART-LOG"), (False, "conforms")])
+def test_a_pre_vote_shows_a_loss_unless_it_may_be_older_than_the_promise(restarts, result):
+    script = led()
+    if restarts:
+        script.restart(1)
+    script.pre_vote(1, 2, 2)
+    assert outcome(script) == result
+
+
+def test_a_transfer_needs_no_pre_votes():
+    script = led()
+    script.pre_vote(1, 2, 2, (2, 1), granted=False)
+    script.deliver(script.send(0, 1, "TimeoutNow", Term=1))
+    script.stand(1, 2, 2, (2, 1))
+    assert outcome(script) == "conforms"
+
+
+def test_a_gap_leaves_the_findings_that_no_message_could_excuse():
+    script = led()
+    script.apply(2, 1)
+    script.add("gap")
+    script.stand(1, 2, 2)
+    script.offer(2, 1, 1)
+    assert outcome(script) == "APPLY-COMMITTED ElectionSafety"
