@@ -46,6 +46,7 @@ class AllChecks:
         transfers = wire.messages.transfers
         self._pre_votes = PreVoteChecks(members, past, transfers, findings, is_one_way=one_way)
         self._promises = PromiseChecks(origins, tree, commits, past, findings, is_one_way=one_way)
+        self._losses = LossChecks(origins, tree, self._promises, findings)
         self._last_terms: dict[tuple[ServerLabel, ServerLabel], int] = {}
         """After a late start, by sender and receiver: the term of the last request to arrive."""
         for event in wire.events():
@@ -61,21 +62,20 @@ class AllChecks:
             elif type(event) is TappedApply:
                 commits.apply(event, self._elections.terms[event.server])
             elif type(event) is TappedStart:
-                self._elections.up(event)
-                self._promises.up(event)
+                self._started(event)
         check_completeness(wire, tree, commits, findings)
-        LossChecks(origins, tree, self._promises, findings).run()
+        self._losses.finish()
 
     def hints(self) -> Iterator[WireHint]:
         """The signs that prove nothing."""
         yield from self.signs.hints()
-        if reply := self._promises.unchecked_heartbeat:
-            request = reply.call.request
+        if self._promises.unchecked_heartbeat:
+            request, line = self._promises.unchecked_heartbeat
             yield WireHint(
                 kind="unchecked-heartbeat",
                 text=f"server {request.receiver} accepts a heartbeat after entry {request.index}, "
                 "which has never reached it. That is safe only if nobody relies on it (§5.3)",
-                lines=[request.line, reply.line],
+                lines=[request.line, line],
             )
         if lines := self._promises.refused_again:
             yield WireHint(
@@ -84,6 +84,14 @@ class AllChecks:
                 "term. It may have lost it, unless it rejects late requests on purpose (§5.3)",
                 lines=lines,
             )
+
+    def _started(self, start: TappedStart) -> None:
+        if start.life in self._wire.roster.new_members:  # as etcd replaces a member
+            self._losses.follow(start.server)
+            self._promises.forget(start.server)
+            self._elections.forget(start.server)
+        self._elections.up(start)
+        self._promises.up(start)
 
     def _sent(self, request: TappedRequest) -> None:
         kind, past = request.kind, self.past
@@ -119,11 +127,14 @@ class AllChecks:
     def _responded(self, response: TappedRequest) -> None:
         kind = response.kind
         acknowledges = kind == "ack" and response.index > self._wire.origins.empty
-        self._elections.respond(response, acknowledges=acknowledges)
+        known = self.commits.known[response.sender]
+        self._elections.respond(
+            response, max(known.told, known.justified), acknowledges=acknowledges
+        )
         if acknowledges:
             if self.past:
                 self.past.acknowledges(response.term, response.index)
-            if self.commits.acknowledges(response):
+            if self._promises.is_founded(response) and self.commits.acknowledges(response):
                 self._promises.acknowledges(response)
         elif kind == "rejection":
             self._promises.rejects(response)

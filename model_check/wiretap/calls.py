@@ -51,6 +51,8 @@ class TappedRequest(_Tapped, tag=6):
     end: int
     """The index of its last entry; ``index`` if it has none."""
     end_term: int
+    hint: int | None = None
+    """Of a one-way rejection: the log of its sender differs from the leader's after this index."""
 
 
 class TappedCall(_Tapped, tag=0):
@@ -100,6 +102,7 @@ class TappedStart(_Tapped, tag=4):
     """A server starts."""
 
     server: ServerLabel
+    life: int
     line: int
     has_async_disk: bool
 

@@ -29,7 +29,7 @@ from model_check.wiretap.membership import Membership
 from model_check.wiretap.names import READ_INDEX
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.storage import BLOCK_BITS, PackedTable
-from model_check.wiretap.voters import ALL, ANY_INDEX, Matches
+from model_check.wiretap.voters import ALL, ANY_INDEX, HALF, MAJORITY, Matches
 from raft_ref.files.text import shortened
 
 
@@ -99,6 +99,7 @@ class CommitChecks:
         )
         self._has_read_indexes = any(READ_INDEX.search(name) for name, _ in wire.shapes.reading)
         self._known_to_all = start
+        self._may_be_half = members.share == HALF and len(members.at(0, 0).everyone) % 2 == 0
         self.progress = _AllProgress()
         self._applied: PackedTable[tuple[Any, int]] = PackedTable(tuple[Any, int])
         self.highest, self.highest_line = start, 0
@@ -130,7 +131,9 @@ class CommitChecks:
         request, origins = call.request, self._origins
         own, term = self.known[request.receiver], request.term
         commit = origins.empty if request.commit is None else request.commit + origins.commit.most
-        if request.kind in ("vote", "heartbeat"):  # how these confirm an entry is not known
+        # A one-way heartbeat commits only what its receiver has acknowledged.
+        is_unknown = request.kind == "heartbeat" and not self._is_one_way
+        if is_unknown or request.kind == "vote":  # how these confirm an entry is not known
             self._learn(own, commit)
             return
         if request.has_commit_term:
@@ -146,6 +149,8 @@ class CommitChecks:
             matched = own.matched.get(term, NO_TERM)
             if matched > own.confirmed < commit:
                 own.confirmed = matched if matched < commit else commit
+        if request.kind == "heartbeat":
+            return
         own.open_calls[call.line] = request
         if len(own.open_calls) > MOST_OPEN_CALLS:
             self._match(own, own.open_calls.pop(next(iter(own.open_calls))))
@@ -180,9 +185,10 @@ class CommitChecks:
         for line, request in list(calls.items()):
             if request.term < term or self.reach(request) <= index:
                 self._match(own, calls.pop(line))
-        if index <= max(self._matched(own, term), own.told, own.justified, self._known_to_all):
-            return True
-        if self._may_know(ack.sender, term, index, ack.line):
+        most = max(self._matched(own, term), own.told, own.justified, self._known_to_all)
+        if index <= most or self._may_know(ack.sender, term, index, ack.line):
+            own.matched[term] = max(own.matched.get(term, NO_TERM), index)
+            own.confirmed = max(own.confirmed, min(index, own.heard.get(term, NO_TERM)))
             return True
         reached = own.matched_line, f"the furthest request that has reached server {ack.sender}"
         self._findings.add(
@@ -244,8 +250,11 @@ class CommitChecks:
         matches[follower], progress.lines[follower] = match, lines
         if self._past:
             self._past.answered(term, follower, lines[1])
-        if match > own.justified and (held := self._members.held(term, matches)) > own.justified:
+        if match > own.justified and (held := self._held(term, matches)) > own.justified:
             self._justify(own, term, match if held == ANY_INDEX else held, matches)
+
+    def _held(self, term: int, matches: Matches) -> int:
+        return self._members.held(term, matches, self._members.share)
 
     def _justify(self, own: CommitKnowledge, term: int, index: int, matches: Matches) -> None:
         found = self._tree.term_at(term, index)
@@ -295,14 +304,22 @@ class CommitChecks:
             self.highest, self.highest_line = index, line
         if own.justified < index > own.told and index > self._known_to_all:
             own.justified = index  # one fault, one finding
-            if members.held(term, {server: ANY_INDEX}) < index:
+            # It may be the sole voter, also by an entry that it has not sent.
+            matches = {server: ANY_INDEX} if found and found[0] != term else progress.matches
+            if self._held(term, matches) < index:
                 if not self._lacks_evidence(term, index, line):
                     self._unjustified(server, term, index, (line, f"{verb} index {index}"))
                 return
         if found and found[0] == term and not members.doubt:
-            others = self._most_matches(server, term) | {server: NO_TERM}
-            if members.held(term, others) < index:
+            matches = self._most_matches(server, term)
+            if members.held(term, matches | {server: NO_TERM}, members.least_share) < index:
                 progress.own_copy = (index, term), line
+            if self._may_be_half and own.told < index > members.held(term, matches, MAJORITY):
+                self._may_be_half = False
+                self._findings.note(
+                    f"line {line} commits with half of the voters. That is no majority, but safe "
+                    "while the members never change"
+                )
 
     def _most_matches(self, leader: ServerLabel, term: int) -> dict[ServerLabel, int]:
         """With what may have been acknowledged before the wire."""
@@ -314,16 +331,24 @@ class CommitChecks:
 
     def _lacks_evidence(self, term: int, index: int, line: int) -> bool:
         """Whether the wire cannot tell if this index was committed by the leader of ``term``."""
-        if doubt := self._members.doubt:
+        members, past = self._members, self._past
+        if past and index <= past.index:
+            return True
+        log, found = self._tree.leaders.get(term), self._tree.term_at(term, index)
+        matches = self.progress[log.first.sender, term].matches if log else {}
+        is_own, is_short = bool(found and found[0] == term), self._held(term, matches) < index
+        doubt = members.doubt_in(
+            term, lambda it: is_short and it.held(term, matches, it.share) >= index
+        )
+        if is_short and (is_own or found is None) and members.may_hold(term, matches, index):
+            doubt = doubt or "its leader may have appended a change of the members, and not sent it"
+        if doubt:
             self._findings.withhold("quorums", f"line {line} may commit too early, but {doubt}")
             return True
-        if (past := self._past) is None:
+        if past is None:
             return False
-        log, found = self._tree.leaders.get(term), self._tree.term_at(term, index)
-        if index > past.index and log and found and found[0] == term:
-            most = self._most_matches(log.first.sender, term)
-            if self._members.held(term, most) < index:
-                return False
+        if log and is_own and self._held(term, self._most_matches(log.first.sender, term)) < index:
+            return False
         return past.excuses(term, index, line)
 
     def _may_know(self, server: ServerLabel, term: int, index: int, line: int) -> bool:
@@ -333,9 +358,9 @@ class CommitChecks:
 
     def _unjustified(self, server: ServerLabel, term: int, index: int, at: tuple[int, str]) -> None:
         progress, voters = self.progress[server, term], self._members.at(term, index).everyone
-        held = self._members.held(term, progress.matches)
+        held = self._held(term, progress.matches)
         best = sorted(progress.lines, key=progress.matches.__getitem__, reverse=True)
-        needed = (len(voters) + 1) // 2 - (server in voters)
+        needed = (len(voters) + 1 + self._members.share) // 2 - (server in voters)
         shown = [each for each in best if each in voters][max(needed - 2, 0) : needed]
         shown += [it for it in best if it not in voters and progress.matches[it] >= index]
         does = f"server {server}, leader of term {term}, {at[1]}"

@@ -40,6 +40,13 @@ class ShownTerms:
     """Its last success in reply to a leader, in any life."""
     unstored: list[int] = field(default_factory=list)
     """The terms in which it has asked for votes, perhaps before it has stored its own."""
+    timely: dict[tuple[ServerLabel, int, bool], int] = field(default_factory=dict)
+    """By sender, term and whether they ask for votes: the end of the one-way requests that arrived
+    before it had shown a later term."""
+    stale: dict[tuple[ServerLabel, int, bool], tuple[TappedCall, tuple[int, int]]] = field(
+        default_factory=dict
+    )
+    """Likewise, the last request that arrived afterwards, and that later term."""
     before_calls: dict[int, tuple[int, int]] = field(default_factory=dict)
     """By the line of each open call, what was shown before it."""
 
@@ -99,6 +106,12 @@ class ElectionChecks:
             durable, durable, durable, start.line, start.has_async_disk, old.followed
         )
 
+    def forget(self, server: ServerLabel) -> None:
+        """A new member takes the name of a server."""
+        self.terms.pop(server, None)
+        for key in [each for each in self._votes if each[0] == server]:
+            del self._votes[key]
+
     def send(self, request: TappedRequest) -> None:
         """A request of a candidate or a leader leaves."""
         server, term, line = request.sender, request.term, request.line
@@ -118,7 +131,8 @@ class ElectionChecks:
         if first.life != request.life:
             again = line, f"it begins term {term} again"
             self._fell_back(server, (term, first.line), again)
-        self._vote(server, term, CastVote(server, line, line))
+        if self._members.votes_for_itself(request):
+            self._vote(server, term, CastVote(server, line, line))
 
     def pre_vote(self, request: TappedRequest) -> None:
         """A pre-vote request leaves. It has the sender's term or the next."""
@@ -128,12 +142,19 @@ class ElectionChecks:
                 server, before, (request.line, f"it asks for pre-votes for term {term}")
             )
 
-    def respond(self, response: TappedRequest, *, acknowledges: bool) -> None:
-        """A one-way response leaves, in the term of its sender."""
+    def respond(self, response: TappedRequest, committed: int, *, acknowledges: bool) -> None:
+        """A one-way response leaves, in the term of its sender, who may know of commits up to
+        ``committed``. It may be late, so it accepts a past term only if no timely request fits."""
         server, term, line = response.sender, response.term, response.line
         own, is_grant = self.terms[server], response.kind == "grant"
         if 0 < term < own.before_start[0]:
             self._fell_back(server, own.before_start, (line, f"it responds in term {term}"))
+        key = response.receiver, term, is_grant
+        if (is_grant or acknowledges) and (stale := own.stale.get(key)):
+            timely = own.timely.get(key)
+            is_beyond = timely is None or (acknowledges and response.index > max(timely, committed))
+            if is_beyond and (self._past is None or self._past.was_below(server, term)):
+                self._accepted_stale(stale[0], line, stale[1])
         own.show(term, line, is_promise=is_grant or acknowledges)
         if is_grant:
             asked = self.campaigns.get((response.receiver, term))
@@ -143,7 +164,13 @@ class ElectionChecks:
 
     def deliver(self, call: TappedCall) -> bool:
         """A call begins. Returns whether its request is certainly of a past term."""
-        own = self.terms[call.request.receiver]
+        request, own = call.request, self.terms[call.request.receiver]
+        if self._is_one_way and request.kind != "heartbeat":
+            key = request.sender, request.term, request.kind == "vote"
+            if request.term < own.shown[0]:
+                own.stale[key] = call, own.shown
+            else:
+                own.timely[key] = max(own.timely.get(key, NO_TERM), request.end)
         own.before_calls[call.line] = own.shown
         if len(own.before_calls) > MOST_OPEN_CALLS:
             del own.before_calls[next(iter(own.before_calls))]
@@ -158,7 +185,7 @@ class ElectionChecks:
         is_grant = reply.success and request.kind == "vote"
         if is_grant or acknowledges:
             if before and term < before[0]:
-                self._accepted_stale(reply, before)
+                self._accepted_stale(reply.call, reply.line, before)
             if term > own.durable[0]:
                 own.show(term, reply.line, is_promise=True)
         if reply.term > own.durable[0]:
@@ -236,21 +263,21 @@ class ElectionChecks:
             *now,
         )
 
-    def _accepted_stale(self, reply: TappedReply, before: tuple[int, int]) -> None:
-        request = reply.call.request
+    def _accepted_stale(self, call: TappedCall, line: int, before: tuple[int, int]) -> None:
+        request = call.request
         server = request.receiver
         asked = request.line, f"a request of term {request.term}"
-        accepts = reply.line, f"it accepts a request of term {request.term}"
+        accepts = line, f"it accepts a request of term {request.term}"
         if before[1] < self.terms[server].started:
             self._fell_back(server, before, accepts, asked)
             return
         self._findings.add(
             "VOTE-GRANT-TERM" if request.kind == "vote" else "FOLLOWER-CURRENT-TERM",
-            reply.line,
+            line,
             f"server {server} has shown term {before[0]}, and then {accepts[1]}",
             (before[1], f"it is in term {before[0]}"),
             asked,
-            (reply.call.line, "the request arrives after that"),
+            (call.line, "the request arrives after that"),
             accepts,
         )
 
@@ -259,12 +286,16 @@ class ElectionChecks:
         has_won = self._has_won(server, term)
         if past and not has_won and self._may_have_won_earlier(past, request):
             return
-        if past and (self._grants[server, term] or past.was_below(server, term) or not has_won):
+        # Votes may also arrive late, at a leader that has long had entries of its term.
+        is_new = self._grants[server, term] and request.index_term < term
+        is_new = is_new and (server, term) in self.campaigns
+        if past and (is_new or past.was_below(server, term) or not has_won):
             past.elected(term)
         if has_won:
             return
-        if self._members.doubt:
-            reason = f"the votes for term {term} may be too few, but {self._members.doubt}"
+        votes, asks = {server, *self._grants[server, term]}, self.campaigns.get((server, term))
+        if doubt := self._members.doubt_in(term, lambda it: it.elects(votes, asks, term)):
+            reason = f"the votes for term {term} may be too few, but {doubt}"
             self._findings.withhold("quorums", reason)
         else:
             self._not_elected(request)

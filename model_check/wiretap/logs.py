@@ -16,6 +16,7 @@ from model_check.wiretap.checks import WireFindings
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.shapes import NotUnderstood
 from model_check.wiretap.storage import BLOCK_BITS, PackedTable
+from model_check.wiretap.voters import ANY_INDEX
 
 _MOST_REMEMBERED = 4096
 _Commands: TypeAlias = dict[int, tuple[Any, int]]
@@ -61,6 +62,7 @@ class EntryTree:
         """The entries that change the members, each with its first line."""
         self.carried: dict[int, int] = {}
         """By the term of entries, the highest index that a request has carried."""
+        self._first_carried: dict[int, int] = {}
         self._strangers: set[tuple[int, int]] = set()
         """The terms and lives of crashed leaders whose last requests contradict the tree."""
         self._starts: dict[int, RunStart] = {}
@@ -91,6 +93,17 @@ class EntryTree:
         log = self.leaders.get(leader_term)
         return (log.runs[log.last_term].high, log.last_term) if log and log.runs else None
 
+    def has_unsent_entry(self, leader_term: int, start: int) -> bool:
+        """Whether a leader's log has an entry after ``start`` that no request has carried."""
+        for high, term, _ in self._ends(leader_term):
+            if high <= start:
+                return False
+            if self.carried.get(term, NO_TERM) < high:
+                return True
+            if term not in self._starts:
+                return self._first_carried[term] > start + 1
+        return False
+
     def term_at(self, leader_term: int, index: int) -> tuple[int, int] | None:
         """The term of a leader's entry, with a line that shows it; None if it is not known."""
         log = self.leaders.get(leader_term)
@@ -107,6 +120,8 @@ class EntryTree:
         """The last entry that the log up to ``position`` is known to share with a leader's.
         Its term is `NO_TERM` if they are known to share none."""
         (index, term), leaders = position, NO_TERM
+        if term == NO_TERM:
+            return None
         for high, leaders, _ in self._ends(leader_term):
             while term > leaders:
                 if term not in self._starts:
@@ -209,6 +224,8 @@ class EntryTree:
             return
         if index > self.carried.get(term, NO_TERM):
             self.carried[term] = index
+        if index < self._first_carried.get(term, ANY_INDEX):
+            self._first_carried[term] = index
         if entry.change:
             self.changes.setdefault((index, term), (entry.change, line))
         if index == self._origins.empty + 1:
@@ -219,12 +236,16 @@ class EntryTree:
             commands = self._commands[index >> BLOCK_BITS].setdefault(index, {})
             command, earlier = commands.setdefault(term, (entry.command, line))
             if command != entry.command:
-                if self._is_calm(request):
-                    raise NotUnderstood(
-                        f"it has another command at index {index} than line {earlier}, before "
-                        "any failure; its entries may not be those after the previous index"
-                    )
-                self._differ(earlier, line, f"entry {index} of term {term} has two commands")
+                self._two_commands(request, (index, term), earlier)
+
+    def _two_commands(self, request: TappedRequest, place: EntryPlace, earlier: int) -> None:
+        index, term = place
+        if self._is_calm(request):
+            raise NotUnderstood(
+                f"it has another command at index {index} than line {earlier}, before "
+                "any failure; its entries may not be those after the previous index"
+            )
+        self._differ(earlier, request.line, f"entry {index} of term {term} has two commands")
 
     def _begin_run(self, term: int, new: RunStart) -> None:
         start = self._starts.setdefault(term, new)

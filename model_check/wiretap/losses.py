@@ -34,14 +34,15 @@ class LossChecks:
         self._promises = promises
         self._losses = WireFindings()
 
-    def run(self) -> None:
+    def finish(self) -> None:
         """Check all servers. Of the losses, only the first is reported: its rule is a guess."""
         for server in self._promises.servers:
-            self._follow(server)
+            self.follow(server)
         if first := min(self._losses.breaches.values(), key=lambda it: it.line, default=None):
             self._findings.breaches[first.rule] = first
 
-    def _follow(self, server: ServerLabel) -> None:
+    def follow(self, server: ServerLabel) -> None:
+        """Check all that a server has said so far."""
         pledged = self._promises.servers[server].terms
         terms = sorted(pledged)
         due: list[list[PromisedEntry]] = [[]]
@@ -96,8 +97,13 @@ class LossChecks:
 
     def _compare(self, server: ServerLabel, promise: PromisedEntry, claim: LogClaim) -> None:
         (index, term), request = promise.position, claim.request
+        if term == NO_TERM and request.sender == server:
+            term = request.index_term  # only the length is known
         if (request.index_term, request.index + self._origins.last.most) >= (term, index):
             return
+        stale = self._findings.breaches.get("FOLLOWER-CURRENT-TERM")
+        if stale and claim.line < stale.line <= promise.citations[-1][0]:
+            return  # it has accepted the entry too late, rather than lost it
         if request.index_term == NO_TERM and request.index > self._origins.empty + 1:
             return  # it does not state the term
         ends = f"a log that ends with entry {request.index} of term {request.index_term}"
@@ -119,9 +125,9 @@ class LossChecks:
     def _compare_rejection(
         self, server: ServerLabel, promise: PromisedEntry, claim: LogClaim
     ) -> None:
-        if not promise.set_aside and claim.request.index <= promise.position[0]:
-            entry = f"entry {claim.request.index} of term {claim.request.index_term}"
-            self._lost(server, promise, claim, f"it rejects a request, as if it lacked {entry}")
+        if not promise.set_aside and claim.lacks <= promise.position[0]:
+            does = f"it rejects a request, as if it lacked entry {claim.lacks}"
+            self._lost(server, promise, claim, does)
 
     def _is_withheld(self, server: ServerLabel, promise: PromisedEntry, claim: LogClaim) -> bool:
         if promise.set_aside:
@@ -179,4 +185,5 @@ def _restart(promise: PromisedEntry, claim: LogClaim) -> Citation | None:
 def _must_hold(server: ServerLabel, promise: PromisedEntry, request: TappedRequest) -> str:
     index, term = promise.position
     when = "" if request.kind == "pre-vote" else f" in term {request.term}"
-    return f"server {server} must hold entry {index} of term {term}, but{when}"
+    of_term = f" of term {term}" * (term != NO_TERM)
+    return f"server {server} must hold entry {index}{of_term}, but{when}"

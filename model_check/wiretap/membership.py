@@ -6,7 +6,8 @@ any configuration which the server can have used, and which is safe to use.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
+from copy import copy
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -47,6 +48,13 @@ class Membership:
         is_etcd = has_steps or wire.messages.is_one_way
         self._is_on_apply = cluster.changes == "on_apply" if cluster.changes else is_etcd
         self._may_change = bool(entries or cluster.changes or is_etcd)
+        self._may_hide = self._may_change and not self._is_on_apply
+        is_plain = not (self._may_change or wire.roster.has_non_voters)
+        self.share = HALF if is_plain else MAJORITY
+        """What a commit needs. Half of an even number of voters is safe while they never change,
+        since it meets every majority."""
+        self.least_share = HALF if self._may_hide else self.share
+        """With a change on append that has not been sent yet."""
         self._changes = sorted([*entries, *self._of_snapshots()], key=lambda each: each.place)
         self._first = Voters(frozenset(cluster.voters or self._first_voters(entries)))
         self._configurations = lru_cache(64)(self._configurations_of)
@@ -54,7 +62,8 @@ class Membership:
         for term in tree.leaders if self._changes else ():
             everywhere.update(each.voters for each in self._configurations(term))
         self.changes = len(everywhere) - 1
-        self.sole_voters = {it for each in everywhere if len(each[0]) <= 2 for it in each[0]}
+        most = 2 if self.least_share == HALF else 1
+        self.sole_voters = {it for each in everywhere if len(each[0]) <= most for it in each[0]}
         """The servers that may at some time commit alone."""
         self.doubt = next(self._unknowns(entries, everywhere), "")
         """Why the voters may be others, so that a missing quorum proves nothing."""
@@ -63,9 +72,40 @@ class Membership:
         elif not cluster.voters:
             self.doubt = next(self._newcomers(entries), "")
 
+    def doubt_in(self, term: int, is_quorum: Callable[[Membership], bool]) -> str:
+        """`doubt`, or else why the log of the leader of ``term`` may have other voters, for which
+        some servers are a quorum."""
+        wire = self._wire
+        if self.doubt or not self._may_change:
+            return self.doubt
+        start, asks = wire.start_index, self._winner(term)
+        if wire.begins_late:
+            start = min(start, wire.survey.first_commit)
+        terms = (term, asks.index_term) if asks else (term,)
+        if any(self._tree.has_unsent_entry(each, start) for each in terms):
+            return "an entry that no request carries may have changed the members"
+        if wire.begins_late and any(is_quorum(self._toggled(each)) for each in wire.servers):
+            return "a change of the members may have been under way when the wire began"
+        return ""
+
+    def may_hold(self, term: int, matches: Matches, index: int) -> bool:
+        """Whether a quorum holds ``index``, if the leader has appended a change but not sent it."""
+        if not self._may_hide:
+            return False
+        back = Voters(self._configurations(term)[-1].voters.outgoing).held(matches, MAJORITY)
+        return max(self.held(term, matches, HALF), back) >= index
+
     def of_candidate(self, request: TappedRequest | None, term: int) -> Voters:
         """The last configuration of the candidate of ``term``, which sends ``request``."""
         return self._at_end_of(request, term, self._wire.origins.last.least)[-1].voters
+
+    def votes_for_itself(self, request: TappedRequest) -> bool:
+        """A candidate that its own log has removed may ask for votes, but has none (dissertation
+        §4.2.2)."""
+        if not self._changes:
+            return True
+        usable = self._usable(request, request.term)
+        return all(request.sender in each.everyone for each in usable)
 
     def at(self, term: int, index: int) -> Voters:
         """The last configuration up to ``index`` in the log of the leader of ``term``."""
@@ -75,20 +115,14 @@ class Membership:
         self, votes: Collection[ServerLabel], request: TappedRequest | None, term: int
     ) -> bool:
         """Whether ``votes`` are a quorum for the candidate of ``term``, which sends ``request``."""
-        for shift in set(self._wire.origins.last):
-            usable = self._at_end_of(request, term, shift)[-1 - self._is_on_apply :]
-            if any(each.voters.include(votes) for each in usable):
-                return True
+        if any(each.include(votes) for each in self._usable(request, term)):
+            return True
         # An entry that has never been sent may be the next configuration.
-        may_hide = self._may_change and not self._is_on_apply and self._has_unsent_entry(request)
+        may_hide = self._may_hide and self._has_unsent_entry(request)
         return may_hide and Voters(self.of_candidate(request, term).incoming).include(votes, HALF)
 
-    def held(self, term: int, matches: Matches, share: int = HALF) -> int:
-        """The highest index that a quorum holds, in the log of the leader of ``term``.
-
-        Half of an even number of voters meets every majority. It also allows for a change on append
-        that has not been sent yet.
-        """
+    def held(self, term: int, matches: Matches, share: int) -> int:
+        """The highest index that a quorum holds, in the log of the leader of ``term``."""
         if not self._changes:
             return self._first.held(matches, share)
         found, majority = self._configurations(term), max(share, MAJORITY)
@@ -97,7 +131,8 @@ class Membership:
             since, author, voters = found[at]
             before = found[at - 1].voters.held(matches, majority) if at else NO_TERM
             if self._is_on_apply:
-                index = max(voters.held(matches, majority), before)
+                is_applied = before >= since or author < term
+                index = max(voters.held(matches, majority), before) if is_applied else before
             else:
                 # The change itself may be committed before the leader has switched its voters.
                 index = max(voters.held(matches, share), min(before, since))
@@ -108,11 +143,23 @@ class Membership:
             end, following = since - 1, voters
         return NO_TERM
 
+    def _usable(self, request: TappedRequest | None, term: int) -> Iterator[Voters]:
+        """The configurations by which a candidate may count."""
+        for shift in set(self._wire.origins.last):
+            for each in self._at_end_of(request, term, shift)[-1 - self._is_on_apply :]:
+                yield each.voters
+
+    def _toggled(self, server: ServerLabel) -> Membership:
+        """The same changes, from first voters that differ in one server."""
+        other = copy(self)
+        other._first = Voters(self._first.incoming ^ {server})
+        other._configurations = lru_cache(64)(other._configurations_of)
+        return other
+
     def _is_after_start(self, shown: _ShownChange) -> bool:
         """The first voters include the changes before the wire, which a new member still gets."""
         (index, term), wire = shown.place, self._wire
-        is_old = index <= wire.start_index or term < wire.survey.first_term
-        return wire.survey.is_new_cluster or not is_old
+        return index > wire.start_index and not (wire.begins_late and term < wire.survey.first_term)
 
     def _of_snapshots(self) -> Iterator[_ShownChange]:
         for place, (change, line) in self._wire.messages.snapshots.items():

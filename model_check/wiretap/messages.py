@@ -170,14 +170,18 @@ class MessageReader:
         self, line: int, record: SendRecord, sender: ServerLabel, shape: OneWayShape
     ) -> TappedRequest | None:
         self.shapes.note(record.method, shape.kind, shape.roles)
-        kind, term, index, before, commit, entries, members, is_transfer = shape.read(record.v)
+        kind, term, index, before, commit, entries, members, is_transfer, hint = shape.read(
+            record.v
+        )
         if kind == "other":  # a forwarded request may be from another server than its sender
             return None
         self.is_one_way = self.entries.has_etcd_types = True
-        for end, server in (("from", sender), ("to", record.to)):
-            if (name := shape.id_of(end, record.v)) is not None:
-                self._roster.ids[name] = server
+        if (name := shape.id_of("from", record.v)) is not None:
+            self._roster.sends_as(record.life, name)
+        if (name := shape.id_of("to", record.v)) is not None:
+            self._roster.ids[name] = record.to
         request = self._tapped(line, record, sender, kind, term, (index, before), commit, entries)
+        request.hint = hint
         if kind == "snapshot":
             request.snapshot_index = index
             self._note_snapshot(request, members)

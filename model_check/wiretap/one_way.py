@@ -71,6 +71,7 @@ class OneWayMessage(NamedTuple):
     entries: list[Any] | None = None
     members: MemberChange | None = None
     is_transfer: bool = False
+    hint: int | None = None
 
 
 class OneWayShape(NamedTuple):
@@ -115,7 +116,9 @@ class OneWayShape(NamedTuple):
         if rejects:
             # raft-rs also rejects to ask for a snapshot.
             kind = "response" if _number(fields, "requestsnapshot") else _REJECTED.get(kind, kind)
-        return OneWayMessage(kind, term, index if self.kind == "ack" else NO_TERM, commit=commit)
+        hint = _number(fields, "rejecthint") if rejects and "rejecthint" in fields else None
+        index = index if self.kind == "ack" else NO_TERM
+        return OneWayMessage(kind, term, index, commit=commit, hint=hint)
 
 
 @lru_cache(4096)

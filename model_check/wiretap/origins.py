@@ -62,6 +62,8 @@ class OriginSurvey:
         self.first_term = 1 << 62
         """The lowest term of a request."""
         self.first_append: TappedRequest | None = None
+        self.first_commit = 1 << 62
+        """The lowest commit index of a leader, up to the first AppendEntries."""
         self.first_applied: TappedApply | None = None
         """The first command that is applied."""
         self.has_past = False
@@ -108,6 +110,8 @@ class OriginSurvey:
         if first.term > _LAST_FIRST_TERM:
             is_old = request.index > 1 and first.index_term < request.index_term < self.first_term
             self.has_past |= is_old or request.term < first.term
+        if self.first_append is None and request.kind != "vote" and request.commit is not None:
+            self.first_commit = min(self.first_commit, request.commit)
         if request.kind != "append" or (commit := request.commit) is None:
             return
         if self._commit is None or commit < self._commit:
@@ -141,8 +145,8 @@ class OriginSurvey:
         if not self.begins_empty:
             return self._assumed(given)
         last, prev = self.first.index if self.first else 0, self._prev
-        if prev is not None and self._first_real <= prev:  # so the placeholders have no index
-            prev -= self._placeholders
+        if prev is not None and (self._first_real <= prev or prev - self._placeholders == last):
+            prev -= self._placeholders  # they have no index
         empty = given.get("prev", last if prev is None else prev)
         if self.first and self.has_past:
             return self._assumed({"prev": empty, "last": last, **given})
@@ -161,7 +165,7 @@ class OriginSurvey:
         possible = {
             "last": (empty,),
             "commit": (empty, empty + counts),
-            "apply": (empty,) if self.has_entries else (empty, empty + 1),
+            "apply": (max(empty, 0),),
         }
         return _origins(min(self.first_term, 1), empty, possible, given)
 

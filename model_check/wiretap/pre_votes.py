@@ -93,9 +93,11 @@ class PreVoteChecks:
         voters = self._members.of_candidate(request, term).everyone
         if self._past and not self._past.was_below(server, term - 1):
             votes |= voters - refusals.keys()
-        if self._members.doubt or any(
-            self._members.elects(votes, it, term) for it in (request, *asked)
-        ):
+
+        def is_quorum(members: Membership) -> bool:
+            return any(members.elects(votes, each, term) for each in (request, *asked))
+
+        if is_quorum(self._members) or self._members.doubt_in(request.index_term, is_quorum):
             return
         if self._woken[server]:
             self._woken[server] -= 1

@@ -30,6 +30,7 @@ class PromisedEntry(NamedTuple):
     """An entry that a server must have, and the lines that show it."""
 
     position: EntryPlace
+    """Its term is `NO_TERM` if that is not known."""
     citations: tuple[Citation, ...]
     set_aside: int = 0
     """The line of a request from an unknown log, which may have replaced the entry."""
@@ -46,6 +47,8 @@ class LogClaim(NamedTuple):
     furthest: TappedReply | None
     before_start: dict[int, list[PromisedEntry]]
     newest_term: int
+    lacks: int = NO_TERM
+    """Of a rejection: the lowest index at which it lacks the leader's entry."""
 
 
 @dataclass(slots=True)
@@ -79,6 +82,7 @@ class ServerPledges:
     """The line of its last delivery, if the previous entry of that request had not reached it."""
     asked: deque[TappedRequest] = field(default_factory=lambda: deque(maxlen=MOST_OPEN_CALLS))
     """The last one-way requests that have reached it."""
+    last_call: TappedCall | None = None
     started: int = 0
     snapshot: TappedCall | None = None
     """The last snapshot that has reached it."""
@@ -115,7 +119,8 @@ class PromiseChecks:
         self._past, self._is_one_way = past, is_one_way
         self.servers: dict[ServerLabel, ServerPledges] = defaultdict(ServerPledges)
         self._checks_heartbeats = False
-        self.unchecked_heartbeat: TappedReply | None = None
+        self.unchecked_heartbeat: tuple[TappedRequest, int] | None = None
+        """The first, and the line of its reply."""
         self.refused_again: tuple[int, ...] = ()
         """The lines of an acknowledgement, and of a later refusal of the same entry."""
 
@@ -126,6 +131,13 @@ class PromiseChecks:
         own.asked.clear()
         terms = {own.promised_term, self._commits.known[server].led} - {NO_TERM}
         own.before_start = {it: self.promised(server, it, is_final=False) for it in terms}
+
+    def forget(self, server: ServerLabel) -> None:
+        """A new member takes the name of a server."""
+        own = self.servers[server]
+        own.terms.clear()
+        own.snapshot, own.promised_term = None, NO_TERM
+        self._commits.known[server].led = NO_TERM
 
     def vote(self, server: ServerLabel, request: TappedRequest, line: int) -> None:
         """A server votes for the sender of ``request``, which may be itself."""
@@ -152,6 +164,7 @@ class PromiseChecks:
             own.snapshot = call
         elif self._is_one_way and request.kind == "append":
             own.asked.append(request)
+            own.last_call = call
         if request.snapshot_index is not None or not is_known:
             own.covered = max(own.covered, self._commits.reach(request))
         elif request.runs:
@@ -178,29 +191,41 @@ class PromiseChecks:
             end = min(end, reply.next_index - 1)
         if not reply.is_plain or end < request.end:
             return False
-        if self._tree.is_of_leader(request) and self._holds_previous(reply):
+        if self._tree.is_of_leader(request) and self._holds_previous(reply.call, reply.line):
             promise = end, term, request.line, reply.line
             self._promise(own, request.term, promise, has_entries=bool(request.runs))
             if own.furthest is None or end > own.furthest.call.request.end:
                 own.furthest = reply
         return True
 
+    def is_founded(self, ack: TappedRequest) -> bool:
+        """Whether the server of a one-way acknowledgement can have had the previous entry."""
+        own = self.servers[ack.sender]
+        request = own.last_call.request if own.last_call else None
+        if not (own.last_call and request and request.runs and self._tree.is_of_leader(request)):
+            return True
+        is_answer = (request.term, request.end) == (ack.term, ack.index)
+        return not is_answer or self._holds_previous(own.last_call, ack.line)
+
     def acknowledges(self, ack: TappedRequest) -> None:
         """A one-way acknowledgement leaves, of an entry in the log of its term's leader."""
         log, found = self._tree.leaders.get(ack.term), self._tree.term_at(ack.term, ack.index)
-        if log and found and log.first.sender == ack.receiver:
-            promise = ack.index, found[0], 0, ack.line
+        if (found or self._past) and (log is None or log.first.sender == ack.receiver):
+            promise = ack.index, found[0] if found else NO_TERM, 0, ack.line
             self._promise(self.servers[ack.sender], ack.term, promise, has_entries=True)
 
     def rejects(self, rejection: TappedRequest) -> None:
         """A one-way rejection leaves: its server lacks the previous entry of a request."""
         own, named = self.servers[rejection.sender], (rejection.term, rejection.index)
         lowest = own.terms[rejection.term].rejections
-        if rejection.life in lowest and lowest[rejection.life].request.index <= rejection.index:
+        lacks = (
+            rejection.index if rejection.hint is None else min(rejection.index, rejection.hint + 1)
+        )
+        if rejection.life in lowest and lowest[rejection.life].lacks <= lacks:
             return
         asked = next((it for it in reversed(own.asked) if (it.term, it.index) == named), None)
         if asked and asked.index > self._origins.empty and self._tree.is_of_leader(asked):
-            lowest[rejection.life] = own.claim(asked, rejection.line)
+            lowest[rejection.life] = own.claim(asked, rejection.line)._replace(lacks=lacks)
 
     def promised(self, server: ServerLabel, term: int, *, is_final: bool) -> list[PromisedEntry]:
         """The entries that a server has promised in a term. Only once the wire ``is_final`` is it
@@ -245,12 +270,12 @@ class PromiseChecks:
     def _has_reached(self, own: ServerPledges, request: TappedRequest) -> bool:
         return request.index <= own.offered.get(request.index_term, self._origins.empty)
 
-    def _holds_previous(self, reply: TappedReply) -> bool:
-        request, past = reply.call.request, self._past
+    def _holds_previous(self, call: TappedCall, line: int) -> bool:
+        request, past = call.request, self._past
         server, index, term = request.receiver, request.index, request.index_term
         own, author = self.servers[server], self._tree.leaders.get(term)
         # A request that arrived during the call may have been handled first.
-        if own.unfounded != reply.call.line and self._has_reached(own, request):
+        if own.unfounded != call.line and self._has_reached(own, request):
             return True
         if index <= own.covered:  # the request may have brought a snapshot along
             return True
@@ -259,18 +284,18 @@ class PromiseChecks:
         if index <= self._commits.known[server].confirmed:
             return True
         may_be_older = past and not past.was_below(server, term)
-        if past and may_be_older and past.excuses(request.term, index, reply.line):
+        if past and may_be_older and past.excuses(request.term, index, line):
             return True
         if not request.runs:
-            self.unchecked_heartbeat = self.unchecked_heartbeat or reply
+            self.unchecked_heartbeat = self.unchecked_heartbeat or (request, line)
             return False
         self._findings.add(
             "FOLLOWER-PREV-MATCH",
-            reply.line,
+            line,
             f"server {server} accepts entries after entry {index} of term {term}, which has never "
             "reached it",
             (request.line, f"entries after index {index}"),
-            (reply.line, "it accepts them"),
+            (line, "it accepts them"),
         )
         return False
 

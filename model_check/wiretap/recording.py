@@ -216,7 +216,7 @@ class WireRecording:
             self.counts["restarts"] += 1
             self.first_crash = self.first_crash or line
         self.survey.has_past |= record.running
-        self._events.recent.append(TappedStart(record.server, line, record.async_disk))
+        self._events.recent.append(TappedStart(record.server, record.life, line, record.async_disk))
 
     def _down(self, line: int, record: DownRecord) -> None:
         self.roster.name(line, record.server)

@@ -21,7 +21,17 @@ class WireRoster:
         """The first line in which a server starts with another ``voter`` than at first."""
         self.ids: dict[str, ServerLabel] = {}
         """By the id under which it sends, the server."""
+        self.new_members: set[int] = set()
+        """The lives that send under another id than the earlier lives of their server."""
+        self._last_ids: dict[ServerLabel, tuple[int, str]] = {}
         self.cluster: ClusterRecord | None = None
+
+    @property
+    def has_non_voters(self) -> bool:
+        """Whether the recorder says that some server has no vote."""
+        voters = self.cluster and self.cluster.voters
+        is_marked = any(each.voter is False for each in self.first_starts.values())
+        return is_marked or bool(voters and self.lives.keys() - voters)
 
     def name(self, line: int, server: ServerLabel) -> None:
         """Note a server that a line names.
@@ -49,6 +59,16 @@ class WireRoster:
         if record.voter is not None and record.voter != (first.voter is not False):
             self.remarked = self.remarked or line
         return first is not record
+
+    def sends_as(self, life: int, name: str) -> None:
+        """Note the id of a message's sender."""
+        server = self.owners[life]
+        last, known = self._last_ids.setdefault(server, (life, name))
+        if last != life and self.lives[server] == life:
+            self._last_ids[server] = life, name
+            if known != name:
+                self.new_members.add(life)
+        self.ids[name] = server
 
     def declare(self, line: int, record: ClusterRecord, *, is_late: bool) -> None:
         """Note the line ``cluster``.

@@ -273,7 +273,8 @@ class Run:
         if self.bounds is None or self.bounds.membership == "none":
             return []
         voters = list(map(dialect.server, self.servers[: self.bounds.voters]))
-        return [{"e": "cluster", "voters": voters, "changes": f"on_{self.bounds.effective}"}]
+        new = {} if voters[1:] else {"bootstrap": 0}  # a sole voter sends no RequestVote
+        return [{"e": "cluster", "voters": voters, "changes": f"on_{self.bounds.effective}"} | new]
 
 
 _FURTHEST = {}

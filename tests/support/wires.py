@@ -25,7 +25,7 @@ from tests.support.wire_one_way import ETCD, ONE_WAY_DIALECTS, OneWayRun
 from tests.support.wire_runs import GeneralRun, Run
 from tests.support.wire_steps import RememberedNode
 
-BATCH = 5000
+BATCH = 1000
 CONTROLS = tuple(name for name, each in MUTANTS.items() if each.kind != "bug")
 BUGS = tuple(name for name, each in MUTANTS.items() if each.kind == "bug")
 CHANGE_THEIR_VOTE = "candidate-clears-its-vote", "leader-recorded-as-vote"
@@ -121,7 +121,7 @@ def records_of(subject, seed, steps=150, start=None):
         records = with_noise(records, random)
     if random.random() < 0.2:
         records = records[: random.randint(len(records) // 2, len(records))]
-    if random.random() < 0.3 and (is_one_way or dialect is PAPER):
+    if random.random() < 0.3 and (is_one_way or dialect is PAPER) and "bootstrap" not in records[0]:
         records = late_wire(run, records, random)
     return records
 
@@ -193,11 +193,11 @@ def accused_in(batch, runs=BATCH):
     start = runs_of(subject, batch)
     with without_collection():
         for seed in range(batch * BATCH, batch * BATCH + runs):
-            is_long = seed % 50 == 0 or subject.startswith("general")
+            is_long = seed % 5 == 0 or subject.startswith("general")
             verdict = verdict_on(subject, seed, 200 if is_long else 50, start)
             found = accusations(subject, verdict)[:1]
             accused += [(subject, seed, each.summary) for each in found]
             reached.update(verdict.reached)
-            reached[verdict.verdict] += 1
+            reached[verdict.verdict] += bool(verdict.reached["leaders"])
             reached["runs that commit"] += bool(verdict.reached["committed entries"])
     return accused, reached

@@ -68,6 +68,14 @@ def test_a_placeholder_may_begin_every_request():
     assert script.verdict().verdict == "conforms"
 
 
+def test_a_placeholder_hides_no_commit():
+    script = Script()
+    script.vote(0, 1, 1)
+    script.append(0, 1, 1, (0, 0), [0, 1, 1])
+    script.append(0, 1, 1, (2, 1), [0], 3)
+    assert cause_of(script) == ("COMMIT-QUORUM", "")
+
+
 def test_a_leader_that_repeats_the_previous_entry_does_not_conform():
     script = Script()
     script.vote(0, 1, 1)

@@ -81,15 +81,49 @@ def test_a_learner_does_not_count(votes, acknowledges, result):
 
 @pytest.mark.parametrize(
     ("others", "result"),
-    [((1, 3), "conforms"), ((1, 2), "COMMIT-QUORUM"), ((3, 4), "COMMIT-QUORUM")],
+    [((1, 3), "conforms"), ((1, 2), "inconclusive"), ((3, 4), "COMMIT-QUORUM")],
 )
 def test_a_joint_configuration_needs_both_majorities(others, result):
+    """The old voters suffice if the leader has rolled back the change, in an unsent entry."""
     script = Script(5, voters=[0, 1, 2], changes="on_append")
     script.vote(0, 1, 1)
     joint = {"Members": {"voters": [0, 3, 4], "outgoing": [0, 1, 2]}}
     for each in others:
         script.append(0, each, 1, (0, 0), [(1, joint), 1])
     script.apply(0, 2)
+    assert outcome(script) == result
+
+
+@pytest.mark.parametrize(("has_learner", "result"), [(False, "conforms"), (True, "COMMIT-QUORUM")])
+def test_half_of_the_voters_may_commit_only_in_a_cluster_without_changes(has_learner, result):
+    script = Script(4)
+    if has_learner:
+        script.restart(4, voter=False)
+    for each in (1, 2):
+        script.vote(0, each, 1)
+    script.append(0, 1, 1, (0, 0), [1])
+    script.apply(0, 1)
+    assert outcome(script) == result
+    assert any("half of the voters" in each for each in script.verdict().notes) != has_learner
+
+
+@pytest.mark.parametrize(("commit", "result"), [(100, "COMMIT-QUORUM"), (99, "inconclusive")])
+def test_an_entry_that_no_request_carries_may_change_the_members(commit, result):
+    script = Script(voters=[0, 1, 2], changes="on_apply")
+    script.append(0, 1, 7, (100, 7), [], commit)
+    script.vote(1, 0, 8, (100, 7))
+    script.offer(1, 0, 8, (100, 7), [8])
+    script.apply(1, 101)
+    assert outcome(script) == result
+
+
+@pytest.mark.parametrize(("voters", "result"), [([0, 2], "conforms"), ([0, 1], "VOTE-ONCE")])
+def test_a_removed_candidate_has_not_voted_for_itself(voters, result):
+    script = Script(voters=[0, 1, 2], changes="on_append")
+    script.vote(0, 1, 1)
+    script.append(0, 1, 1, (0, 0), [(1, {"Members": voters})])
+    script.stand(1, 2, 2, (1, 1))
+    script.vote(0, 1, 2, (1, 1))
     assert outcome(script) == result
 
 
@@ -122,6 +156,7 @@ def replicate(script, index, entry, *followers):
 def test_the_changes_of_etcd_take_effect(voters, result):
     script = etcd()
     script.restart(3, voter=False)
+    replicate(script, 4, {"Data": "x"}, 3)
     for index, change in enumerate(("AddLearnerNode", "AddNode", "UpdateNode"), 5):
         replicate(script, index, {"Type": "EntryConfChange", "Change": change, "Node": "id3"}, 1, 3)
     for each in voters:
@@ -131,18 +166,84 @@ def test_the_changes_of_etcd_take_effect(voters, result):
     assert outcome(script) == result
 
 
+@pytest.mark.parametrize(("name", "result"), [("new", "conforms"), ("id1", "RESTART-LOG")])
+def test_a_member_that_is_replaced_has_promised_nothing(name, result):
+    script = etcd()
+    script.restart(1)
+    script.tell(0, 1, "MsgApp", 2, 4, 2)
+    script.send(1, 0, "MsgAppResp", From=name, Term=2, Index=4, Reject=True)
+    assert outcome(script) == result
+
+
+@pytest.mark.parametrize(("servers", "result"), [(4, "inconclusive"), (5, "ELECT-QUORUM")])
+def test_a_change_may_be_under_way_at_a_late_start(servers, result):
+    script = Script(servers, changes="on_apply")
+    script.append(0, 1, 7, (100, 7), [], 100)
+    script.vote(1, 0, 8, (100, 7))
+    script.offer(1, 0, 8, (100, 7))
+    assert outcome(script) == result
+
+
 def test_a_change_that_is_not_decoded_withholds_the_quorums():
     script = etcd()
     replicate(script, 5, {"Type": 1, "Data": "CAAQABgE"}, 1)
     assert "does not say how" in script.verdict().reasons[0]
 
 
-@pytest.mark.parametrize(("index", "result"), [(5, "conforms"), (4, "RESTART-LOG")])
-def test_a_one_way_rejection_shows_a_loss(index, result):
+@pytest.mark.parametrize(
+    ("index", "hint", "result"),
+    [
+        (5, {"RejectHint": 4}, "conforms"),
+        (5, {"RejectHint": 3}, "RESTART-LOG"),
+        (5, {}, "conforms"),
+        (4, {}, "RESTART-LOG"),
+    ],
+)
+def test_a_one_way_rejection_shows_a_loss(index, hint, result):
     script = etcd()
     script.restart(1)
     script.tell(0, 1, "MsgApp", 2, index, 2)
-    script.tell(1, 0, "MsgAppResp", 2, index, Reject=True)
+    script.tell(1, 0, "MsgAppResp", 2, index, Reject=True, **hint)
+    assert outcome(script) == result
+
+
+@pytest.mark.parametrize(
+    ("arrives_first", "result"), [(True, "conforms"), (False, "FOLLOWER-CURRENT-TERM")]
+)
+def test_a_one_way_acknowledgement_of_a_past_term_may_only_be_late(arrives_first, result):
+    script = etcd()
+    steps = [
+        lambda: script.tell(2, 1, "MsgVote", 3, 3, 1),
+        lambda: script.tell(0, 2, "MsgApp", 2, 3, 1, Entries=[{"Term": 2}]),
+    ]
+    for step in reversed(steps) if arrives_first else steps:
+        step()
+    if arrives_first:  # its campaign then has the entry
+        script.records[-2]["v"] |= {"Index": 4, "LogTerm": 2}
+    script.tell(2, 0, "MsgAppResp", 2, 4)
+    assert outcome(script) == result
+
+
+def test_a_one_way_acknowledgement_needs_the_previous_entry():
+    script = etcd()
+    replicate(script, 5, {}, 2)
+    assert outcome(script) == "FOLLOWER-PREV-MATCH"
+
+
+@pytest.mark.parametrize(("server", "result"), [(1, "conforms"), (2, "COMMIT-CONFIRMED")])
+def test_a_one_way_heartbeat_confirms_no_entry(server, result):
+    script = etcd()
+    script.tell(0, server, "MsgHeartbeat", 2, Commit=4)
+    script.apply(server, 4)
+    assert outcome(script) == result
+
+
+@pytest.mark.parametrize(("last", "result"), [(103, "conforms"), (102, "RESTART-LOG")])
+def test_an_acknowledgement_of_an_unknown_entry_is_a_promise(last, result):
+    script = Script()
+    script.tell(1, 0, "MsgAppResp", 7, 103)
+    script.restart(1)
+    script.tell(1, 2, "MsgVote", 8, last, 7)
     assert outcome(script) == result
 
 
