@@ -15,7 +15,7 @@ from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.causality import needs_crash, next_restart
 from model_check.present.text.crashes import brief_crash_line, crash_line, harm_of_failure
 from model_check.present.text.severity import risk_of, rule_row, severity_of
-from model_check.present.text.story import joined, story
+from model_check.present.text.story import joined, story, with_names_of_reads
 from model_check.present.text.summary import count, statement_of
 from model_check.present.text.wording import plain
 from model_check.raft.age import age_of
@@ -137,8 +137,15 @@ class ExplainedRun:
         if violation.property == TOTALITY:
             return crash_line(violation.explanation)
         if isinstance(violation, Stall) and violation.goal:
-            return f"even after the faults have ended, {violation.goal}"
+            return f"even after the faults have ended, {self._goal(violation.goal)}"
         return plain(violation.explanation)
+
+    def _goal(self, goal: str) -> str:
+        """What a run without progress lacks, in the words of its steps."""
+        if (found := re.match(r"S(\d+) ", goal)) is None:
+            return goal
+        goal = re.sub(r"does not end (a read|read \d+)", r"never answers or refuses \1", goal)
+        return with_names_of_reads(goal, self.run, int(found[1]))
 
     def _rows(self) -> Iterator[AnswerRow]:
         violation, rules = self._violation, self._rules
@@ -175,7 +182,10 @@ class ExplainedRun:
     def _marks(self) -> dict[int, str]:
         violation, breach, last = self._violation, self.breach, len(self.run.moments)
         if isinstance(violation, Stall):
-            marks = {violation.begins + 1: "no more faults from here on", last: "still no progress"}
+            marks = {
+                violation.begins + 1: "from here on there are no faults, only requests of clients",
+                last: "still no progress",
+            }
         elif violation.property == TOTALITY:
             marks = {last: "the server fails here"}
         elif violation.property in RULES_BY_ID:

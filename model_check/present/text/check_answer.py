@@ -13,7 +13,7 @@ from model_check.present.text.allowed import allowed_caveat
 from model_check.present.text.answer import ShortAnswer
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.summary import check_headline, check_notes, count, describe_bounds
-from model_check.present.text.wording import note_rows
+from model_check.present.text.wording import note_rows, plain_bounds
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from spec.monitor.profiles import profile_named
@@ -29,12 +29,13 @@ def check_answer(result: CheckResult) -> ShortAnswer:
     advice = {"holds": "raft-ref check without bounds tries longer runs, with all features"}
     finish = next_step(found.stopped_by or "", "let it explore every state")
     advice["inconclusive"] = f"{finish}, or choose smaller bounds"
+    bounds = describe_bounds(setup)
     answer = ShortAnswer(
         headline=check_headline(result),
         is_pass=found.verdict == "holds",
         checked=f"{core_name(setup.core, setup.mutant)}: {checks} in {found.states:,} states",
         caveats=[
-            ("bounds", describe_bounds(setup)),
+            ("bounds", plain_bounds(bounds) if found.verdict == "violated" else bounds),
             allowed_caveat(profile_named(setup.profile)),
             *note_rows(check_notes(result)),
         ],

@@ -17,7 +17,7 @@ from model_check.present.text.campaign import FOR_ALL_RUNS
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.verdict_text import VerdictText
-from model_check.present.text.wording import note_rows, plain, unjudged_rows
+from model_check.present.text.wording import note_rows, plain, plain_bounds, unjudged_rows
 from raft_ref import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from spec.describe import describe_undecidable
 from spec.monitor.run import rule_violations
@@ -51,7 +51,7 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
         headline=headline,
         is_pass=is_pass,
         causes=[each.cause() for each in explained],
-        checked=f"{name}: {text.scope}",
+        checked=f"{name}: {plain_bounds(text.scope) if worst else text.scope}",
         caveats=[*_caveats(text), *map(_hint, explained)],
         effort=text.effort,
         advice=text.advice if is_pass else "" if worst else next_step(headline, _IN_DOUBT, _ADVICE),
@@ -104,7 +104,9 @@ def _caveats(text: VerdictText) -> Iterator[Caveat]:
     if not text.setup.space.rules:
         yield "not judged", "the rules (--no-rules)"
     else:
-        yield allowed_caveat(text.setup.profile)
+        label, whole, *briefer = allowed_caveat(text.setup.profile)
+        is_apart = bool(whole and text.findings)
+        yield label, whole + ". The findings go beyond these" * is_apart, *briefer
     reasons = {name: describe_undecidable(it, text.hidden) for name, it in text.unjudged.items()}
     yield from unjudged_rows(reasons)
     if any("unknown kind" in each for each in reasons.values()):

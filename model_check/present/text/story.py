@@ -169,6 +169,12 @@ def _names_of_reads(moments: Sequence[AnyMoment]) -> list[_NamedRead]:
     return named
 
 
+def with_names_of_reads(text: str, run: AnyReplay, node: int) -> str:
+    """A text on the end of ``run``, with the names that `story` gives the reads of ``node``."""
+    reads = _names_of_reads(run.moments)
+    return _with_names(text, {each.id: each.name for each in reads if each.node == node})
+
+
 def _with_names(text: str, names: Mapping[str, str]) -> str:
     return re.sub(r"(?<=\bread )\d+\b", lambda found: names.get(found[0], found[0]), text)
 

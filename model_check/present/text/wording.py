@@ -106,6 +106,19 @@ def plain(text: str) -> str:
     return _TERM.sub(lambda found: _TERMS[found[0]], _CONDITION.sub(_broken_condition, text))
 
 
+def plain_bounds(text: str) -> str:
+    """The bounds of a run that fails, for a reader who knows neither scripts nor kinds of network.
+
+    >>> plain_bounds("nothing but timeout 1, in this order, replayable network")
+    'nothing but timeout at S1, in this order, messages may be lost, late or repeated'
+    """
+    text = re.sub(
+        r"nothing but .*, in this order", lambda it: re.sub(r" (\d+)\b", r" at S\1", it[0]), text
+    )
+    text = text.replace("no heartbeats", "no heartbeat timer")
+    return text.replace("replayable network", "messages may be lost, late or repeated")
+
+
 def _broken_condition(found: re.Match[str]) -> str:
     name, condition, observed = found.groups()
     if does := BROKEN_CONDITIONS.get(condition):
