@@ -3,6 +3,8 @@
 Both clusters run all the time, with their data in the same directory. Their clients take short
 turns, so that a change in the load of the machine hits both alike. Clients talk to the leader, and
 each has a key of its own with a value of 100 bytes.
+
+In the same way, etcd's writes through ``raft-ref record etcd`` are measured beside those without.
 """
 
 from __future__ import annotations
@@ -52,11 +54,23 @@ class LoadComparison:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class RecordingCost:
+    """Writes of etcd with and without the proxy between its members."""
+
+    clients: int
+    recorded: LoadFigures
+    direct: LoadFigures
+    rate_ratio: float
+    """The rate through the proxy, divided by that without."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class EtcdComparison:
     """All comparisons with etcd."""
 
     version: str
     loads: Sequence[LoadComparison]
+    recording: Sequence[RecordingCost] = ()
 
 
 @dataclass(slots=True)
@@ -82,35 +96,49 @@ def compare(
     version = etcd_version()
     with (
         tempfile.TemporaryDirectory(prefix="raft-ref-") as directory,
-        LocalCluster(Path(directory), SERVERS, trace=False) as cluster,
-        etcd_cluster(Path(directory), SERVERS) as addresses,
+        etcd_cluster(Path(directory, "direct"), SERVERS) as addresses,
     ):
-        ours = _Contender(
-            lambda: cluster.wait_for_leader().settings.client,
-            lambda key, kind: RespLoadClient(
-                *(("GET", key) if kind == "reads" else ("SET", key, VALUE))
-            ),
-        )
-        etcd = _Contender(
-            lambda: etcd_leader(addresses),
-            lambda key, kind: EtcdLoadClient(key, None if kind == "reads" else VALUE),
-        )
-        for each in (ours, etcd):  # warms both up, and writes the keys
-            each.turn("writes", max(clients), min(seconds, TURN / 2))
-        return EtcdComparison(
-            version=version, loads=[*_loads(ours, etcd, clients, seconds, on_progress)]
-        )
+        etcd = _etcd(addresses)
+        with LocalCluster(Path(directory), SERVERS, trace=False) as cluster:
+            ours = _Contender(
+                lambda: cluster.wait_for_leader().settings.client,
+                lambda key, kind: RespLoadClient(
+                    *(("GET", key) if kind == "reads" else ("SET", key, VALUE))
+                ),
+            )
+            loads = [*_loads(ours, etcd, get_args(LoadKind), clients, seconds, on_progress)]
+        with etcd_cluster(Path(directory), SERVERS, is_recorded=True) as proxied:
+            recording = [
+                RecordingCost(
+                    clients=each.clients,
+                    recorded=each.ours,
+                    direct=each.etcd,
+                    rate_ratio=each.rate_ratio,
+                )
+                for each in _loads(_etcd(proxied), etcd, ["writes"], clients, seconds, on_progress)
+            ]
+    return EtcdComparison(version=version, loads=loads, recording=recording)
+
+
+def _etcd(addresses: list[Address]) -> _Contender:
+    return _Contender(
+        lambda: etcd_leader(addresses),
+        lambda key, kind: EtcdLoadClient(key, None if kind == "reads" else VALUE),
+    )
 
 
 def _loads(
     ours: _Contender,
     etcd: _Contender,
+    kinds: Sequence[LoadKind],
     counts: Sequence[int],
     seconds: Seconds,
     on_progress: Callable[[str], None],
 ) -> Iterator[LoadComparison]:
+    for each in (ours, etcd):  # warms both up, and writes the keys
+        each.turn("writes", max(counts), min(seconds, TURN / 2))
     turns = ceil(seconds / TURN)
-    for kind in get_args(LoadKind):
+    for kind in kinds:
         for clients in counts:
             on_progress(f"{kind} of {clients} clients, beside etcd")
             found = [

@@ -53,6 +53,16 @@ def etcd_table(found: EtcdComparison) -> Table:
     return table
 
 
+def recording_table(found: EtcdComparison) -> Table:
+    """The rates of etcd's writes through ``raft-ref record etcd`` and without, and their ratio."""
+    columns = ("clients", "recorded /s", "direct /s", "ratio")
+    table = Table(*columns, title="etcd's writes through the proxy")
+    for each in found.recording:
+        rates = (f"{one.operations_per_second:,}" for one in (each.recorded, each.direct))
+        table.add_row(f"{each.clients:,}", *rates, f"{each.rate_ratio:.2f}")
+    return table
+
+
 def describe_catch_up(caught_up: CatchUp) -> str:
     """A sentence on how long a server that was down took to catch up."""
     backlog = caught_up.backlog

@@ -12,10 +12,11 @@ import shutil
 import struct
 import subprocess
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from model_check.bench.installations import THIS
 from raft_ref.cluster.io.client import ClientError
 from raft_ref.cluster.io.local_cluster import HOST, free_ports, wait_for
 from raft_ref.cluster.io.server_process import ServiceError
@@ -106,27 +107,49 @@ def etcd_version() -> str:
 
 
 @contextmanager
-def etcd_cluster(directory: Path, servers: int) -> Iterator[list[Address]]:
+def etcd_cluster(
+    directory: Path, servers: int, *, is_recorded: bool = False
+) -> Iterator[list[Address]]:
     """Run etcd in an empty directory; gives the addresses for clients."""
-    ports = free_ports(2 * servers)
-    urls = [f"http://{HOST}:{port}" for port in ports]
-    members = ",".join(f"s{number}={url}" for number, url in enumerate(urls[servers:]))
+    ports = free_ports(3 * servers)
+    clients, peers, proxies = ([f"http://{HOST}:{port}" for port in ports[n::3]] for n in range(3))
+    names, advertised = [f"s{n}" for n in range(servers)], proxies if is_recorded else peers
+    members = ",".join(map("{}={}".format, names, advertised))
     with ExitStack() as stack:
-        for number, (client, peer) in enumerate(zip(urls[:servers], urls[servers:], strict=True)):
+        if is_recorded:
+            stack.enter_context(_recorder(directory, zip(names, proxies, peers, strict=True)))
+        for name, client, peer, url in zip(names, clients, peers, advertised, strict=True):
             options = {
-                "name": f"s{number}",
-                "data-dir": directory / f"s{number}",
+                "name": name,
+                "data-dir": directory / name,
                 "listen-client-urls": client,
                 "advertise-client-urls": client,
                 "listen-peer-urls": peer,
-                "initial-advertise-peer-urls": peer,
+                "initial-advertise-peer-urls": url,
                 "initial-cluster": members,
             }
             command = ["etcd", *(f"--{name}={value}" for name, value in options.items())]
             quiet = subprocess.DEVNULL
             process = stack.enter_context(subprocess.Popen(command, stdout=quiet, stderr=quiet))  # noqa: S603
             stack.callback(process.kill)
-        yield [Address(HOST, port) for port in ports[:servers]]
+        yield [Address(HOST, port) for port in ports[::3]]
+
+
+@contextmanager
+def _recorder(directory: Path, members: Iterable[tuple[str, str, str]]) -> Iterator[None]:
+    """Run ``raft-ref record etcd``. Raises `ServiceError` unless it records everything."""
+    command = [*THIS, "record", "etcd", str(directory / "wire.ndjson")]
+    command += [word for each in members for word in ("--member", *each)]
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as process:  # noqa: S603
+        try:
+            if process.stdout is None or not process.stdout.readline():
+                raise ServiceError("raft-ref record etcd does not start")
+            yield
+        finally:
+            process.terminate()
+            process.communicate()
+    if process.returncode != 0:
+        raise ServiceError(f"raft-ref record etcd has exit code {process.returncode}")
 
 
 def etcd_leader(addresses: list[Address]) -> Address:

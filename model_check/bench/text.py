@@ -134,11 +134,17 @@ def traces_table(speeds: Sequence[TraceSpeed]) -> Table:
 
 
 def wires_table(speeds: Sequence[WireSpeed]) -> Table:
-    """The lines judged in a processor second, and the peak memory."""
-    table = Table("lines", "lines a second", "MiB")
+    """The lines that each installation judges in a processor second, and its peak memory."""
+    others = ["the other", "its MiB", "ratio"] if speeds[0].against else []
+    table = Table("lines", "lines a second", "MiB", *others)
     for each in speeds:
-        rate = each.lines / each.processor_seconds
-        table.add_row(f"{each.lines:,}", f"{rate:,.0f}", f"{each.memory_bytes / 2**20:.0f}")
+        cells = [f"{each.lines:,}"]
+        for cost in filter(None, (each, each.against)):
+            rate = each.lines / cost.processor_seconds
+            cells += [f"{rate:,.0f}", f"{cost.memory_bytes / 2**20:.0f}"]
+        if each.against:
+            cells.append(f"{each.against.processor_seconds / each.processor_seconds:.2f}")
+        table.add_row(*cells)
     return table
 
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import count, islice
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from model_check.bench.installations import THIS, BenchFailed, timed
+from model_check.bench.installations import BenchFailed, timed
 
 ROUNDS_PER_TERM = 1000
 _PEAK = (
@@ -22,16 +22,28 @@ _PEAK = (
 
 
 @dataclass(frozen=True, slots=True)
+class WireCost:
+    """The time and memory of one installation."""
+
+    processor_seconds: float
+    memory_bytes: int
+
+
+@dataclass(frozen=True, slots=True)
 class WireSpeed:
     """The time and memory of the command for one wire, with its start."""
 
     lines: int
     processor_seconds: float
     memory_bytes: int
+    against: WireCost | None = None
+    """Those of `--against`."""
 
 
-def measure_wires(lines: int, on_progress: Callable[[str], None]) -> Iterator[WireSpeed]:
-    """Judge a wire of a tenth of the lines, and one of all.
+def measure_wires(
+    installations: Sequence[Sequence[str]], lines: int, on_progress: Callable[[str], None]
+) -> Iterator[WireSpeed]:
+    """Let each installation judge a wire of a tenth of the lines, and one of all.
 
     Raises:
         BenchFailed: if one is not found to conform.
@@ -42,12 +54,20 @@ def measure_wires(lines: int, on_progress: Callable[[str], None]) -> Iterator[Wi
             path = Path(directory, "wire.ndjson")
             with path.open("w", encoding="utf-8") as file:
                 file.writelines(f"{json.dumps(each)}\n" for each in islice(busy_wire(), length))
-            done = timed([sys.executable, "-c", _PEAK, *THIS, "wire", str(path)])
-        said = done.output.decode(errors="replace").splitlines()
-        if done.exit_code != 0:
-            raise BenchFailed(f"wire has exit code {done.exit_code}: {done.complaint or said[0]}")
-        unit = 1 if sys.platform == "darwin" else 1024
-        yield WireSpeed(length, done.processor_seconds, int(said[-1]) * unit)
+            own, *others = (_cost(each, path) for each in installations)
+        yield WireSpeed(length, own.processor_seconds, own.memory_bytes, *others)
+
+
+def _cost(installation: Sequence[str], path: Path) -> WireCost:
+    done = timed([sys.executable, "-c", _PEAK, *installation, "wire", str(path)])
+    said = done.output.decode(errors="replace").splitlines()
+    if done.exit_code != 0:
+        problem = done.complaint or "".join(said[:1])
+        raise BenchFailed(
+            f"{' '.join(installation)} wire has exit code {done.exit_code}: {problem}"
+        )
+    unit = 1 if sys.platform == "darwin" else 1024
+    return WireCost(done.processor_seconds, int(said[-1]) * unit)
 
 
 def busy_wire() -> Iterator[dict[str, Any]]:

@@ -132,7 +132,8 @@ def bench_command(
 @click.option(
     "--against-etcd",
     is_flag=True,
-    help="Also measure writes and linearizable reads beside three servers of the etcd on the path.",
+    help="Also measure writes and linearizable reads beside three servers of the etcd on the path, "
+    "and etcd's writes through raft-ref record etcd.",
 )
 @json_option
 def cluster_command(
@@ -235,11 +236,12 @@ def traces_command(*, against: str | None, lines: int, json_path: Path | None) -
 
 
 @bench_command.command("wire")
+@against_option
 @click.option(
     "--lines", type=click.IntRange(1000), default=1_000_000, help="The length of the longer wire."
 )
 @json_option
-def wires_command(*, lines: int, json_path: Path | None) -> int:
+def wires_command(*, against: str | None, lines: int, json_path: Path | None) -> int:
     """Measure how fast wire judges recorded messages, and in how much memory.
 
     Every AppendEntries has a new entry, which all three servers apply. The times are processor
@@ -249,7 +251,7 @@ def wires_command(*, lines: int, json_path: Path | None) -> int:
     """
     require_writable(json_path)
     with _measuring() as on_progress:
-        speeds = list(measure_wires(lines, on_progress))
+        speeds = list(measure_wires(_installations(against), lines, on_progress))
     if write_json(WireBenchReport(wires=speeds), json_path):
         show_table(wires_table(speeds))
     return 0

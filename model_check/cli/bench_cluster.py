@@ -10,7 +10,13 @@ import click
 from model_check.bench.against_etcd import compare
 from model_check.bench.cluster import BenchError, measure, measure_catch_up
 from model_check.bench.cluster_report import ClusterBenchReport
-from model_check.bench.cluster_text import REMARKS, cluster_table, describe_catch_up, etcd_table
+from model_check.bench.cluster_text import (
+    REMARKS,
+    cluster_table,
+    describe_catch_up,
+    etcd_table,
+    recording_table,
+)
 from model_check.cli.output import live_status, write_json
 from model_check.present.text.tables import show_table
 
@@ -38,3 +44,4 @@ def bench_cluster(
         click.echo(textwrap.fill(REMARKS, 98))
         if beside is not None:
             show_table(etcd_table(beside))
+            show_table(recording_table(beside))

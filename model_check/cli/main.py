@@ -39,6 +39,7 @@ _PLACES = {
     "toy": "model_check.cli.toy:toy_command",
     "trace": "model_check.cli.trace:trace_command",
     "wire": "model_check.cli.wire:wire_command",
+    "record": "model_check.cli.record:record_command",
     "lab": "model_check.cli.lab:lab_command",
     "maelstrom": "model_check.cli.maelstrom:maelstrom_command",
     "linearizable": "model_check.cli.linearizable:linearizable_command",

@@ -47,3 +47,6 @@ def test_etcd_is_measured_beside_it(
     for each in report["etcd"]["loads"]:
         ours, etcd = (each[name]["operations_per_second"] for name in ("ours", "etcd"))
         assert each["rate_ratio"] == pytest.approx(ours / etcd)
+    (cost,) = report["etcd"]["recording"]
+    recorded, direct = (cost[name]["operations_per_second"] for name in ("recorded", "direct"))
+    assert cost["rate_ratio"] == pytest.approx(recorded / direct)

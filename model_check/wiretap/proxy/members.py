@@ -1,0 +1,131 @@
+"""The members behind the proxy, and their processes.
+
+A proxy cannot see a crash. It takes a process for dead only on hard evidence: its port, which had
+accepted connections, refuses them, and all its connections have ended. A restart that is quicker
+than that goes unnoticed, which can hide evidence, but accuses nobody.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import struct
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from ipaddress import ip_address
+from urllib.parse import urlsplit
+
+from raft_ref.cluster.io.settings import Address
+
+CONNECT_SECONDS = 5.0
+_HOLD_SECONDS = 1.0
+"""How long a connection that watches a member stays open. etcd may wait for it when it stops."""
+_RETRY_SECONDS = 0.005
+_ABSENT_SECONDS = 0.05
+"""Between two attempts to reach a member that is known to be down."""
+
+
+@dataclass(eq=False, slots=True)
+class MemberProcess:
+    """A member from one start to its death."""
+
+    name: str
+    was_running: bool = False
+    """Whether it may have run before the recording began."""
+    connections: int = 0
+    """The connections through the proxy that it has not ended."""
+    has_ended: bool = False
+
+
+@dataclass(eq=False, slots=True)
+class ProxiedMember:
+    """A member of the cluster, or one that may be added."""
+
+    name: str
+    proxy: Address
+    """Where the proxy listens for it."""
+    peer: Address
+    """Where it listens itself."""
+    is_spare: bool = False
+    process: MemberProcess = field(init=False)
+    """The one that runs, or else the next."""
+
+    def __post_init__(self) -> None:
+        self.process = MemberProcess(self.name, was_running=True)
+
+    @property
+    def advertised_url(self) -> str:
+        """The URL under which other members reach it."""
+        host = socket.gethostname() if self.proxy.is_any else self.proxy.host
+        return f"http://{Address(host, self.proxy.port)}"
+
+    def listens_on(self, address: Address) -> bool:
+        """Whether a connection from the proxy to this address would come back to it."""
+        is_local = address.is_loopback or address.is_any
+        is_wide = self.proxy.is_any or (address.is_any and self.proxy.is_loopback)
+        return address == self.proxy or (address.port == self.proxy.port and is_local and is_wide)
+
+    def is_at(self, url: str) -> bool:
+        """Whether a peer URL leads to its port of the proxy. For a host name, the port decides."""
+        try:
+            parts = urlsplit(url)
+            is_port = parts.port == self.proxy.port
+        except ValueError:
+            return False
+        try:
+            host = ip_address(parts.hostname or "")
+        except ValueError:
+            return is_port
+        return is_port and (self.proxy.is_any or host == ip_address(self.proxy.host))
+
+
+def member_at(members: Iterable[ProxiedMember], urls: Sequence[str]) -> ProxiedMember | None:
+    """The member that has these peer URLs; None if one of them bypasses the proxy."""
+    return next((each for each in members if urls and all(map(each.is_at, urls))), None)
+
+
+async def watch(member: ProxiedMember, on_death: Callable[[MemberProcess], None]) -> None:
+    """Keep an idle connection to a member, and end its process when it has died."""
+    was_reached, refusals = False, 0
+    while True:
+        try:
+            await _stay_connected(member.peer)
+            was_reached, refusals = True, 0
+        except ConnectionRefusedError:
+            refusals += 1
+        except OSError:  # a partition looks the same
+            refusals = 0
+        process = member.process
+        if refusals and not was_reached:
+            process.was_running = False
+        # Between two refusals, the proxy accepts the connections that the process had last opened.
+        elif refusals > 1 and not process.connections:
+            process.has_ended, was_reached = True, False
+            member.process = MemberProcess(member.name)
+            on_death(process)
+        await asyncio.sleep(_RETRY_SECONDS if was_reached else _ABSENT_SECONDS)
+
+
+async def _stay_connected(address: Address) -> None:
+    """Connect, and return as soon as the other side closes. Raises `OSError` if it cannot."""
+    reader, writer = await connect(address)
+    try:
+        with suppress(OSError):
+            async with asyncio.timeout(_HOLD_SECONDS):
+                await reader.read(1)
+    finally:
+        writer.close()
+
+
+async def connect(address: Address) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    """Open a connection. Raises `OSError`, of which `TimeoutError` is one."""
+    async with asyncio.timeout(CONNECT_SECONDS):
+        reader, writer = await asyncio.open_connection(*address)
+    if writer.get_extra_info("sockname") == writer.get_extra_info("peername"):
+        # Nothing listens, and the system has chosen that very port as the source. A reset frees it.
+        reset = struct.pack("ii", 1, 0)
+        writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, reset)
+        writer.close()
+        raise ConnectionRefusedError
+    return reader, writer

@@ -1,0 +1,208 @@
+"""Decodes the Raft messages of etcd 3.4 to 3.7: the protocol buffers of ``raftpb/raft.proto``."""
+
+from __future__ import annotations
+
+from typing import NamedTuple, NewType
+
+from model_check.oracle.wire.parts import MOST
+
+MemberId = NewType("MemberId", int)
+
+MAX_REPEATED = 200_000
+"""The most entries in a message. etcd sends at most 1 MiB of them, and none is under 6 bytes."""
+
+_MESSAGE_TYPES = {
+    2: "MsgProp",
+    3: "MsgApp",
+    4: "MsgAppResp",
+    5: "MsgVote",
+    6: "MsgVoteResp",
+    7: "MsgSnap",
+    8: "MsgHeartbeat",
+    9: "MsgHeartbeatResp",
+    13: "MsgTransferLeader",
+    14: "MsgTimeoutNow",
+    15: "MsgReadIndex",
+    16: "MsgReadIndexResp",
+    17: "MsgPreVote",
+    18: "MsgPreVoteResp",
+}
+"""The other types never leave a server."""
+_ENTRY_TYPES = dict(enumerate(("EntryNormal", "EntryConfChange", "EntryConfChangeV2")))
+_CHANGE_TYPES = dict(enumerate(("AddNode", "RemoveNode", "UpdateNode", "AddLearnerNode")))
+_VARINT, _BYTES = 0, 2
+_FIXED_SIZES = {1: 8, 5: 4}
+"""By wire type."""
+
+
+class Undecodable(Exception):
+    """Bytes are not what etcd sends. The text goes into the recording, so it quotes none."""
+
+
+class RaftConfChange(NamedTuple):
+    """A change of one member."""
+
+    type: str
+    node: MemberId
+    context: bytes = b""
+
+
+class RaftEntry(NamedTuple):
+    """An entry of the log."""
+
+    type: str
+    term: int
+    log_index: int
+    data: bytes
+    changes: tuple[RaftConfChange, ...] = ()
+    enters_joint: bool = False
+
+
+class SnapshotMetadata(NamedTuple):
+    """The last entry of a snapshot, and its configuration."""
+
+    log_index: int
+    term: int
+    voters: list[MemberId]
+    learners: list[MemberId]
+    voters_outgoing: list[MemberId]
+
+
+class RaftMessage(NamedTuple):
+    """A message. Its field ``from`` is left out: a forwarded one has another than its sender."""
+
+    type: str
+    to: MemberId
+    term: int
+    log_term: int
+    log_index: int
+    entries: list[RaftEntry]
+    commit: int
+    reject: bool = False
+    reject_hint: int = 0
+    context: bytes = b""
+    snapshot: SnapshotMetadata | None = None
+
+
+def decode_message(data: bytes) -> RaftMessage | None:
+    """None for the keep-alive of a stream, a heartbeat from nobody to nobody."""
+    fields = _ProtobufFields(data)
+    kind, to = fields.name(1, _MESSAGE_TYPES, "message"), MemberId(fields.number(2))
+    if kind == "MsgHeartbeat" and not to and not fields.number(3):
+        return None
+    return RaftMessage(
+        kind,
+        to,
+        term=in_range(fields.number(4)),
+        log_term=in_range(fields.number(5)),
+        log_index=in_range(fields.number(6)),
+        entries=[*map(decode_entry, fields.strings(7))],
+        commit=in_range(fields.number(8)),
+        reject=bool(fields.number(10)),
+        reject_hint=in_range(fields.number(11)),
+        context=fields.string(12),
+        snapshot=_metadata(_ProtobufFields(fields.string(9)).string(2))
+        if kind == "MsgSnap"
+        else None,
+    )
+
+
+def decode_entry(data: bytes) -> RaftEntry:
+    """An entry, with the changes of members that it has."""
+    fields = _ProtobufFields(data)
+    kind = fields.name(1, _ENTRY_TYPES, "entry")
+    entry = RaftEntry(
+        kind, in_range(fields.number(2)), in_range(fields.number(3)), fields.string(4)
+    )
+    if kind == "EntryNormal":
+        return entry
+    change = _ProtobufFields(entry.data)
+    if kind == "EntryConfChange":
+        one = change.name(2, _CHANGE_TYPES, "change"), MemberId(change.number(3)), change.string(4)
+        return entry._replace(changes=(RaftConfChange(*one),))
+    changes = tuple(
+        RaftConfChange(each.name(1, _CHANGE_TYPES, "change"), MemberId(each.number(2)))
+        for each in map(_ProtobufFields, change.strings(2))
+    )
+    return entry._replace(changes=changes, enters_joint=len(changes) > 1 or change.number(1) != 0)
+
+
+def in_range(number: int) -> int:
+    """A term or an index, if a wire can have it."""
+    if number > MOST:
+        raise Undecodable("a term or an index is above 2^53 - 1")
+    return number
+
+
+def _metadata(data: bytes) -> SnapshotMetadata:
+    fields = _ProtobufFields(data)
+    configuration = _ProtobufFields(fields.string(1))
+    voters, learners, outgoing = ([*map(MemberId, configuration.numbers(n))] for n in (1, 2, 3))
+    return SnapshotMetadata(
+        in_range(fields.number(2)), in_range(fields.number(3)), voters, learners, outgoing
+    )
+
+
+class _ProtobufFields:
+    """The fields of a protocol buffer, by their numbers. Of repeated scalars, the last counts."""
+
+    def __init__(self, data: bytes) -> None:
+        self._values: dict[int, list[int | bytes]] = {}
+        at = 0
+        for _ in range(MAX_REPEATED):
+            if at == len(data):
+                return
+            key, at = _varint(data, at)
+            value, at = _value(data, at, key & 7)
+            self._values.setdefault(key >> 3, []).append(value)
+        raise Undecodable(f"a message has {MAX_REPEATED:,} fields or more")
+
+    def number(self, field: int) -> int:
+        value = self._values.get(field, (0,))[-1]
+        if not isinstance(value, int):
+            raise Undecodable("a message has bytes in place of a number")
+        return value
+
+    def numbers(self, field: int) -> list[int]:
+        """Only the plain encoding: etcd does not pack repeated numbers."""
+        values = self._values.get(field, ())
+        numbers = [each for each in values if isinstance(each, int)]
+        if len(numbers) < len(values):
+            raise Undecodable("a message has bytes in place of a number")
+        return numbers
+
+    def string(self, field: int) -> bytes:
+        return (self.strings(field) or [b""])[-1]
+
+    def strings(self, field: int) -> list[bytes]:
+        values = self._values.get(field, ())
+        strings = [each for each in values if isinstance(each, bytes)]
+        if len(strings) < len(values):
+            raise Undecodable("a message has a number in place of bytes")
+        return strings
+
+    def name(self, field: int, names: dict[int, str], subject: str) -> str:
+        name = names.get(self.number(field))
+        if name is None:
+            raise Undecodable(f"the type of one {subject} is unknown")
+        return name
+
+
+def _value(data: bytes, at: int, wire_type: int) -> tuple[int | bytes, int]:
+    """A value, and the position after it."""
+    if wire_type == _VARINT:
+        return _varint(data, at)
+    size, at = _varint(data, at) if wire_type == _BYTES else (_FIXED_SIZES.get(wire_type, -1), at)
+    if not 0 <= size <= len(data) - at:
+        raise Undecodable("a message is no protocol buffer")
+    return data[at : at + size], at + size
+
+
+def _varint(data: bytes, at: int) -> tuple[int, int]:
+    """A number, and the position after it."""
+    value = shift = 0
+    for byte in data[at : at + 10]:
+        value, shift, at = value | (byte & 0x7F) << shift, shift + 7, at + 1
+        if byte < 0x80:
+            return value, at
+    raise Undecodable("a message is no protocol buffer")

@@ -1,0 +1,224 @@
+"""Turns messages into the records of a wire; see ``spec/formats/wire_format.md``.
+
+A server of the wire is a member ID. So a member that is removed, and added again with an empty
+directory, is a new server, and has lost nothing.
+
+Values are replaced by digests. Their key is random and never stored, so that nobody can test a
+guess of a short value.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import secrets
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+import msgspec
+
+from model_check.wiretap.format import (
+    ClusterRecord,
+    DeliverRecord,
+    DownRecord,
+    GapRecord,
+    SendRecord,
+    UpRecord,
+)
+from model_check.wiretap.proxy.members import MemberProcess, ProxiedMember, member_at
+from model_check.wiretap.proxy.output import WireFile
+from model_check.wiretap.proxy.rafthttp import Transit
+from model_check.wiretap.proxy.raftpb import MemberId, RaftConfChange, RaftEntry, RaftMessage
+from model_check.wiretap.proxy.voters import (
+    FirstMembers,
+    ListedMember,
+    UnknownVoters,
+    first_members,
+)
+
+_TRANSFER = b"CampaignTransfer"
+_BOOTSTRAP_TERM = 1
+"""A new cluster begins with an entry of this term for each member. No leader ever has it."""
+
+
+@dataclass(slots=True)
+class RecordedCounts:
+    """How much a recording has."""
+
+    messages: int = 0
+    servers: int = 0
+    restarts: int = 0
+    gaps: set[str] = field(default_factory=set)
+    """Their reasons."""
+
+
+@dataclass(slots=True)
+class _Server:
+    name: str
+    process: MemberProcess | None = None
+    life: int = 0
+
+
+class EtcdRecorder:
+    """Writes the wire of one cluster."""
+
+    def __init__(
+        self, members: Sequence[ProxiedMember], file: WireFile, warn: Callable[[str], None]
+    ) -> None:
+        self._members, self._file, self._warn = members, file, warn
+        self._key, self._started = secrets.token_bytes(32), time.monotonic()
+        self._beginning = asyncio.Lock()
+        self._cluster_id: bytes | None = None
+        self._first: FirstMembers | None = None
+        self._servers: dict[MemberId, _Server] = {}
+        self.counts = RecordedCounts()
+
+    async def message(
+        self, transit: Transit, sender: MemberProcess, receiver: MemberProcess
+    ) -> bool:
+        """Write a message. False if it must be dropped instead, as any network may do."""
+        if self._cluster_id is None and not await self._begin(transit):
+            return False
+        if sender.has_ended or receiver.has_ended:
+            return False
+        if transit.cluster_id != self._cluster_id:
+            self.gap("members of a second cluster use the proxy; give each cluster a recording")
+        elif not self._file.is_cut_off:
+            source = self._living(transit.sender, sender)
+            target = self._living(transit.receiver, receiver)
+            number = self.counts.messages = self.counts.messages + 1
+            method, value = transit.message.type, self._value(transit.sender, transit.message)
+            self._file.write(
+                SendRecord(
+                    id=number, life=source.life, to=target.name, method=method, v=value, t=self._now
+                ),
+                DeliverRecord(id=number, call=number, life=target.life),
+            )
+        return True
+
+    def death(self, process: MemberProcess) -> None:
+        """Write that a process has ended."""
+        for server in self._servers.values():
+            if server.process is process:
+                self._file.write(DownRecord(server=server.name, t=self._now))
+
+    def gap(self, reason: str) -> None:
+        """Write that traffic passes unrecorded, once for each reason."""
+        if reason not in self.counts.gaps:
+            self.counts.gaps.add(reason)
+            self._file.write(GapRecord(reason=reason, t=self._now))
+            self._warn(f"the recording has a gap: {reason}")
+
+    @property
+    def _now(self) -> int:
+        return round(1000 * (time.monotonic() - self._started))
+
+    async def _begin(self, transit: Transit) -> bool:
+        """Describe the cluster before its first message; False if that is not yet possible."""
+        async with self._beginning:
+            if self._cluster_id is not None:
+                return True
+            try:
+                first = await first_members(self._members)
+            except UnknownVoters as problem:
+                self._file.write(ClusterRecord(changes="on_apply"))
+                self.gap(f"the first voters are unknown: {problem}")
+            else:
+                if first is None:
+                    self._warn("no message passes until a majority of the voters runs")
+                    return False
+                self._describe(first, transit.message)
+            self._cluster_id = transit.cluster_id
+            return True
+
+    def _describe(self, first: FirstMembers, message: RaftMessage) -> None:
+        self._first = first
+        names = {each: self._server(each, at.name).name for each, at in first.members.items()}
+        is_new = (
+            first.is_new
+            and not any(each.process.was_running for each in self._members)
+            and message.type in ("MsgVote", "MsgPreVote")
+            and (message.log_term, message.log_index) == (_BOOTSTRAP_TERM, len(first.voters))
+        )
+        voters = sorted(names[each] for each in first.voters)
+        bootstrap = len(voters) if is_new else None
+        self._file.write(ClusterRecord(voters=[*voters], changes="on_apply", bootstrap=bootstrap))
+
+    def _server(self, member_id: MemberId, name: str) -> _Server:
+        if member_id not in self._servers:
+            is_taken = any(each.name == name for each in self._servers.values())
+            self._servers[member_id] = _Server(f"{name}-{member_id:x}" if is_taken else name)
+        return self._servers[member_id]
+
+    def _living(self, member_id: MemberId, process: MemberProcess) -> _Server:
+        """The server with this ID, whose present life is that of ``process``."""
+        server, counts = self._server(member_id, process.name), self.counts
+        if server.process is not process:
+            is_first = server.process is None
+            counts.servers += is_first
+            counts.restarts += not is_first
+            server.process, server.life = process, counts.servers + counts.restarts
+            joins = is_first and self._first is not None and member_id not in self._first.voters
+            running = is_first and process.was_running
+            self._file.write(
+                UpRecord(
+                    server=server.name,
+                    life=server.life,
+                    voter=False if joins else None,
+                    running=running,
+                    t=self._now,
+                )
+            )
+        return server
+
+    def _value(self, sender: MemberId, message: RaftMessage) -> dict[str, Any]:
+        value: dict[str, Any] = {
+            "From": f"{sender:x}",
+            "Term": message.term,
+            "LogTerm": message.log_term,
+            "Index": message.log_index,
+            "Commit": message.commit,
+            "Reject": message.reject,
+            "RejectHint": message.reject_hint,
+            "Entries": [*map(self._entry, message.entries)],
+            "Context": message.context == _TRANSFER and _TRANSFER.decode(),
+        }
+        if snapshot := message.snapshot:
+            configuration = {
+                "Voters": [*map(self._label, snapshot.voters)],
+                "Learners": [*map(self._label, snapshot.learners)],
+                "VotersOutgoing": [*map(self._label, snapshot.voters_outgoing)],
+            }
+            last = {"Index": snapshot.log_index, "Term": snapshot.term}
+            value["Snapshot"] = {"Metadata": {**last, "ConfState": configuration}}
+        return {name: each for name, each in value.items() if each}
+
+    def _entry(self, entry: RaftEntry) -> dict[str, Any]:
+        digest = hashlib.blake2b(entry.data, digest_size=8, key=self._key).hexdigest()
+        value = {"Term": entry.term, "Index": entry.log_index, "Data": digest if entry.data else ""}
+        if entry.type == "EntryNormal":
+            return value
+        changes = [*map(self._change, entry.changes)]
+        if entry.type == "EntryConfChange":
+            return {**value, "Type": entry.type, **changes[0]}
+        return {**value, "Type": entry.type, "Changes": changes, "Joint": entry.enters_joint}
+
+    def _change(self, change: RaftConfChange) -> dict[str, str]:
+        if change.type == "UpdateNode" and not member_at(self._members, _peer_urls(change)):
+            self.gap(f"member {change.node:x} gets a peer URL that is not the proxy's")
+        return {"Change": change.type, "Node": self._label(change.node)}
+
+    def _label(self, member_id: MemberId) -> str:
+        """A first member has its name, since it may never send its ID. Later ones keep their IDs,
+        so that an entry reads the same before and after they start."""
+        is_first = self._first is not None and member_id in self._first.members
+        return self._servers[member_id].name if is_first else f"{member_id:x}"
+
+
+def _peer_urls(change: RaftConfChange) -> list[str]:
+    try:
+        return msgspec.json.decode(change.context, type=ListedMember).peer_urls
+    except msgspec.DecodeError:
+        return []
