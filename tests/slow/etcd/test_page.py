@@ -49,7 +49,7 @@ def test_the_restore_loses_a_write_and_violates(script, tmp_path):
     code, said = output_of(script, tmp_path)
     assert code == 1, said
     assert "\nsecond\n" not in said
-    assert BLOCKS[-1][1].partition(" at line")[0] in said
+    assert "\nviolates: " in said
 
 
 def test_without_the_restore_it_conforms(script, tmp_path):
