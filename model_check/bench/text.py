@@ -12,7 +12,7 @@ from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
 from model_check.bench.traces import TraceSpeed
-from model_check.bench.wires import WireSpeed
+from model_check.bench.wires import WireCost, WireSpeed
 
 LEAST_STORED = 10_000
 """With fewer states than this, bytes per state are not shown."""
@@ -139,7 +139,8 @@ def wires_table(speeds: Sequence[WireSpeed]) -> Table:
     table = Table("lines", "lines a second", "MiB", *others)
     for each in speeds:
         cells = [f"{each.lines:,}"]
-        for cost in filter(None, (each, each.against)):
+        costs: list[WireSpeed | WireCost] = [each, each.against] if each.against else [each]
+        for cost in costs:
             rate = each.lines / cost.processor_seconds
             cells += [f"{rate:,.0f}", f"{cost.memory_bytes / 2**20:.0f}"]
         if each.against:

@@ -14,6 +14,8 @@ from typing import Any
 from model_check.bench.installations import BenchFailed, timed
 
 ROUNDS_PER_TERM = 1000
+_TURNS = 3
+"""Other work on the machine only ever adds time, so the fastest turn counts."""
 _PEAK = (
     "import resource, subprocess, sys; code = subprocess.call(sys.argv[1:]); "
     "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss); sys.exit(code)"
@@ -21,7 +23,7 @@ _PEAK = (
 """A child inherits the peak memory of its parent, so a small process starts the command."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, order=True)
 class WireCost:
     """The time and memory of one installation."""
 
@@ -54,7 +56,8 @@ def measure_wires(
             path = Path(directory, "wire.ndjson")
             with path.open("w", encoding="utf-8") as file:
                 file.writelines(f"{json.dumps(each)}\n" for each in islice(busy_wire(), length))
-            own, *others = (_cost(each, path) for each in installations)
+            turns = [[_cost(each, path) for each in installations] for _ in range(_TURNS)]
+        own, *others = map(min, zip(*turns, strict=True))
         yield WireSpeed(length, own.processor_seconds, own.memory_bytes, *others)
 
 

@@ -245,7 +245,8 @@ def wires_command(*, against: str | None, lines: int, json_path: Path | None) ->
     """Measure how fast wire judges recorded messages, and in how much memory.
 
     Every AppendEntries has a new entry, which all three servers apply. The times are processor
-    seconds of the whole command. A wire of a tenth of the lines shows how the memory grows.
+    seconds of the whole command, in the fastest of three turns. A wire of a tenth of the lines
+    shows how the memory grows.
 
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """

@@ -17,4 +17,5 @@ it. `judge.judge_wire` takes records and returns the verdict.
 - `judge`, `report` and `text`: the verdict, as JSON, and for a terminal.
 - `lab`: records and judges a solution of the Raft lab.
 - `maelstrom`: runs nodes that speak Maelstrom's protocol, and records their wire.
+- `proxy`: records the wire of a running cluster of etcd.
 """

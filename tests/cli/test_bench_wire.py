@@ -15,15 +15,15 @@ WORDS = ["bench", "wire", "--lines", "1000", "--against", "old"]
 
 @pytest.fixture
 def old(monkeypatch):
-    """The result of the other installation, in a list."""
-    old = [TimedProcess(0, b"conforms\n4096\n", "", 9, 1.5)]
+    """The results of the other installation, in their order."""
+    old = [TimedProcess(0, b"conforms\n4096\n", "", 9, seconds) for seconds in (3, 1.5, 2) * 2]
     own = TimedProcess(0, b"conforms\n2048\n", "", 9, 2.0)
-    monkeypatch.setattr(wires, "timed", lambda words: old[0] if "old" in words else own)
+    monkeypatch.setattr(wires, "timed", lambda words: old.pop(0) if "old" in words else own)
     return old
 
 
 @pytest.mark.usefixtures("old")
-def test_the_ratio_is_our_rate_over_the_other(tmp_path, capsys):
+def test_the_ratio_is_that_of_the_fastest_turns(tmp_path, capsys):
     path = tmp_path / "report.json"
     assert run([*WORDS, "--json", str(path)]) == 0
     report = json.loads(path.read_text("utf-8"))
