@@ -49,6 +49,7 @@ def test_a_change_touches_the_parts_that_use_it_and_no_others():
         "attack",
         "clients",
         "endurance",
+        "etcd",
     }
     assert {"mutation", "mutants"} <= touched_by("raft_ref/election.py")
     assert touched_by("LICENSE") == set()

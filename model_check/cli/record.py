@@ -18,6 +18,7 @@ from model_check.wiretap.proxy.recorder import RecordedCounts
 from model_check.wiretap.proxy.relay import NO_TLS, record
 from model_check.wiretap.proxy.text import instructions, summary
 from raft_ref.cluster.io.settings import Address, parse_address
+from raft_ref.entry.systems import require
 
 _LOOPBACK = "127.0.0.1"
 _Given = tuple[str, Address, Address]
@@ -77,6 +78,7 @@ def etcd_command(*, path: Path, first: Sequence[_Given], spares: Sequence[_Given
 
     Exit codes: 0 recorded; 2 usage, or it could not go on; 4 nothing recorded, or with gaps.
     """
+    require("record")
     if str(path) == "-":
         raise click.BadParameter("give the name of a new file", param_hint="FILE")
     members = [ProxiedMember(*each) for each in first]

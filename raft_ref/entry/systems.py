@@ -6,7 +6,9 @@ import os
 import sys
 from typing import Literal, TypeAlias
 
-Part: TypeAlias = Literal["adapters", "cluster", "checkpoints", "spill", "ray", "lab", "maelstrom"]
+Part: TypeAlias = Literal[
+    "adapters", "cluster", "checkpoints", "spill", "ray", "lab", "maelstrom", "record"
+]
 
 NEEDS_POSIX: dict[Part, tuple[str, str]] = {
     "adapters": ("an adapter (which also plays schedules)", "process groups, and select on pipes"),
@@ -16,6 +18,7 @@ NEEDS_POSIX: dict[Part, tuple[str, str]] = {
     "spill": ("--spill", "sparse files"),
     "ray": ("a search on Ray", "signals, and /tmp"),
     "lab": ("raft-ref lab", "process groups, and signals"),
+    "record": ("raft-ref record", "signals, and ports that refuse connections at once"),
 }
 """For each part: its name in a message, and what it uses."""
 

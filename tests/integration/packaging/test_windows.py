@@ -73,6 +73,7 @@ REFUSED = {
     "mutants --engine ray": "ray",
     "bench ray": "ray",
     "lab": "lab",
+    "record etcd run.ndjson --member a 2381 2391": "record",
 }
 
 EACH_IN_TURN = """
