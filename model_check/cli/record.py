@@ -21,7 +21,6 @@ from raft_ref.cluster.io.settings import Address, parse_address
 from raft_ref.entry.systems import require
 
 _LOOPBACK = "127.0.0.1"
-_Given = tuple[str, Address, Address]
 
 
 def _name(text: str) -> str:
@@ -41,6 +40,12 @@ def _address(text: str) -> Address:
     return Address(_LOOPBACK if host == "localhost" else host, port)
 
 
+def _members(
+    _context: click.Context, option: click.Parameter, given: Sequence[tuple[str, Address, Address]]
+) -> list[ProxiedMember]:
+    return [ProxiedMember(*each, is_spare=option.name == "spares") for each in given]
+
+
 @click.group("record", invoke_without_command=True)
 @click.pass_context
 def record_command(context: click.Context) -> None:
@@ -55,6 +60,7 @@ def record_command(context: click.Context) -> None:
     "--member",
     "first",
     type=(_name, _address, _address),
+    callback=_members,
     metavar="NAME PROXY PEER",
     multiple=True,
     required=True,
@@ -65,11 +71,12 @@ def record_command(context: click.Context) -> None:
     "--spare",
     "spares",
     type=(_name, _address, _address),
+    callback=_members,
     metavar="NAME PROXY PEER",
     multiple=True,
     help="The same for a member or learner that you will add later.",
 )
-def etcd_command(*, path: Path, first: Sequence[_Given], spares: Sequence[_Given]) -> int:
+def etcd_command(*, path: Path, first: list[ProxiedMember], spares: list[ProxiedMember]) -> int:
     """Record an etcd cluster into a new FILE, as a proxy between its members.
 
     It prints the flags that each member needs, and runs until Ctrl-C. Kill and restart members as
@@ -81,8 +88,7 @@ def etcd_command(*, path: Path, first: Sequence[_Given], spares: Sequence[_Given
     require("record")
     if str(path) == "-":
         raise click.BadParameter("give the name of a new file", param_hint="FILE")
-    members = [ProxiedMember(*each) for each in first]
-    members += [ProxiedMember(*each, is_spare=True) for each in spares]
+    members = [*first, *spares]
     _require_distinct(members)
     try:
         counts = asyncio.run(_until_signal(members, path))
