@@ -53,7 +53,9 @@ def _other_entry(tree: EntryTree, commit: _Commit, term: int) -> tuple[str, str,
     committed = tree.term_at(commit.leader_term, index)
     if found[0] == committed[0] if committed else found[0] <= commit.leader_term:
         return None
-    evidence = found[1], f"its log has term {found[0]} at index {index}"
+    run = tree.leaders[term].runs.get(found[0])
+    line = run.low_line if run and run.low == index else found[1]
+    evidence = line, f"its log has term {found[0]} at index {index}"
     return _entry(tree, commit, index), f"has term {found[0]} there", evidence
 
 
