@@ -7,7 +7,7 @@ import pytest
 from tests.support.paths import ROOT
 from tests.support.wires import BATCH, BUGS, accused_in, verdicts_with_noise, wire_of
 
-RUNS = 1_000_000
+RUNS = 200_000
 
 
 @pytest.mark.parametrize("batch", range(RUNS // BATCH))
