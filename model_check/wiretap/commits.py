@@ -250,8 +250,10 @@ class CommitChecks:
         matches[follower], progress.lines[follower] = match, lines
         if self._past:
             self._past.answered(term, follower, lines[1])
-        if match > own.justified and (held := self._held(term, matches)) > own.justified:
-            self._justify(own, term, match if held == ANY_INDEX else held, matches)
+        if match > own.justified:
+            held = self._members.held(term, matches, self._members.share)
+            if held > own.justified:
+                self._justify(own, term, match if held == ANY_INDEX else held, matches)
 
     def _held(self, term: int, matches: Matches) -> int:
         return self._members.held(term, matches, self._members.share)
@@ -311,7 +313,7 @@ class CommitChecks:
                     self._unjustified(server, term, index, (line, f"{verb} index {index}"))
                 return
         if found and found[0] == term and not members.doubt:
-            matches = self._most_matches(server, term)
+            matches = self._most_matches(server, term) if self._past else progress.matches
             if members.held(term, matches | {server: NO_TERM}, members.least_share) < index:
                 progress.own_copy = (index, term), line
             if self._may_be_half and own.told < index > members.held(term, matches, MAJORITY):

@@ -6,9 +6,10 @@ from collections.abc import Iterator
 from itertools import chain
 from typing import Any
 
+from model_check.oracle.wire.parts import MOST
 from model_check.wiretap.calls import TappedItem, TappedRequest
 from model_check.wiretap.configurations import change_in
-from model_check.wiretap.format import MalformedWire, require_in_range
+from model_check.wiretap.format import MalformedWire, out_of_range
 from model_check.wiretap.shapes import NotUnderstood, ShapeTable
 from model_check.wiretap.storage import BLOCK_BITS, PackedTable
 
@@ -99,7 +100,8 @@ class EntryTable:
         if shape.problem or self._shapes.is_quoted:
             shape, read = self._shapes.unquoted("", "entry", value)
         term, index, command = shape.read(read)
-        require_in_range(line, term)
+        if term > MOST:
+            raise out_of_range(line)
         change = None
         if shape.of_members:
             fields = {name: value[name] for name in value if name not in self._shapes.ignored}

@@ -7,8 +7,6 @@ from typing import Annotated, Any, Literal, TypeAlias
 
 from msgspec import Meta, Struct
 
-from model_check.oracle.wire.parts import MOST
-
 ServerLabel: TypeAlias = int | str
 
 
@@ -130,12 +128,7 @@ class MalformedWire(ValueError):
         self.line, self.cause, self.remedy = line, cause, remedy
 
 
-def require_in_range(line: int, number: int) -> None:
-    """Check a term or an index against the limit on input.
-
-    Raises:
-        MalformedWire: if it is above the limit.
-    """
-    if number > MOST:
-        cause = "a term or an index is above 2⁵³ - 1, which is the limit"
-        raise MalformedWire(line, cause, "if the field is no term or index, say so in --fields")
+def out_of_range(line: int) -> MalformedWire:
+    """The error for a term or an index above `MOST`."""
+    cause = "a term or an index is above 2⁵³ - 1, which is the limit"
+    return MalformedWire(line, cause, "if the field is no term or index, say so in --fields")

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any
 
+from model_check.oracle.wire.parts import MOST
 from model_check.wiretap.calls import (
     NO_TERM,
     OF_LEADERS,
@@ -19,7 +20,7 @@ from model_check.wiretap.calls import (
 from model_check.wiretap.configurations import configuration_in
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.entries import EntryTable
-from model_check.wiretap.format import SendRecord, ServerLabel, require_in_range
+from model_check.wiretap.format import SendRecord, ServerLabel, out_of_range
 from model_check.wiretap.names import HARMLESS_FLAG, REFUSING_FLAG, TRANSFER
 from model_check.wiretap.one_way import OneWayShape, one_way_kind, one_way_shape
 from model_check.wiretap.origins import OriginSurvey
@@ -96,7 +97,8 @@ class MessageReader:
             shape, value = self.shapes.unquoted(request.method, f"{kind} reply", value)
         term, success, match, following, commit = shape.read(value)
         term, stated = NO_TERM if term is None else term, NO_TERM
-        require_in_range(line, term)
+        if term > MOST:
+            raise out_of_range(line)
         if match is not None or following is not None or commit is not None:
             stated = max(each for each in (match, following, commit) if each is not None)
         if shape.numbers and success:
@@ -136,7 +138,8 @@ class MessageReader:
     ) -> TappedRequest:
         index, before = named
         runs, count = self.entries.runs(line, entries) if entries else ((), 0)
-        require_in_range(line, term if term > index else index)
+        if term > MOST or index > MOST:
+            raise out_of_range(line)
         request = TappedRequest(
             kind,
             record.method,

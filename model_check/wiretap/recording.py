@@ -10,6 +10,7 @@ from typing import Any, Literal, TypeAlias
 
 import msgspec
 
+from model_check.oracle.wire.parts import MOST
 from model_check.wiretap.calls import (
     DELIVER,
     HANDLED,
@@ -39,7 +40,7 @@ from model_check.wiretap.format import (
     SendRecord,
     UpRecord,
     WireRecord,
-    require_in_range,
+    out_of_range,
 )
 from model_check.wiretap.messages import MessageReader
 from model_check.wiretap.roster import WireRoster
@@ -319,7 +320,8 @@ class WireRecording:
             self.doubt("an applied value", line, problem)
             return
         if is_command is not False and not is_snapshot and self.servers[server] == record.life:
-            require_in_range(line, index)
+            if index > MOST:
+                raise out_of_range(line)
             applied = TappedApply(server, line, index, command)
             self.counts["applied"] += 1
             if self.survey.first_applied is None and command is not None:

@@ -29,8 +29,11 @@ class Voters(NamedTuple):
 
     def held(self, matches: Matches, share: int) -> int:
         """The highest index that this ``share`` of the voters hold; `NO_TERM` if there is none."""
-        index = _held(self.incoming, matches, share)
-        return min(index, _held(self.outgoing, matches, share)) if self.outgoing else index
+        voters = self.incoming
+        found = sorted([index for server, index in matches.items() if server in voters])
+        needed = len(voters) if share == ALL else (len(voters) + 1 + share) // 2
+        index = found[-needed] if len(found) >= needed > 0 else NO_TERM
+        return min(index, Voters(self.outgoing).held(matches, share)) if self.outgoing else index
 
     def include(self, servers: Collection[ServerLabel], share: int = MAJORITY) -> bool:
         """Whether ``servers`` are this ``share`` of the voters.
@@ -40,9 +43,3 @@ class Voters(NamedTuple):
         (False, True)
         """
         return self.held(dict.fromkeys(servers, 0), share) == 0
-
-
-def _held(voters: frozenset[ServerLabel], matches: Matches, share: int) -> int:
-    needed = len(voters) if share == ALL else (len(voters) + 1 + share) // 2
-    found = sorted([index for server, index in matches.items() if server in voters])
-    return found[-needed] if len(found) >= needed > 0 else NO_TERM
