@@ -122,6 +122,8 @@ class LoadedHistory(NamedTuple):
     """The operations if the values hold keys, where the history leaves that open."""
     unread_key: events.JepsenEvent | None = None
     """A read whose argument was ignored, although it may be a key."""
+    failures: Sequence[events.JepsenEvent] = ()
+    """The invocations of the operations that ``failed``, in a history of Jepsen."""
 
     @property
     def is_jepsens(self) -> bool:
@@ -276,7 +278,7 @@ def _read_events(files: Sequence[HistoryFile], independent: bool | None) -> Load
     calls, failed, remarks = paired(chain(*parts) if is_one_log else merged(parts))
     for file in files:
         _require_whole(file)
-    history = LoadedHistory(files, (), len(failed), remarks, calls=calls)
+    history = LoadedHistory(files, (), len(failed), remarks, calls=calls, failures=failed)
     return _with_operations(history, failed, independent)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import runpy
 import sys
 import threading
@@ -145,6 +146,20 @@ def test_linearizable(answer, tmp_path):
     answer(1, "", *replay_in(text))
     (path := tmp_path / "first.ndjson").write_text(STALE.read_text().splitlines()[0])
     assert answer(0, "linearizable", path).startswith("linearizable: ")
+
+
+def test_a_failed_write_that_was_read_is_named(answer, tmp_path):
+    events = [
+        ("invoke", "write", 2),
+        ("fail", "write", 2),
+        ("invoke", "read", None),
+        ("ok", "read", 2),
+    ]
+    lines = (json.dumps({"process": 0, "type": kind, "f": f, "value": v}) for kind, f, v in events)
+    (path := tmp_path / "h.ndjson").write_text("\n".join(lines))
+    assert "line 1 has this value, but is recorded as failed" in flat(
+        answer(1, "linearizable", path)
+    )
 
 
 def test_liveness(answer):

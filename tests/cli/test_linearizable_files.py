@@ -106,7 +106,7 @@ def test_every_form_gives_the_same_history(form, last, code, judge):
     found, said = judge(FORMS[form](keyed(last)))
     assert found == code, said
     assert "6 operations, 1 of them of unknown outcome" in said
-    assert "1 operations that failed; 1 events of the nemesis" in said
+    assert "1 operation that failed; 1 event of the nemesis" in said
     assert "compare-and-set register, one for each independent key" in said
     assert not code or "the answer 7 to GET 1, which client 6 got at 14" in said
 

@@ -9,16 +9,19 @@ from dataclasses import dataclass
 from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.drive.cost import CONSEQUENCES, DAMAGE, SAFETY, THROWS, Cost
 from model_check.drive.stall import Stall
+from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.describe import AnyMoment, AnyReplay
 from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.causality import needs_crash, next_restart
 from model_check.present.text.crashes import brief_crash_line, crash_line, harm_of_failure
-from model_check.present.text.severity import risk_of, rule_row, severity_of
+from model_check.present.text.severity import ONLY_LIVENESS, risk_of, rule_row, severity_of
 from model_check.present.text.story import joined, story, with_names_of_reads
 from model_check.present.text.summary import count, statement_of
 from model_check.present.text.wording import plain
 from model_check.raft.age import age_of
+from raft_ref import Leader
+from spec.describe import members_text
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
@@ -123,11 +126,12 @@ class ExplainedRun:
         needs = self._needs() if severity_of(names, self.harmful) != "minor" else ""
         # A shortened run may have any of these where something else would do.
         details = "; ".join(filter(None, parts[1:]))
+        brief = details if name == TOTALITY else f"{parts[0]}: {details}"
         return AnswerCause(
             severity="EXCEPTION" if self.harm == THROWS else severity_of(names, self.harmful),
             title=title,
             summary=f"{parts[0]}{needs and f' (seen with {needs})'}: {details}",
-            briefer=[details if name == TOTALITY else f"{parts[0]}: {details}"],
+            briefer=[brief, brief.replace(ONLY_LIVENESS, "").removesuffix(f"; {self._search()}")],
             rows=[*self._rows(), ("seen with", needs), ("harm", self._search())],
             steps=story(self.run, self.breach, self._marks()),
         )
@@ -160,6 +164,7 @@ class ExplainedRun:
             yield from (("output", it.strip()) for it in violation.explanation.splitlines()[1:])
         if isinstance(violation, Stall):
             yield "evidence", re.sub(r"^.*?, although ", "", violation.explanation)
+            yield "at the end", _leadership(self.run)
 
     def _needs(self) -> str:
         needs = sorted(essential(frozenset(self.cost.needs))) if self.cost else ()
@@ -179,12 +184,19 @@ class ExplainedRun:
         found = "nothing worse" if self.harm else "no harm"
         return f"{found} found in {cost.steps:,} steps" if cost.steps else ""
 
+    def _stuck(self) -> str:
+        last = self.run.moments[-1] if self.run.moments else None
+        outcome = last.outcome if last and isinstance(last.action, Deliver) else None
+        if outcome and not (outcome.messages or outcome.outputs):
+            return "it does not answer, and there is still no progress"
+        return "still no progress"
+
     def _marks(self) -> dict[int, str]:
         violation, breach, last = self._violation, self.breach, len(self.run.moments)
         if isinstance(violation, Stall):
             marks = {
                 violation.begins + 1: "from here on there are no faults, only requests of clients",
-                last: "still no progress",
+                last: self._stuck(),
             }
         elif violation.property == TOTALITY:
             marks = {last: "the server fails here"}
@@ -195,3 +207,16 @@ class ExplainedRun:
         if breach is not None:
             marks[breach.action] = f"breaks {breach.rule.id}: {plain(str(breach.mismatch))}"
         return marks
+
+
+def _leadership(run: AnyReplay) -> str:
+    """Who leads at the end of a run, and with which members if they have changed."""
+    leaders = [
+        (state.current_term, node, state.log.members_at(state.log.last_index))
+        for node, state in enumerate(run.last, start=1)
+        if isinstance(state.role, Leader)
+    ]
+    if not leaders:
+        return "no server leads"
+    term, node, members = max(leaders, key=lambda each: each[0])
+    return f"S{node} leads term {term}" + (f", with {members_text(members)}" if members else "")

@@ -19,6 +19,7 @@ from model_check.linearizability.judging import (
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
 from model_check.present.text.rows import as_rows
+from model_check.present.text.summary import count
 from raft_ref.files.errors import excerpt
 from raft_ref.files.text import listed, printable, shortened
 
@@ -88,8 +89,8 @@ def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
         f"{judged.operations:,} operations, {judged.pending:,} of them of unknown outcome",
     )
     left_out = [
-        f"{history.failed:,} operations that failed" * bool(history.failed),
-        f"{history.remarks:,} events of the nemesis, or remarks" * bool(history.remarks),
+        f"{count(history.failed, 'operation')} that failed" * bool(history.failed),
+        f"{count(history.remarks, 'event')} of the nemesis, or remarks" * bool(history.remarks),
     ]
     yield "left out", "; ".join(filter(None, left_out))
     keys = ", one for each independent key" * history.is_independent

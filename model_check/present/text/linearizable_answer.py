@@ -119,11 +119,25 @@ def _cause(judged: JudgedHistory, refuted: RefutedLines) -> AnswerCause:
         rows=[
             ("property", _PROPERTY),
             ("answer", place.rpartition("; times")[0] if lines else place),
+            ("hint", _failed_write(judged, refuted)),
             ("note", NOT_FURTHEST * (not refuted.is_furthest)),
             ("order", "the operations that can be explained, and then one that cannot:"),
         ],
         steps=[*_steps(refuted, lines)],
     )
+
+
+def _failed_write(judged: JudgedHistory, refuted: RefutedLines) -> str:
+    """Names an operation that is recorded as failed, but has the value of the wrong answer."""
+    answer = refuted.found.impasse.refusals[0].operation.result
+    for _, _, function, _, value, _, file, line in judged.history.failures:
+        written = value[-1] if isinstance(value, list | tuple) and value else value
+        if written is not None and written == answer:
+            return (
+                f"the {abridged(str(function).lstrip(':'), 40)} in {file.name}, line {line} has "
+                "this value, but is recorded as failed. Record an unknown outcome as info"
+            )
+    return ""
 
 
 def _steps(refuted: RefutedLines, lines: Mapping[float, int]) -> Iterator[KeyStep]:

@@ -23,6 +23,8 @@ _PREVENTED = {
 }
 """By the group of a safety rule: the harm that the group guards against."""
 
+ONLY_LIVENESS = ", since the rule serves only liveness"
+
 
 def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity:
     """The severity of a cause that violates ``names``. No ``harmful`` rule is called minor."""
@@ -41,7 +43,7 @@ def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
     if names[0] in SAFETY:
         return SAFETY[names[0]]
     if severity_of(names, harmful) == "minor":
-        return f"no data is at risk, since the rule serves only liveness; {at_worst(names)}"
+        return f"no data is at risk{ONLY_LIVENESS}; {at_worst(names)}"
     if severity_of(names) == "minor":
         return "a harmful run of another cause breaks this rule, too"
     if all(name in RULES_BY_ID and RULES_BY_ID[name].group == "client" for name in names):

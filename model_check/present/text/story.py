@@ -14,6 +14,7 @@ from string import ascii_lowercase
 from typing import NamedTuple
 
 from model_check.drive.cost import ANSWERS, DAMAGE
+from model_check.drive.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.describe import (
     AnyMessage,
@@ -92,6 +93,8 @@ _NOUNS: Mapping[type, _Clause] = {
     ReadIndexReply: _Clause("a read index", MINOR, "read"),
 }
 
+_OF_READS = re.compile(r"\bread\b")
+
 
 def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]) -> list[KeyStep]:
     """The steps of ``run`` that matter, with the ``marks`` of some actions, numbered from 1."""
@@ -101,6 +104,7 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
     path = path_from(breach, moments, deliveries) if breach else set()
     is_harm = run.violation is not None and run.violation.property in DAMAGE
     steps, at_stake = [], _last_commit(moments) if is_harm else None
+    last_read = reads[-1].begins if reads and isinstance(run.violation, Stall) else 0
     for move in shown_moves(run, [*marks, *([breach.action] if breach else [])]):
         moment, number = move.moment, move.numbers[-1]
         if moment.outcome is None:
@@ -125,6 +129,8 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
             weight += 3 * any(breach.rule.group in each.topics.split() for each in clauses)
             weight += bool(weight) and moment.node == breach.node
         weight += 2 * MAJOR * (number == at_stake) + (MAJOR + 2) * (number in path)
+        if number < last_read and all(_OF_READS.search(each.text) for each in clauses):
+            weight = 0  # reads that were answered do not explain a stall
         text = f"{server_name(moment.node)} {joined([each.text for each in clauses])}"
         names = {it.id: it.name for it in reads if it.node == moment.node and it.begins <= number}
         text, mark = (_with_names(each, names) for each in (text, marks.get(number, "")))

@@ -148,7 +148,8 @@ def note_rows(notes: Iterable[str], allowed: Mapping[str, str] | None = None) ->
         uses = "; ".join(f"{what} in {', '.join(causes)}" for what, causes in used.items())
         causes = ", ".join(sorted({it for each in used.values() for it in each}))
         start = "an allowed deviation may add to the harm"
-        yield "warning", f"{start}: {uses}", f"{start} of {causes}"
+        whole = f"these are faults, but {start}: {uses}"
+        yield "warning", whole, f"{start}: {uses}", f"{start} of {causes}"
     if untested:
         names = _wordings_of(untested)
         yield "not tested", f"no run got far enough to test {names[0]}", *names
