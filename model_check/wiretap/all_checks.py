@@ -39,7 +39,7 @@ class AllChecks:
         self.findings = findings = WireFindings()
         self.tree = tree = EntryTree(wire, findings)
         self.members = members = Membership(wire, tree, findings)
-        self.past = past = LateStart(wire.start_index, tree, findings) if wire.begins_late else None
+        self.past = past = LateStart(wire, tree, findings) if wire.begins_late else None
         self.commits = commits = CommitChecks(wire, tree, members, past, findings)
         self.signs = StallSigns(tree, commits)
         self._elections = ElectionChecks(members, past, findings, is_one_way=one_way)

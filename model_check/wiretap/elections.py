@@ -286,10 +286,7 @@ class ElectionChecks:
         has_won = self._has_won(server, term)
         if past and not has_won and self._may_have_won_earlier(past, request):
             return
-        # Votes may also arrive late, at a leader that has long had entries of its term.
-        is_new = self._grants[server, term] and request.index_term < term
-        is_new = is_new and (server, term) in self.campaigns
-        if past and (is_new or past.was_below(server, term) or not has_won):
+        if past and (not has_won or self._is_elected_since_start(past, request)):
             past.elected(term)
         if has_won:
             return
@@ -299,6 +296,19 @@ class ElectionChecks:
             self._findings.withhold("quorums", reason)
         else:
             self._not_elected(request)
+
+    def _is_elected_since_start(self, past: LateStart, request: TappedRequest) -> bool:
+        """Recorded votes do not show that: they may have come late, to a leader."""
+        server, term = request.sender, request.term
+        if past.was_below(server, term):
+            return True
+        if (campaign := self.campaigns.get((server, term))) is None:
+            return False
+        if campaign.line == past.first_campaign and request.index_term < term:
+            return True
+        voters = self._members.of_candidate(campaign, term).everyone
+        unseen = {each for each in voters if not past.was_below(each, term)}
+        return not self._members.elects(unseen, campaign, term)
 
     def _may_have_won_earlier(self, past: LateStart, request: TappedRequest) -> bool:
         server, term = request.sender, request.term

@@ -13,6 +13,7 @@ from model_check.wiretap.calls import NO_TERM, TappedRequest
 from model_check.wiretap.checks import WireFindings
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.logs import EntryTree
+from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.voters import ANY_INDEX
 
 
@@ -27,11 +28,13 @@ class _Link:
 
 
 class LateStart:
-    """The unrecorded past of a cluster whose logs had reached ``index``."""
+    """The unrecorded past of a cluster."""
 
-    def __init__(self, index: int, tree: EntryTree, findings: WireFindings) -> None:
-        self._tree, self._findings = tree, findings
-        self.index = index
+    def __init__(self, wire: WireRecording, tree: EntryTree, findings: WireFindings) -> None:
+        self._tree, self._findings, first = tree, findings, wire.survey.first
+        self.first_campaign = first.line if first and not wire.survey.has_past else 0
+        """A RequestVote in this line begins the wire, as if the servers had just been started."""
+        self.index = wire.start_index
         """The entries up to this index may have been replicated and committed before the wire."""
         self._lowest: dict[ServerLabel, int] = {}
         """By server, the lowest term in which it is known to have been since the start."""
