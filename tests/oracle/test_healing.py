@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import runpy
 from contextlib import closing
 from dataclasses import replace
@@ -373,3 +374,10 @@ def test_a_schedule_goes_on_after_healing(adapter, lines, code):
 def test_a_wrong_line_heal_is_refused(line):
     with pytest.raises(ScheduleError, match="line 1"):
         parse_text_schedule(line)
+
+
+def test_the_answer_on_a_stall_says_who_leads_at_its_end(finding, capsys, monkeypatch):
+    monkeypatch.delenv("RAFT_REF_VERBOSE", raising=False)
+    Path("report.json").write_bytes(msgspec.json.encode(report(finding)))
+    assert command(["check", "replay", "report.json"]) == 1
+    assert re.search(r"at the end  S\d leads term \d", capsys.readouterr().out)
