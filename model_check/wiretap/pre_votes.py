@@ -83,6 +83,8 @@ class PreVoteChecks:
         asked = [it.request for it in trials if it.request and it.request.life == request.life]
         if not asked or (server, term) in self._transfers:
             return
+        if self._past and not self._past.was_below(server, term):
+            return  # its election may have begun before the wire
         if term in own and self._members.elects({server, *own[term].grants}, request, term):
             self.proposes_terms |= bool(own[term].grants)
             return
