@@ -9,7 +9,8 @@ it. `judge.judge_wire` takes records and returns the verdict.
   their `entries` and `configurations`, and the `roster` of servers. `origins` finds where indexes
   begin, and `starts` puts early records in their place.
 - `storage`: keeps the memory level.
-- `logs`: the tree of all entries that leaders have shown. `membership` has their `voters`.
+- `logs`: the tree of all entries that leaders have shown, and which were `carried`.
+  `membership` has their `voters`.
 - `all_checks`: the second pass, through `elections`, `pre_votes`, `commits`, `completeness`,
   `promises` and `losses`. `checks` has the names and reasons of the rules, and `late_start` what
   may precede the wire.

@@ -106,7 +106,7 @@ class AllChecks:
             self.commits.send(request)
         elif kind == "vote":
             if (request.sender, request.term) not in self._elections.campaigns:
-                self._pre_votes.campaign(request)
+                self._pre_votes.campaign(request, self._elections.terms[request.sender].shown[0])
             self._elections.send(request)
             self._promises.vote(request.sender, request, request.line)
             self.signs.campaign(request)

@@ -32,7 +32,8 @@ class LateStart:
 
     def __init__(self, wire: WireRecording, tree: EntryTree, findings: WireFindings) -> None:
         self._tree, self._findings, first = tree, findings, wire.survey.first
-        self.first_campaign = first.line if first and not wire.survey.has_past else 0
+        self.was_running = wire.survey.has_past
+        self.first_campaign = first.line if first and not self.was_running else 0
         """A RequestVote in this line begins the wire, as if the servers had just been started."""
         self.index = wire.start_index
         """The entries up to this index may have been replicated and committed before the wire."""

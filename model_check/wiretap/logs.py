@@ -7,16 +7,17 @@ concluded.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeAlias
 
 from model_check.wiretap.calls import NO_TERM, EntryPlace, MemberChange, TappedItem, TappedRequest
+from model_check.wiretap.carried import CarriedIndexes
 from model_check.wiretap.checks import WireFindings
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.shapes import NotUnderstood
 from model_check.wiretap.storage import BLOCK_BITS, PackedTable
-from model_check.wiretap.voters import ANY_INDEX
 
 _MOST_REMEMBERED = 4096
 _Commands: TypeAlias = dict[int, tuple[Any, int]]
@@ -60,9 +61,8 @@ class EntryTree:
         self.leaders: dict[int, ShownLog] = {}
         self.changes: dict[EntryPlace, tuple[MemberChange, int]] = {}
         """The entries that change the members, each with its first line."""
-        self.carried: dict[int, int] = {}
-        """By the term of entries, the highest index that a request has carried."""
-        self._first_carried: dict[int, int] = {}
+        self.carried: dict[int, CarriedIndexes] = defaultdict(CarriedIndexes)
+        """By the term of the entries."""
         self._strangers: set[tuple[int, int]] = set()
         """The terms and lives of crashed leaders whose last requests contradict the tree."""
         self._starts: dict[int, RunStart] = {}
@@ -94,14 +94,13 @@ class EntryTree:
         return (log.runs[log.last_term].high, log.last_term) if log and log.runs else None
 
     def has_unsent_entry(self, leader_term: int, start: int) -> bool:
-        """Whether a leader's log has an entry after ``start`` that no request has carried."""
+        """Whether a leader's log may have an entry after ``start`` that no request has carried."""
         for high, term, _ in self._ends(leader_term):
             if high <= start:
                 return False
-            if self.carried.get(term, NO_TERM) < high:
+            first = self._starts[term].first if term in self._starts else NO_TERM
+            if self.carried[term].lacks(max(first, start + 1), high):
                 return True
-            if term not in self._starts:
-                return self._first_carried[term] > start + 1
         return False
 
     def term_at(self, leader_term: int, index: int) -> tuple[int, int] | None:
@@ -222,10 +221,7 @@ class EntryTree:
             self._require_offset(entry.own_index - index)
         if not self._show(log, request, index, term):
             return
-        if index > self.carried.get(term, NO_TERM):
-            self.carried[term] = index
-        if index < self._first_carried.get(term, ANY_INDEX):
-            self._first_carried[term] = index
+        self.carried[term].add(index)
         if entry.change:
             self.changes.setdefault((index, term), (entry.change, line))
         if index == self._origins.empty + 1:

@@ -81,6 +81,9 @@ class Membership:
         start, asks = wire.start_index, self._winner(term)
         if wire.begins_late:
             start = min(start, wire.survey.first_commit)
+        log = self._tree.leaders.get(term)
+        if log and asks is None and self._changes and log.first.sender in self.sole_voters:
+            return "no RequestVote shows which configurations the leader has"
         terms = (term, asks.index_term) if asks else (term,)
         if any(self._tree.has_unsent_entry(each, start) for each in terms):
             return "an entry that no request carries may have changed the members"
@@ -262,7 +265,7 @@ class Membership:
         """Whether a candidate's log may have an entry that no request has carried."""
         is_unknown, start = request is None, self._wire.start_index
         while request and request.index > start:
-            if request.index > self._tree.carried.get(request.index_term, NO_TERM):
+            if request.index > self._tree.carried[request.index_term].highest:
                 return True
             is_earlier = request.index_term < request.term
             request = self._winner(request.index_term) if is_earlier else None

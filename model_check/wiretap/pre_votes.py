@@ -75,16 +75,14 @@ class PreVoteChecks:
         """A TimeoutNow arrives."""
         self._woken[server] += 1
 
-    def campaign(self, request: TappedRequest) -> None:
-        """The first RequestVote of a server in a term leaves."""
+    def campaign(self, request: TappedRequest, shown: int) -> None:
+        """The first RequestVote in a term leaves a server that has ``shown`` a term."""
         server, term = request.sender, request.term
         own = self._trials.get(server, {})
         trials = [own[it] for it in (term, term - 1)[: 2 - self.proposes_terms] if it in own]
         asked = [it.request for it in trials if it.request and it.request.life == request.life]
         if not asked or (server, term) in self._transfers:
             return
-        if self._past and not self._past.was_below(server, term):
-            return  # its election may have begun before the wire
         if term in own and self._members.elects({server, *own[term].grants}, request, term):
             self.proposes_terms |= bool(own[term].grants)
             return
@@ -103,6 +101,10 @@ class PreVoteChecks:
             return
         if self._woken[server]:
             self._woken[server] -= 1
+            return
+        past = self._past
+        if past and not past.was_below(server, term) and (past.was_running or shown >= term):
+            past.withhold(request.line, f"the pre-votes for term {term}")
             return
         self._findings.add(
             "PREVOTE-QUORUM",

@@ -319,9 +319,10 @@ def test_a_pre_vote_shows_a_loss_unless_it_may_be_older_than_the_promise(restart
     assert outcome(script) == result
 
 
-@pytest.mark.parametrize(("server", "result"), [(1, "PREVOTE-QUORUM"), (2, "conforms")])
+@pytest.mark.parametrize(("server", "result"), [(1, "PREVOTE-QUORUM"), (2, "inconclusive")])
 def test_after_a_late_start_only_new_elections_need_pre_votes(server, result):
     script = begun_late()
+    script.records[1]["running"] = True
     for each in {0, 1, 2} - {server}:
         script.pre_vote(server, each, 8, (102, 7), granted=False)
     script.stand(server, 0, 8, (102, 7))
