@@ -10,7 +10,7 @@ from abc import ABCMeta
 from dataclasses import fields
 from enum import Enum, EnumType
 from inspect import getattr_static
-from types import FunctionType, ModuleType
+from types import FunctionType, MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
 
 ORDER_METHODS = ("__lt__", "__le__", "__gt__", "__ge__")
@@ -36,6 +36,15 @@ def has_plain_metaclass(kind: object) -> bool:
 def is_frozen_dataclass(kind: type) -> bool:
     """Whether a class is itself declared as a frozen dataclass."""
     return bool(getattr(vars(kind).get("__dataclass_params__"), "frozen", False))
+
+
+def has_plain_fields(kind: type) -> bool:
+    """Whether reading a field of a dataclass gives the value that its constructor has stored."""
+    members = (getattr_static(kind, each.name, None) for each in fields(kind))
+    are_plain = all(
+        isinstance(it, MemberDescriptorType) or not hasattr(it, "__set__") for it in members
+    )
+    return are_plain and not overrides(kind, "__getattribute__")
 
 
 def is_generated(kind: type, name: str, function: object = None) -> bool:

@@ -127,6 +127,8 @@ class SymbolicMachine:
         """The functions of the program that were interpreted."""
         self.summaries: dict[object, CallSummary] = {}
         """By function of the program. Whoever adds one must prove that it is right."""
+        self.initializers: dict[int, Callable[[SymArguments], SymValue]] = {}
+        """By the id of a generated ``__init__`` whose wrapper is running: what stands for it."""
         self.loops = 0
         self._functions: dict[Hashable, SymFunction] = {}
 
@@ -308,6 +310,8 @@ class SymbolicMachine:
             return self.cases(function, lambda each: self.apply(each, arguments))
         if isinstance(function, SymCallable):
             return function.call(arguments)
+        if isinstance(function, SymConstant) and id(function.thing) in self.initializers:
+            return self.initializers[id(function.thing)](arguments)
         if isinstance(function, SymConstant):
             return self._call_constant(self, function.thing, arguments)
         raise OutsideSubset("a call of something that is no function or class")

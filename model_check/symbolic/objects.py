@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import MISSING, fields
 from enum import EnumType
 from functools import cache, partial
-from inspect import Signature, getattr_static, isabstract, signature
+from inspect import Signature, getattr_static, isabstract, signature, unwrap
 from types import FunctionType, MemberDescriptorType, ModuleType
 from typing import Any
 
@@ -32,6 +32,7 @@ from model_check.symbolic.sequences import (
 )
 from model_check.symbolic.terms import FALSE, TRUE, Sym, domain_of, term_of
 from model_check.symbolic.values import (
+    UNSET,
     OutsideSubset,
     PythonRaises,
     Single,
@@ -222,24 +223,53 @@ def size_of(machine: SymbolicMachine, owner: SymValue) -> Sym:
 
 
 @cache
-def _constructor(kind: type) -> Signature:
+def _constructor(kind: type, init: Callable[..., None]) -> Signature:
     if is_named_tuple(kind):
         return signature(kind.__new__)
-    init = getattr_static(kind, "__init__")
-    if hasattr(init, "earlier_signatures"):  # it only accepts old keywords, which are refused here
-        init = init.__wrapped__
     is_usual = has_plain_metaclass(kind) and not overrides(kind, "__new__") and not isabstract(kind)
     if not (is_usual and is_frozen_dataclass(kind) and is_generated(kind, "__init__", init)):
         raise OutsideSubset(f"an instance of {kind.__name__}, which is no plain frozen dataclass")
     declared = signature(init)
+    if hasattr(kind, "__post_init__") != ("__post_init__" in init.__code__.co_names):
+        raise OutsideSubset(f"an instance of {kind.__name__}, whose __post_init__ came or went")
     if set(field_names(kind)) != set(list(declared.parameters)[1:]):
         raise OutsideSubset(f"an instance of {kind.__name__}, whose fields are not its arguments")
     return declared
 
 
-def construct(machine: SymbolicMachine, kind: type, arguments: SymArguments) -> SymObject:
-    """An instance of a dataclass or a named tuple."""
-    declared, positional = _constructor(kind), fixed(arguments.positional)
+def construct(machine: SymbolicMachine, kind: type, arguments: SymArguments) -> SymValue:
+    """An instance of a dataclass or a named tuple. A wrapper of its ``__init__`` is interpreted."""
+    wrapper = getattr_static(kind, "__init__")
+    init = unwrap(wrapper)
+    declared = _constructor(kind, init)
+    if wrapper is init:
+        return _initialized(machine, kind, declared, arguments)
+    new, cell = SymOpaque(f"a {kind.__name__} that is being made"), StoreCell()
+
+    def initialize(given: SymArguments) -> SymValue:
+        if fixed(given.positional[:1]) != [new]:
+            raise OutsideSubset(f"{kind.__name__}.__init__ of another object")
+        rest = given._replace(positional=given.positional[1:])
+        machine.put(cell, _initialized(machine, kind, declared, rest))
+        return None
+
+    outer, machine.initializers = machine.initializers, {id(init): initialize}
+    machine.put(cell, UNSET)
+    try:
+        result = bound_to(machine, wrapper, new).call(arguments)
+    finally:
+        machine.initializers = outer
+    if result is not None:
+        raise OutsideSubset(f"{kind.__name__}.__init__, which may give a result")
+    made = machine.get(cell)
+    machine.store = {each: value for each, value in machine.store.items() if each is not cell}
+    return made
+
+
+def _initialized(
+    machine: SymbolicMachine, kind: type, declared: Signature, arguments: SymArguments
+) -> SymObject:
+    positional = fixed(arguments.positional)
     try:
         given = declared.bind(None, *positional, **arguments.keywords).arguments  # type: ignore[misc]
     except TypeError:
@@ -256,7 +286,7 @@ def construct(machine: SymbolicMachine, kind: type, arguments: SymArguments) -> 
         elif each.default_factory is not MISSING:
             values[each.name] = machine.call(SymConstant(each.default_factory))
         else:
-            values[each.name] = lifted(each.default)
+            values[each.name] = lifted(declared.parameters[each.name].default)
     made = SymObject(kind, values)
     if _declared(kind, "__post_init__") is not MISSING:
         special(machine, made, "__post_init__")

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
-from raft_ref.messages import Message, ReadMessage
-from raft_ref.schema import Kind, Scalar, fields_of, members_of
+from raft_ref import messages
+from raft_ref.schema import Kind, Scalar, fields_of
 from spec.proof.logic.formulas import (
     And,
     Equal,
@@ -27,7 +27,16 @@ from spec.proof.logic.formulas import (
 FOLLOWER, CANDIDATE, LEADER = expr_of(0), expr_of(1), expr_of(2)
 """A pre-candidate is a follower here: no rule of safety tells them apart."""
 
-KINDS = tuple(each for each in members_of(Message) if each not in members_of(ReadMessage))
+KINDS: tuple[type, ...] = (
+    messages.RequestVote,
+    messages.RequestVoteReply,
+    messages.AppendEntries,
+    messages.AppendEntriesReply,
+    messages.PreVote,
+    messages.PreVoteReply,
+    messages.TimeoutNow,
+    messages.InstallSnapshot,
+)
 """The kinds of messages, but those of follower reads. In formulas, a kind is its position here."""
 (
     REQUEST_VOTE,

@@ -54,7 +54,7 @@ def reported(capsys):
 
 @pytest.fixture
 def one_case(monkeypatch):
-    for name in ("cases_with_changes", "disk_cases"):
+    for name in ("cases_with_changes", "disk_cases", "crash_cases"):
         monkeypatch.setattr(prove, name, lambda _: [])
     for module in (prove, path_questions):
         monkeypatch.setattr(module, "cases_of", lambda features: [case_named(VOTE, features)])
@@ -112,8 +112,8 @@ def test_the_report_has_each_case(capsys):
     assert (
         run(["prove", "core", "--figure-2", "--solver", "both", "--jobs", "1", "--json", "-"]) == 0
     )
-    core = reported(capsys)["core"]
-    assert [each["name"] for each in core["cases"]] == ["the initial state", VOTE]
+    core, of_figure_2 = reported(capsys)["core"], f"{VOTE}, by figure_2.step"
+    assert [each["name"] for each in core["cases"]] == ["the initial state", VOTE, of_figure_2]
     assert (core["features"], len(core["received"])) == ([], 4)
     assert "raft_ref.election.is_up_to_date" in core["functions"]
 

@@ -6,6 +6,8 @@ the evidence that the proof's own actions give; that a *local invariant* is kept
 but `MalformedEvent` is raised.
 
 - `subject` says which code is proved, and `scope` for which features.
+- `declarations` and `module_state` refuse a core that has more than the proof models. `effects`
+  shows that each feature does something.
 - `shapes` makes arbitrary inputs from the core's types, and checks results against them.
 - `cases` interprets the step. `views` reads its states, without the core's methods.
 - `translation` gives the formulas of `spec.proof` their meaning in such a step, and `evidence`

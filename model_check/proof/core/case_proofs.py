@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain, islice
 from time import monotonic
+from typing import NamedTuple, TypeAlias
 
 from model_check.proof.core.cases import interpreted
 from model_check.proof.core.contracts import CONTRACTS
@@ -20,7 +21,7 @@ from model_check.proof.core.scope import (
     has_changes,
 )
 from model_check.proof.core.side_cases import SideCase, contract_case
-from model_check.proof.core.subject import ProofSubject
+from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.solvers import SolverName, missing
 from model_check.symbolic.machine import SourceLine
 from model_check.symbolic.terms import ZERO
@@ -57,8 +58,18 @@ class CaseResult:
     """The functions that were interpreted."""
 
 
+class Figure2Case(NamedTuple):
+    """A case of `FIGURE_2`, whatever the subject is."""
+
+    case: ProofCase | SideCase
+    by: str = "figure_2.step"
+
+
+AnyCase: TypeAlias = ProofCase | SideCase | Figure2Case
+
+
 def prove_case(
-    case: ProofCase | SideCase,
+    case: AnyCase,
     subject: ProofSubject,
     solvers: Sequence[SolverName] = ("z3",),
     seed: int = 0,
@@ -68,6 +79,9 @@ def prove_case(
 ) -> CaseResult | None:
     """The proof of a case; None if it is ``only_if_mutated``, and calls nothing of the mutant.
     ``contracts`` are those that these solvers have proved; by default, they prove them first."""
+    if isinstance(case, Figure2Case):
+        result = prove_case(case.case, FIGURE_2, solvers, seed)
+        return result and replace(result, name=f"{result.name}, by {case.by}")
     if isinstance(case, SideCase):
         return _prove_side_case(case, subject, solvers, seed, only_if_mutated=only_if_mutated)
     if contracts is None and case.stage:

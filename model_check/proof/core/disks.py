@@ -102,6 +102,11 @@ def submit_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals:
             return has_waited | (is_own & _has(made, message))
 
         are_kept = old.for_writes(lambda it: equal(new.state(it), old.state(it)))
+        empty, first = _DiskView(lifted(disk.AsyncDisk())), lifted(NodeState().persistent)
+        yield (
+            "a new disk has a new server's state",
+            empty.size.equals(0) & equal(empty.durable, first),
+        )
         yield "submit leaves the durable state as it is", equal(new.durable, old.durable)
         yield "submit keeps the outstanding writes", (old.size <= new.size) & are_kept
         are_own = new.for_writes(lambda it: (it < old.size) | equal(new.state(it), state))

@@ -36,6 +36,7 @@ from model_check.proof.core.further_rules import (
     redirects_to_leader,
 )
 from model_check.proof.core.invariant import local_invariant
+from model_check.proof.core.scope import CHANGE_FEATURES
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
 from model_check.proof.core.translation import (
     StepTranslation,
@@ -122,10 +123,13 @@ def _hypotheses(*, with_changes: bool = False) -> dict[str, tuple[Expr, bool]]:
 
 
 def initial_goals(features: frozenset[str]) -> list[CoreGoal]:
-    """That the constructor of a configuration is within the subset, and that a new server has the
-    local invariant. If members change, its log may name the first."""
+    """That each configuration is that of some cases, and that a new server has the local
+    invariant. If members change, its log may name the first."""
     arbitrary, new = ArbitraryValues(features), lifted(NodeState())
     config, is_config, refusals = any_config(arbitrary)
+    of_config = [CoreGoal("subset", it.what, TRUE, ~it.when, it.line) for it in refusals]
+    has_cases = config.has(*CHANGE_FEATURES).implies(config.changes)
+    of_config.append(CoreGoal("contract", "auto_leave needs changes", is_config, has_cases))
     if config.may_change:
         first = part(arbitrary.record(Log, "log"), "snapshot_members")
         log = with_fields(part(new, "persistent", "log"), snapshot_members=first)
@@ -137,7 +141,6 @@ def initial_goals(features: frozenset[str]) -> list[CoreGoal]:
     is_new = server.term.equals(0) & ~server.has_voted & is_a(server.role, Follower)
     is_empty = server.last.equals(0) & server.commit.equals(0)
     parts = {"types": is_typed & is_new & is_empty, **local_invariant(config, server, evidence)}
-    of_config = [CoreGoal("subset", it.what, TRUE, ~it.when, it.line) for it in refusals]
     return of_config + [CoreGoal("invariant", name, is_config, it) for name, it in parts.items()]
 
 

@@ -12,7 +12,7 @@ from itertools import combinations
 
 from model_check.proof.core.configurations import are_servers, has_quorum
 from model_check.proof.core.evidence import OwnEvidence
-from model_check.proof.core.scope import CLASS_FEATURES, FIELD_FEATURES
+from model_check.proof.core.scope import CLASS_FEATURES, FIELD_FEATURES, default_of
 from model_check.proof.core.views import (
     ConfigView,
     ServerView,
@@ -134,8 +134,8 @@ class _LocalInvariant:
                 yield self.config.has(*CLASS_FEATURES[owner.kind])
             for each in fields_of(owner.kind):
                 if features := FIELD_FEATURES.get((owner.kind, each.name)):
-                    is_default = equal(owner.fields[each.name], lifted(each.default))
-                    yield self.config.has(*features) | is_default
+                    default = lifted(default_of(owner.kind, each.name))
+                    yield self.config.has(*features) | equal(owner.fields[each.name], default)
 
         options = ((when, it) for when, it in options_of(value) if isinstance(it, SymObject))
         return conjunction(when.implies(conjunction(holds(each))) for when, each in options)

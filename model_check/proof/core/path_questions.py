@@ -7,6 +7,7 @@ from contextlib import ExitStack
 from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
+import raft_ref
 from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.cases import InterpretedCase
 from model_check.proof.core.contracts import CONTRACTS
@@ -30,7 +31,6 @@ from raft_ref import (
     Transition,
     events,
     messages,
-    node,
 )
 from raft_ref.features import FEATURES
 
@@ -108,7 +108,7 @@ def staged_questions(features: frozenset[str]) -> Iterator[PathQuestion]:
 def call_of(step: InterpretedCase) -> InterpretedCall:
     """A case beside the real code. A stage may have a fourth input: the earlier state."""
     name, inputs = step.case.stage, (*step.inputs, *filter(None, [step.earlier]))
-    real = partial(_stage, name) if name in STAGES else _head if name else node.step
+    real = partial(_stage, name) if name in STAGES else _head if name else raft_ref.step
     return InterpretedCall(
         inputs, step.lengths, step.ids, step.machine, step.result, real, step.returns
     )
@@ -125,7 +125,7 @@ def _head(config: Config, state: NodeState, event: Event) -> Transition:
         for name, stage in STAGES.items():
             stack.callback(setattr, stage.module, name, getattr(stage.module, name))
             setattr(stage.module, name, partial(_idle, stage))
-        return node.step(config, state, event)
+        return raft_ref.step(config, state, event)
 
 
 def _idle(stage: StepStage, *arguments: NodeState) -> object:

@@ -14,20 +14,30 @@ from typing import Literal, TypeAlias, TypeVar
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.proof.core.backlogs import breach_in_backlog
-from model_check.proof.core.case_proofs import CaseResult, names_of, prove_case, proved_contracts
+from model_check.proof.core.case_proofs import (
+    AnyCase,
+    CaseResult,
+    Figure2Case,
+    names_of,
+    prove_case,
+    proved_contracts,
+)
+from model_check.proof.core.declarations import unmodelled
+from model_check.proof.core.effects import without_effect
+from model_check.proof.core.module_state import varying_global
 from model_check.proof.core.random_runs import breach_in_cluster
 from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import (
-    ProofCase,
     cases_of,
     cases_with_changes,
     has_changes,
     without_changes,
 )
-from model_check.proof.core.side_cases import SideCase, disk_cases, initial_cases
-from model_check.proof.core.subject import ProofSubject
+from model_check.proof.core.side_cases import crash_cases, disk_cases, initial_cases
+from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.prove import ObligationResult, ProofQuestion, discharge
 from model_check.proof.solvers import SolverName
+from model_check.symbolic.values import OutsideSubset
 from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_CLUSTERS, ProvedCluster
 from spec.proof.received import received_obligations
 
@@ -126,6 +136,7 @@ def prove_core(
     """
     start, deadline = monotonic(), deadline or Deadline()
     obstacle = subject.obstacle(features, is_asynchronous=is_asynchronous)
+    obstacle = unmodelled(features) or varying_global() or obstacle
     proof = CoreProof(
         subject, features, solvers, obstacle=obstacle, is_asynchronous=is_asynchronous
     )
@@ -133,6 +144,8 @@ def prove_core(
     try:
         with deadline.phase("proving the core"):
             run.prove()
+    except OutsideSubset as refusal:
+        run.proof = replace(run.proof, obstacle=f"the proof cannot model {refusal}")
     except KeyboardInterrupt as interrupt:
         run.proof = replace(run.proof, obstacle=f"stopped by {deadline.interrupted(interrupt)}")
     cases, left_out = (*run.proof.cases, *run.results.values()), run.total - len(run.results)
@@ -140,7 +153,7 @@ def prove_core(
 
 
 class _ProofRun:
-    """A proof in progress. Its cases are in groups: the disk, fixed members, and changes."""
+    """A proof in progress. Its groups of cases: fixed members, changes, the disk, `FIGURE_2`."""
 
     def __init__(
         self,
@@ -152,16 +165,19 @@ class _ProofRun:
     ) -> None:
         self.proof, self._jobs, self._deadline, self._seed = proof, jobs, deadline, seed
         features, self._on_progress = proof.features, on_progress
-        self._of_disk = [*disk_cases(features)] if proof.is_asynchronous else []
+        self._of_disk = [*(disk_cases if proof.is_asynchronous else crash_cases)(features)]
         self._with_changes = [*cases_with_changes(features)]
         steps = [[*cases_of(without_changes(features))], self._with_changes]
         steps = steps[:: -1 if has_changes(proof.subject.needed_features) else 1]
-        groups: list[Sequence[ProofCase | SideCase]] = [*steps]
+        groups: list[Sequence[AnyCase]] = [*steps]
         groups.insert(0 if proof.subject.is_of_disk else 2, self._of_disk)
+        if proof.subject == ProofSubject():
+            plain = (*cases_of(frozenset()), *crash_cases(frozenset()))
+            groups.append([Figure2Case(each) for each in plain])
         self._groups = {each: number for number, group in enumerate(groups) for each in group}
         self._contracts: dict[str, CaseResult] = {}
         self.total = len(self._groups)
-        self.results: dict[ProofCase | SideCase, CaseResult] = {}
+        self.results: dict[AnyCase, CaseResult] = {}
 
     def prove(self) -> None:
         """Settle all cases, unless one decides the verdict."""
@@ -193,7 +209,7 @@ class _ProofRun:
         proof, rest = self.proof, [each for each in self._groups if each not in self.results]
         run = partial(prove_case, subject=proof.subject, solvers=proof.solvers, seed=self._seed)
         run = partial(run, only_if_mutated=only_if_mutated, contracts=tuple(self._contracts))
-        failed: ProofCase | SideCase | None = None
+        failed: AnyCase | None = None
         with closing(in_order(run, rest, self._jobs, self._deadline)) as found:
             for case in rest:
                 if failed is not None and self._groups[case] != self._groups[failed]:
@@ -203,12 +219,16 @@ class _ProofRun:
                     failed = case if result.open_goals else failed
                 self._on_progress(len(self.results), self.total)
                 if result and result.breach:
-                    return False
+                    break
         if failed is None:
             return True
-        is_refused = all(it.kind == "subset" for it in self.results[failed].open_goals)
-        if not is_refused or failed in self._of_disk or failed in self._with_changes:
-            self._test(is_asynchronous=failed in self._of_disk)
+        if isinstance(failed, Figure2Case):
+            self.proof = replace(proof, subject=FIGURE_2, features=frozenset())
+        # The steps of a refused mutant were already tested, on the paths of the core.
+        is_tested = proof.subject != ProofSubject() and failed not in self._with_changes
+        is_tested &= all(it.kind == "subset" for it in self.results[failed].open_goals)
+        if not self.results[failed].breach and (not is_tested or failed in self._of_disk):
+            self._test(is_asynchronous=proof.is_asynchronous and failed in self._of_disk)
         return False
 
     def _test(self, *, is_asynchronous: bool) -> None:
@@ -219,7 +239,7 @@ class _ProofRun:
         self.proof = replace(self.proof, random_breach=found)
 
     def _begin(self) -> None:
-        """Add the base of the induction, and the facts about received messages."""
+        """Add the base of the induction, the facts about received messages, and the effects."""
         proof, seed = self.proof, self._seed
         questions = list(map(ProofQuestion.of, received_obligations()))
         received = tuple(
@@ -230,4 +250,6 @@ class _ProofRun:
             for it in initial_cases(proof.features)
         )
         cases = (*filter(None, initial), *self._contracts.values())
-        self.proof = replace(proof, cases=cases, received=received)
+        with enforced(self._deadline):
+            obstacle = without_effect(proof.subject, proof.features)
+        self.proof = replace(proof, cases=cases, received=received, obstacle=obstacle)

@@ -13,18 +13,18 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import islice, product
-from typing import Any
 
 from model_check.drive.chooser import Chooser
 from model_check.drive.run import Run, RunMove, Sending
 from model_check.drive.shorten import shortened
 from model_check.drive.stabilize import Stabilized, any_message, stabilizing, take_moves
 from model_check.kernel.monitor import TOTALITY
+from model_check.proof.core.effects import configs_with
 from model_check.proof.core.monitored_servers import MonitoredServers, history_of, last_breach
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, RunDisk, StepGivenUp
 from model_check.proof.core.scope import has_changes
 from model_check.proof.core.subject import ProofSubject
-from raft_ref import Config, Leader, Members, Message, NodeId, Window, events
+from raft_ref import Leader, Members, Message, NodeId, events
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.features import supported
@@ -46,7 +46,11 @@ def breach_in_cluster(
         chosen = {each for each in sorted(features) if chance.random() < 0.3}
         own = supported(features & (chosen | subject.needed_features))
         size = chance.choice([3, 5, 5, 5] if by_terms else [3, 4])
-        servers = _new_servers(subject, own, size, chance, "async" if is_asynchronous else "sync")
+        disk: RunDisk = "async" if is_asynchronous else "sync"
+        try:
+            servers = _new_servers(subject, own, size, chance, disk)
+        except ValueError:  # the code under test refuses these features
+            continue
         run = Run(servers, only=TOTALITY)
         chooser = (_ManyTerms if by_terms else _Outages)(run, chance)
         limit = STEPS * LONGER if by_terms else STEPS
@@ -64,9 +68,7 @@ def _new_servers(
         first = Members(
             frozenset(chance.sample(sorted(ids), chance.choice([2, 3, *[len(ids)] * 3])))
         )
-    limits = {"pipelining": Window(2), "max_size_per_append": 2}
-    switches: dict[str, Any] = {name: limits.get(name, True) for name in features}
-    configs = (Config(id=each, servers=ids, **switches) for each in sorted(ids))
+    configs = configs_with(features, ids)
     return MonitoredServers([MonitoredServerRun.start(subject, it, first, disk) for it in configs])
 
 

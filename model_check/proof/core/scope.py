@@ -3,38 +3,32 @@
 The switch of each chosen feature is an unknown, at each server: all combinations are proved at
 once. All other features are off. That a cluster then has no other values than those named here is a
 goal of the proof.
+
+This module lists only what the proof leaves out. So a new feature, setting or field is an unknown.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import NamedTuple
+from dataclasses import MISSING, fields
+from typing import Any, NamedTuple
 
 from model_check.proof.core.stages import HEAD, STAGES
 from raft_ref import events, messages, types
 from raft_ref.config import Config
-from raft_ref.schema import Field, members_of
+from raft_ref.features import FEATURES
+from raft_ref.schema import members_of
 
-FIXED_FEATURES = (
-    "max_size_per_append",
-    "conflict_hints",
-    "pipelining",
-    "noop",
-    "pre_vote",
-    "sticky",
-    "check_quorum",
-    "transfer",
-    "snapshots",
-    "read_index",
-)
-"""Those with which the members stay the same."""
+UNPROVED_FEATURES = ("lease_reads", "follower_reads", "members_on_apply")
+PROVED_FEATURES = tuple(name for name in FEATURES if name not in UNPROVED_FEATURES)
 
 _CHANGES = ("single_server_changes", "joint_consensus")
 CHANGE_FEATURES = (*_CHANGES, "auto_leave")
-PROVED_FEATURES = (*FIXED_FEATURES, *CHANGE_FEATURES)
+FIXED_FEATURES = tuple(name for name in PROVED_FEATURES if name not in CHANGE_FEATURES)
+"""Those with which the members stay the same."""
 
 FIELD_FEATURES: dict[tuple[type, str], tuple[str, ...]] = {
-    **{(Config, name): (name,) for name in PROVED_FEATURES},
+    **{(Config, name): (name,) for name in FEATURES},
     (types.Log, "snapshot_index"): ("snapshots",),
     (types.Log, "snapshot_term"): ("snapshots",),
     (types.Log, "snapshot_members"): _CHANGES,
@@ -45,14 +39,22 @@ FIELD_FEATURES: dict[tuple[type, str], tuple[str, ...]] = {
     (types.Leader, "reads"): ("read_index",),
     (types.Reads, "expired"): (),
     (types.Reads, "has_transferred"): (),
+    (types.Reads, "revoked"): (),
+    (types.Reads, "asked"): (),
+    (types.Reads, "served"): (),
+    (types.NodeState, "forwarding"): (),
+    (messages.RequestVote, "committed"): (),
+    (messages.RequestVoteReply, "committed"): (),
+    (messages.PreVote, "committed"): (),
+    (messages.PreVoteReply, "committed"): (),
+    (messages.InstallSnapshot, "round"): (),
     (messages.RequestVote, "by_transfer"): ("transfer",),
     (messages.AppendEntries, "round"): ("read_index",),
     (messages.AppendEntriesReply, "round"): ("read_index",),
     (messages.AppendEntriesReply, "hint"): ("conflict_hints",),
     (messages.InstallSnapshot, "members"): ("snapshots",),
 }
-"""By field: the features without which it has its default. A field of an extension that is not
-named here always has it."""
+"""By field: the features without which it has its default."""
 
 CLASS_FEATURES: dict[type, tuple[str, ...]] = {
     types.PreCandidate: ("pre_vote",),
@@ -78,51 +80,68 @@ def without_changes(features: frozenset[str]) -> frozenset[str]:
     return features.difference(CHANGE_FEATURES)
 
 
-def assumptions_for(features: frozenset[str], *, is_asynchronous: bool = False) -> list[str]:
-    """All that is assumed of a run, in words."""
-    of_members = "a fixed membership: all servers run this code, and begin with an empty state"
+def _assumptions(features: frozenset[str], *, is_asynchronous: bool) -> Iterator[tuple[str, str]]:
+    """Each in a few words, and in full."""
+    yield (
+        "all servers run this code and start empty and alike",
+        "all servers run this code, and begin with an empty log and the same members",
+    )
     if has_changes(features):
-        of_members = (
-            "all servers run this code, and begin with an empty log and the same members; either "
-            "all of them have a feature by which members change, or none has; a server that has "
-            "lost its disk never returns under its name"
+        yield (
+            "all or none can change members",
+            "either all servers have a feature by which members change, or none has",
         )
-    of_disks = (
-        "a synchronous disk: the changes of a step are durable before its outputs are carried out"
+    else:
+        yield "members are fixed", "a fixed membership"
+    yield (
+        "no stored state is lost",
+        "a server restarts with its persistent state; one that has lost it never returns",
     )
     if is_asynchronous:
-        of_disks = (
+        yield (
+            "disk writes are atomic and ordered, and outputs wait for them",
             "each disk is synchronous, or asynchronous with raft_ref.disk: it completes each write "
-            "whole and in order, and all outputs of a step wait as long as its messages. A step "
-            "that a crash undoes before then has had no effect, and does not count"
+            "whole and in order, and all outputs of a step wait as long as its messages",
         )
-    of_reads = ["the id of a read is not that of one which is pending at the same server"]
-    return [
-        of_members,
-        of_disks,
+    else:
+        yield (
+            "disks are synchronous",
+            "a synchronous disk: a step's changes are durable before its outputs are carried out",
+        )
+    yield (
+        "no message is altered or forged",
         "messages may be lost, repeated, delayed and reordered, but are neither changed nor forged",
-        *(of_reads if "read_index" in features else ()),
-    ]
+    )
+    if "read_index" in features:
+        yield "read ids are unique", "no two pending reads of a server have the same id"
+
+
+def assumptions_for(features: frozenset[str], *, is_asynchronous: bool = False) -> list[str]:
+    """All that is assumed of a run, in words."""
+    return [each for _, each in _assumptions(features, is_asynchronous=is_asynchronous)]
 
 
 def brief_assumptions_for(features: frozenset[str], *, is_asynchronous: bool) -> list[str]:
     """Each of the `assumptions_for` in a few words."""
-    of_changes = "all or none can change members; a wiped server never returns"
-    return [
-        "all servers run this code and start empty and alike; "
-        + (of_changes if has_changes(features) else "members are fixed"),
-        "disk writes are atomic and ordered, and outputs wait for them"
-        if is_asynchronous
-        else "disks are synchronous",
-        "no message is altered or forged",
-        *(["read ids are unique"] if "read_index" in features else ()),
-    ]
+    return [each for each, _ in _assumptions(features, is_asynchronous=is_asynchronous)]
 
 
-def has_default(owner: type, field: Field, features: frozenset[str]) -> bool:
+def default_of(owner: type, name: str) -> Any:
+    """The default of a field; `MISSING` if it has none."""
+    (field,) = (each for each in fields(owner) if each.name == name)
+    return field.default if field.default_factory is MISSING else field.default_factory()
+
+
+def has_default(owner: type, name: str, features: frozenset[str]) -> bool:
     """Whether a field always has its default with these features."""
-    needed = FIELD_FEATURES.get((owner, field.name))
-    return field.is_extension if needed is None else features.isdisjoint(needed)
+    needed = FIELD_FEATURES.get((owner, name))
+    is_unused = needed is not None and features.isdisjoint(needed)
+    return is_unused and default_of(owner, name) is not MISSING
+
+
+def free_settings() -> list[str]:
+    """The fields of a configuration that are no features. The proof holds for all their values."""
+    return [each.name for each in fields(Config) if each.name not in FEATURES]
 
 
 def occurs(kind: type, features: frozenset[str]) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from model_check.proof.core.scope import has_default, occurs
+from model_check.proof.core.scope import default_of, has_default, occurs
 from model_check.proof.core.views import items, term
 from model_check.symbolic.comparison import equal
 from model_check.symbolic.sequences import as_dict, for_each, has_elements, placed
@@ -63,8 +63,8 @@ class ArbitraryValues:
             if each.name in values:
                 continue
             own = f"{name}.{each.name}"
-            if has_default(kind, each, self.features):
-                values[each.name] = lifted(each.default)
+            if has_default(kind, each.name, self.features):
+                values[each.name] = lifted(default_of(kind, each.name))
             elif isinstance(each.shape, schema.Array):
                 before = values.get(BEFORE_ENTRIES.get(kind, ""))
                 values[each.name] = self._array(each.shape, own, before, *keys)
@@ -163,9 +163,10 @@ class TypeCheck:
         for each in fields_of(value.kind):
             fits, values[each.name] = self.of(value.fields[each.name], each.shape)
             checks.append(fits)
-            if has_default(value.kind, each, self._features):
-                checks.append(equal(values[each.name], lifted(each.default)))
-                values[each.name] = lifted(each.default)
+            if has_default(value.kind, each.name, self._features):
+                default = lifted(default_of(value.kind, each.name))
+                checks.append(equal(values[each.name], default))
+                values[each.name] = default
         if self._aligns and value.kind in BEFORE_ENTRIES:
             before = term(values[BEFORE_ENTRIES[value.kind]])
             is_aligned, values["entries"] = _aligned(items(values["entries"]), before)

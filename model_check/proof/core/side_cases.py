@@ -10,6 +10,7 @@ from model_check.proof.core import disks
 from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.cases import any_config
 from model_check.proof.core.contracts import CONTRACTS
+from model_check.proof.core.declarations import declared_classes
 from model_check.proof.core.goals import CoreGoal, SideGoals, initial_goals, mishap_goals
 from model_check.proof.core.scope import has_changes, without_changes
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
@@ -17,8 +18,10 @@ from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.views import term
 from model_check.symbolic.comparison import equal
 from model_check.symbolic.interpreter import new_machine
-from model_check.symbolic.terms import FALSE, Sym, SymFunction, conjunction
-from model_check.symbolic.values import lifted
+from model_check.symbolic.objects import construct
+from model_check.symbolic.terms import FALSE, ZERO, Sym, SymFunction, conjunction
+from model_check.symbolic.values import SymArguments, SymObject, lifted
+from raft_ref import schema
 from raft_ref.types import Log
 
 INITIAL_CASE = "the initial state"
@@ -44,14 +47,36 @@ def initial_cases(features: frozenset[str]) -> Iterator[SideCase]:
 
 
 def _initial_goals(_: ProofSubject, features: frozenset[str]) -> SideGoals:
-    return SideGoals(initial_goals(features), set())
+    return SideGoals([*_constructor_goals(features), *initial_goals(features)], set())
+
+
+def _constructor_goals(features: frozenset[str]) -> Iterator[CoreGoal]:
+    """A driver makes events and configurations, which no step does. A constructor within the subset
+    stores its arguments or raises."""
+    for kind in declared_classes():
+        arbitrary, machine = ArbitraryValues(features), new_machine(expected=(Exception,))
+        shape = schema.shape_of(kind)
+        given = arbitrary.of(shape, kind.__name__)
+        assert isinstance(given, SymObject)
+        machine.held = sum(arbitrary.lengths, ZERO)
+        assumed = conjunction(each >= 0 for each in arbitrary.lengths)
+        end = machine.attempt(partial(construct, machine, kind, SymArguments((), given.fields)))
+        yield from mishap_goals(machine, assumed)
+        if end is not None:
+            name = f"{kind.__name__} stores its arguments"
+            yield CoreGoal("contract", name, assumed & end.when, equal(end.value, given))
 
 
 def disk_cases(features: frozenset[str]) -> Iterator[SideCase]:
     """The reduction of an asynchronous disk to a synchronous one."""
     yield SideCase("a write is submitted", disks.submit_goals, features)
     yield SideCase("a write is completed", disks.complete_goals, features)
-    yield from _of_each_membership(SideCase("a crash", disks.restart_goals, features))
+    yield from crash_cases(features)
+
+
+def crash_cases(features: frozenset[str]) -> Iterator[SideCase]:
+    """A driver has only the persistent state to restart with, whichever disk it has."""
+    return _of_each_membership(SideCase("a crash", disks.restart_goals, features))
 
 
 def contract_case(name: str, features: frozenset[str]) -> SideCase:

@@ -1,20 +1,20 @@
-"""The code that is proved: the core, a mutant of it, or a user's function in its place."""
+"""The code that is proved: the exported core, a mutant of it, or a user's function instead."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, fields, is_dataclass, replace
+from dataclasses import dataclass, replace
 from functools import cache
 from inspect import isfunction, unwrap
 
+import raft_ref
 from model_check.proof.core.scope import has_changes
 from model_check.raft.mutants import Mutant
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import StepFunction
-from model_check.symbolic.classes import is_generated, overrides
-from raft_ref import NodeState, disk, events, messages, node, reconfiguration, types
+from raft_ref import NodeState, disk, node, reconfiguration
 from raft_ref.extensions import follower_reads, leases, membership
 from spec.rule_forms import CoreFunction
 
@@ -74,8 +74,6 @@ class ProofSubject:
 
     def obstacle(self, features: frozenset[str], *, is_asynchronous: bool = False) -> str | None:
         """Why a proof with these features would say nothing about the subject; None if it would."""
-        if (kind := _with_other_equality()) is not None:
-            return f"the proof compares values field by field, and == of {kind.__name__} does not"
         if absent := sorted(self.needed_features - features):
             return f"it needs {', '.join(absent)}, for which the core is not proved here"
         if self.is_of_disk and not is_asynchronous:
@@ -100,22 +98,17 @@ class ProofSubject:
         Raises:
             ValueError: if there is no such mutant or function.
         """
-        own = None if self.core is None else core_named(self.core)
+        own = raft_ref.step if self.core is None else core_named(self.core)
         if self.mutant is None:
-            yield own or node.step
+            yield own
             return
+        is_replaceable = self.core is None and own is node.step  # a mutant changes no export
         with _mutant(self.mutant).in_force():
-            yield own or node.step
+            yield node.step if is_replaceable else own
 
 
-def _with_other_equality() -> type | None:
-    """The rules say that entries are equal. That means less if the source leaves out a field."""
-    named = (each for module in (types, messages, events) for each in vars(module).values())
-    for kind in (each for each in named if isinstance(each, type) and is_dataclass(each)):
-        is_usual = is_generated(kind, "__eq__") and not overrides(kind, "__ne__")
-        if not (is_usual and all(each.compare for each in fields(kind))):
-            return kind
-    return None
+FIGURE_2 = ProofSubject(core="raft_ref.figure_2:step")
+"""The core's second step function. It is proved with the first, for servers without features."""
 
 
 @cache

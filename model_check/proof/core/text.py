@@ -15,8 +15,14 @@ from model_check.proof.core.case_proofs import OpenGoal
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import RuleBreach, as_python
 from model_check.proof.core.report import CasePathsPart, ProvePathsReport
-from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for, has_changes
+from model_check.proof.core.scope import (
+    PROVED_FEATURES,
+    assumptions_for,
+    free_settings,
+    has_changes,
+)
 from model_check.proof.core.stages import STAGES
+from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.witnesses import ELEMENTS_OF_A_WITNESS, SERVERS_OF_A_WITNESS
 from model_check.proof.prove import ProofResult
 from model_check.symbolic.machine import SourceLine
@@ -59,7 +65,12 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
     proved = [name for name in PROVED_FEATURES if name in proof.features]
     disks = "synchronous or asynchronous disks" if proof.is_asynchronous else "synchronous disks"
     changes = ", or changes of members that take effect on append" * has_changes(proof.features)
+    if proof.subject == ProofSubject():
+        yield from _row(
+            "code", "raft_ref.step as exported; raft_ref.figure_2.step without features"
+        )
     yield from _row("clusters", f"{disks}; a fixed membership{changes}")
+    yield from _row("settings", f"any {', '.join(free_settings())}")
     yield from _row(
         "features",
         f"each on or off at each server: {', '.join(proved)}" if proved else "none: Figure 2",

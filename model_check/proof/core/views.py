@@ -6,9 +6,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property
+from typing import TypeVar
 
 from model_check.symbolic.binders import total
-from model_check.symbolic.sequences import as_dict, at, length
+from model_check.symbolic.sequences import as_dict, at, described, length
 from model_check.symbolic.terms import (
     FALSE,
     SERVERS,
@@ -20,6 +21,7 @@ from model_check.symbolic.terms import (
     variable,
 )
 from model_check.symbolic.values import (
+    OutsideSubset,
     SymDict,
     SymObject,
     SymSequence,
@@ -31,14 +33,26 @@ from model_check.symbolic.values import (
 from raft_ref.types import Entry
 
 NO_ENTRY = lifted(Entry(0, None))
+_V = TypeVar("_V")
 
 
 def part(value: SymValue, *names: str) -> SymValue:
-    """A field, of a field, and so on."""
+    """A field, of a field, and so on.
+
+    Raises:
+        OutsideSubset: if the core no longer declares it so. The same holds for the next functions.
+    """
     for name in names:
-        assert isinstance(value, SymObject)
+        if not (isinstance(value, SymObject) and name in value.fields):
+            raise OutsideSubset(f"{described(value)} without a field {name}")
         value = value.fields[name]
     return value
+
+
+def _part_as(kind: type[_V], value: SymValue, names: tuple[str, ...]) -> _V:
+    if not isinstance(found := part(value, *names), kind):
+        raise OutsideSubset(f"{'.'.join(names) or 'a field'} as {described(found)}")
+    return found
 
 
 def with_fields(value: SymValue, **changes: SymValue) -> SymObject:
@@ -49,23 +63,17 @@ def with_fields(value: SymValue, **changes: SymValue) -> SymObject:
 
 def term(value: SymValue, *names: str) -> Sym:
     """A `part` that is a number or a truth value."""
-    found = part(value, *names)
-    assert isinstance(found, Sym)
-    return found
+    return _part_as(Sym, value, names)
 
 
 def items(value: SymValue, *names: str) -> SymSequence:
     """A `part` that is a tuple."""
-    found = part(value, *names)
-    assert isinstance(found, SymSequence)
-    return found
+    return _part_as(SymSequence, value, names)
 
 
 def members(value: SymValue, *names: str) -> SymSet:
     """A `part` that is a set."""
-    found = part(value, *names)
-    assert isinstance(found, SymSet)
-    return found
+    return _part_as(SymSet, value, names)
 
 
 def table(value: SymValue, *names: str) -> SymDict:

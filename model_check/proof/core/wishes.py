@@ -15,7 +15,7 @@ from model_check.proof.core.configurations import (
     members_in,
     named_or,
 )
-from model_check.proof.core.scope import FIELD_FEATURES
+from model_check.proof.core.scope import FIELD_FEATURES, default_of
 from model_check.proof.core.views import (
     ServerView,
     if_a,
@@ -34,7 +34,6 @@ from model_check.symbolic.terms import SERVERS, TRUE, ZERO, Sym, conjunction
 from model_check.symbolic.values import Stretch, SymObject, SymSequence, SymValue, lifted
 from raft_ref import messages, types
 from raft_ref.messages import LeaderRequest
-from raft_ref.schema import fields_of
 from spec.extensions.membership.rules import are_adjacent, is_direct_change
 
 LONGEST_LOG = 100_000
@@ -267,8 +266,7 @@ def _optional_fields(step: InterpretedCase) -> Iterator[tuple[SymObject, str]]:
 
 
 def _is_default(owner: SymObject, name: str) -> Sym:
-    (default,) = (each.default for each in fields_of(owner.kind) if each.name == name)
-    return equal(owner.fields[name], lifted(default))
+    return equal(owner.fields[name], lifted(default_of(owner.kind, name)))
 
 
 def have_commands(step: InterpretedCase) -> Sym:
