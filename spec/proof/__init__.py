@@ -52,6 +52,6 @@ saves solvers time.
 **Reading order.** `vocabulary`, `step` and `guards` (the rules); `state`, `actions` and
 `decomposition` (what may happen); `invariants` and `properties` (what holds); `obligations` (what
 is proved). `logic` has formulas as such. `interpretation` evaluates guards on observed steps, and
-`finite_domains` lets solvers find counterexamples. Solvers are called by
-`model_check.proof`, never from here.
+`finite_domains` lets solvers find counterexamples. `received` and `clients` have what the proof of
+the core takes from the invariants. Solvers are called by `model_check.proof`, never from here.
 """

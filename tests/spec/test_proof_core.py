@@ -102,7 +102,7 @@ def test_the_verdict_names_the_features_and_the_assumptions(capsys):
     assert run(["prove", "core", "--feature", "sticky", "--jobs", "1"]) == 0
     out = " ".join(capsys.readouterr().out.split())
     assert out.startswith("proved: every step of raft_ref.step obeys the rules")
-    assert "on or off at each server: sticky not proved with" in out
+    assert "on or off at each server: sticky clients Appended names" in out
     assert ", ".join(name for name in FEATURES if name != "sticky") in out
     assert all(each in out for each in ("a synchronous disk", "a fixed membership"))
 
@@ -114,7 +114,7 @@ def test_the_report_has_each_case(capsys):
     )
     core, of_figure_2 = reported(capsys)["core"], f"{VOTE}, by figure_2.step"
     assert [each["name"] for each in core["cases"]] == ["the initial state", VOTE, of_figure_2]
-    assert (core["features"], len(core["received"])) == ([], 4)
+    assert (core["features"], len(core["received"])) == ([], 18)
     assert "raft_ref.election.is_up_to_date" in core["functions"]
 
 

@@ -12,8 +12,8 @@ but `MalformedEvent` is raised.
 - `cases` interprets the step. `views` reads its states, without the core's methods.
 - `translation` gives the formulas of `spec.proof` their meaning in such a step, and `evidence`
   takes the actions of the proof.
-- `invariant` has the local invariant, `further_rules` the rules without a formula, and `goals`
-  all goals of a case.
+- `invariant` has the local invariant, `further_rules` the rules without a formula, `clients` the
+  promises of outputs, and `goals` all goals of a case.
 - With membership changes, `stages` cuts a step into steps of the rules. `configurations` reads the
   members of a log, `contracts` says that the core reads the same ones, and `changes` gives the
   formulas of `spec.proof.extended` their meaning.

@@ -55,6 +55,12 @@ def is_configuration(entry: SymValue) -> Sym:
     return is_a(part(entry, "members"), Members)
 
 
+def is_joint(named: SymValue) -> Sym:
+    """Whether some members have outgoing voters."""
+    outgoing = members(named, "outgoing")
+    return exists(outgoing.key, outgoing.member)
+
+
 def last_configuration(log: SymValue, until: Sym) -> tuple[Sym, SymValue]:
     """The index and the members of the last configuration entry up to an index; those of the base
     if there is none.

@@ -21,6 +21,7 @@ from typing import Literal, NamedTuple, TypeAlias
 from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.cases import InterpretedCase, any_config
 from model_check.proof.core.changes import step_translation
+from model_check.proof.core.clients import client_goals
 from model_check.proof.core.configurations import are_servers
 from model_check.proof.core.evidence import (
     OwnEvidence,
@@ -65,7 +66,7 @@ from spec.proof.decomposition import step_hypotheses
 from spec.proof.extended import decomposition
 from spec.proof.extended.vocabulary import AXIOMS
 from spec.proof.guards import DERIVED, GUARDS, READ_GUARDS
-from spec.proof.logic.formulas import Expr, subexpressions
+from spec.proof.logic.formulas import Expr, Implies, subexpressions
 from spec.proof.received import of_received
 from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP
@@ -77,6 +78,8 @@ _DEFINITIONS = ("discarded-are-kept", "definitions", "first-unwritten")
 """The hypotheses of a step that only define ghost variables, and constants like `first_removed`."""
 _OF_LOG_AFTER = "members-follow-entries"
 """The hypothesis that shows `configurations.members_in` to be the members of the rules."""
+_OF_ANSWERS = "only-pending-reads-are-answered"
+"""The rules on reads say nothing of other answers."""
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -114,6 +117,7 @@ def _hypotheses(*, with_changes: bool = False) -> dict[str, tuple[Expr, bool]]:
     """All that the proof of the rules assumes of a step; each with whether it is on an output."""
     assumed = decomposition.step_hypotheses() if with_changes else step_hypotheses()
     formulas = {**assumed, DERIVED: GUARDS[DERIVED](ANY_STEP)}
+    formulas[_OF_ANSWERS] = Implies(ANY_STEP.output.is_answer, ANY_STEP.evidence.read.is_pending)
     on_output = of_output(None).keys()
     return {
         name: (formula, any(each.head in on_output for each in subexpressions(formula)))
@@ -208,7 +212,7 @@ class CaseGoals:
         for when, servers in ((~is_elected, ()), (is_elected, (elected,))):
             if assumed & when is not FALSE:
                 goals += self._of_steps(assumed & when, step.before, *servers, step.after)
-        return goals
+        return goals + [CoreGoal("contract", name, assumed, it) for name, it in client_goals(step)]
 
     def _of_steps(self, assumed: Sym, *servers: ServerView) -> Iterator[CoreGoal]:
         """The goals of steps from each state to the next. The first has the event, the last the
@@ -272,7 +276,7 @@ def _guards(
     parts = [each.opened() if isinstance(each, Stretch) else each for each in outputs.parts]
     kinds = [(each, when, output) for each in parts for when, output in kinds_of(each.value)]
     for name, (formula, is_on_output) in _hypotheses(with_changes=step.config.may_change).items():
-        if name in READ_GUARDS and "read_is_pending" not in evidence:
+        if name in (*READ_GUARDS, _OF_ANSWERS) and "read_is_pending" not in evidence:
             continue
         holds = [with_output(None).of(formula)]
         for each, when, output in kinds if is_on_output else ():

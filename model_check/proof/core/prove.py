@@ -38,6 +38,7 @@ from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.prove import ObligationResult, ProofQuestion, discharge
 from model_check.proof.solvers import SolverName
 from model_check.symbolic.values import OutsideSubset
+from spec.proof.clients import client_obligations
 from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_CLUSTERS, ProvedCluster
 from spec.proof.received import received_obligations
 
@@ -58,7 +59,7 @@ class CoreProof:
     left_out: int = 0
     """The cases that were not tried, since time ran out or a violation was found."""
     received: tuple[ObligationResult, ...] = ()
-    """The results for `spec.proof.received`."""
+    """The results for `spec.proof.received` and `spec.proof.clients`."""
     obstacle: str | None = None
     """Why the cases do not suffice for a proof, if they do not."""
     seconds: float = 0.0
@@ -239,9 +240,10 @@ class _ProofRun:
         self.proof = replace(self.proof, random_breach=found)
 
     def _begin(self) -> None:
-        """Add the base of the induction, the facts about received messages, and the effects."""
+        """Add the base of the induction, the facts from the invariants, and the effects."""
         proof, seed = self.proof, self._seed
-        questions = list(map(ProofQuestion.of, received_obligations()))
+        of_clients = client_obligations(with_changes=has_changes(proof.features))
+        questions = [*map(ProofQuestion.of, (*received_obligations(), *of_clients))]
         received = tuple(
             discharge(it, solver, seed) for it in questions for solver in proof.solvers
         )

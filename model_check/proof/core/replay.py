@@ -14,6 +14,7 @@ from functools import partial
 from types import FrameType
 from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
 
+from model_check.proof.core.clients import wrong_answer
 from model_check.proof.core.monitor_methods import monitor_methods
 from model_check.proof.core.subject import ProofSubject
 from model_check.raft.system import StepFunction
@@ -39,6 +40,7 @@ from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import initial_evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
+from spec.properties import ClientAnswers
 from spec.rule_forms import Mismatch
 from spec.rules import ALL_RULES
 
@@ -64,7 +66,7 @@ class RuleBreach:
     result: Transition | None
     """The result of the last step; None if it raises."""
     rule: str | None
-    """None for an exception."""
+    """Or the property `ClientAnswers`; None for an exception."""
     diagnosis: str
     lines: tuple[SourceLine, ...]
     """The lines that the last step runs, each once, in order."""
@@ -151,12 +153,14 @@ class MonitoredServerRun:
             with monitor_methods():
                 observed = observe(self.monitor, event, taken.state, seen, after)
                 every = self.checker.verdicts(observed)
-                verdicts = [(rule, str(it)) for rule, it in every if isinstance(it, Mismatch)]
+                verdicts = [(rule.id, str(it)) for rule, it in every if isinstance(it, Mismatch)]
+                if wrong := wrong_answer(self.state, event, taken):
+                    verdicts.append((ClientAnswers().name, wrong))
             addressed = self.addressed.union((each.destination, each.term) for each in left)
         except (AttributeError, TypeError) as error:
             raise StepGivenUp from error
         if verdicts:
-            return breached(verdicts[0][0].id, verdicts[0][1], taken)
+            return breached(*verdicts[0], taken)
         run = replace(self, monitor=observed.after, events=events, left=left, addressed=addressed)
         return replace(run, written=self._written(event, taken.state.persistent))
 

@@ -57,7 +57,7 @@ class CoreBreachPart(ReportPart, frozen=True, kw_only=True):
     """Events that lead a new server to break a rule, by the real step and the real monitor."""
 
     rule: str | None
-    """Null if the step raises an exception."""
+    """Or the property ClientAnswers. Null if the step raises an exception."""
     diagnosis: str
     config: str
     """As Python, like the next three."""
@@ -87,7 +87,7 @@ class CorePart(ReportPart, frozen=True, kw_only=True):
     left_out: Count
     """The cases that were not tried."""
     received: Sequence[ObligationResult]
-    """The facts about received messages that the cases assume, proved from the invariants."""
+    """The facts about received messages and created entries, proved from the invariants."""
     functions: Sequence[str]
     """The functions that were interpreted."""
     breach: CoreBreachPart | None

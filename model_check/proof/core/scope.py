@@ -112,6 +112,11 @@ def _assumptions(features: frozenset[str], *, is_asynchronous: bool) -> Iterator
         "no message is altered or forged",
         "messages may be lost, repeated, delayed and reordered, but are neither changed nor forged",
     )
+    yield (
+        "drivers carry out outputs in order",
+        "a driver carries out outputs in order; it reports a write as done only when it applies an "
+        "entry with the index and term of its Appended",
+    )
     if "read_index" in features:
         yield "read ids are unique", "no two pending reads of a server have the same id"
 

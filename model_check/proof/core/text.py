@@ -33,6 +33,10 @@ MOST_ELEMENTS, MOST_EVENTS, MOST_OPEN_GOALS = 4, 12, 5
 """The most that are shown of each. The report has all."""
 
 _BOUNDS = "for any number of servers, terms and log length"
+_OF_CLIENTS = (
+    "Appended names the entry of its request, and of no other; a refused request is in no log; "
+    "entries are applied in order"
+)
 _CORE = Path(raft_ref.__file__).parent
 _OF_VALUES = ("basic_types", "config", "events", "members", "messages", "types", "wellformed")
 """The modules of the core whose lines are shown by number only: nearly every step runs them."""
@@ -75,6 +79,8 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
         "features",
         f"each on or off at each server: {', '.join(proved)}" if proved else "none: Figure 2",
     )
+    reads = "; reads by index are linearizable" * ("read_index" in proof.features)
+    yield from _row("clients", _OF_CLIENTS + reads)
     yield from _row(
         "not proved", f"with {', '.join(name for name in FEATURES if name not in proved)}"
     )

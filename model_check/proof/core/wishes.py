@@ -11,6 +11,7 @@ from model_check.proof.core.changes import by_rule
 from model_check.proof.core.configurations import (
     has_quorum,
     is_configuration,
+    is_joint,
     last_configuration,
     members_in,
     named_or,
@@ -125,11 +126,6 @@ def _is_valid(named: SymValue) -> Sym:
     return exists(voters.key, voters.member) & are_apart
 
 
-def _is_joint(named: SymValue) -> Sym:
-    outgoing = members(named, "outgoing")
-    return exists(outgoing.key, outgoing.member)
-
-
 def _for_configurations(
     step: InterpretedCase,
     holds: Callable[[SymValue], Sym],
@@ -163,7 +159,7 @@ def has_legal_members(step: InterpretedCase) -> Sym:
     config, before = step.config, step.before
 
     def is_offered(named: SymValue) -> Sym:
-        return _is_valid(named) & _is_joint(named).implies(config.has("joint_consensus"))
+        return _is_valid(named) & is_joint(named).implies(config.has("joint_consensus"))
 
     def may_follow(old: SymValue, new: SymValue) -> Sym:
         is_single = by_rule(is_direct_change, old, new)
@@ -175,7 +171,7 @@ def has_legal_members(step: InterpretedCase) -> Sym:
     first = members_in(config, before.log, before.base)
     return conjunction(
         (
-            config.changes & _is_joint(first).implies(before.base > 0),
+            config.changes & is_joint(first).implies(before.base > 0),
             *_for_configurations(step, is_offered, may_follow),
             *(for_each(each, has_no_command) for each in _entries_of(step)),
             *(_is_at_rest(step) if step.case.role is types.Leader else ()),
@@ -191,7 +187,7 @@ def _is_at_rest(step: InterpretedCase) -> Iterator[Sym]:
     for each in (before.base + number for number in (1, 2, 3)):
         is_own = (before.commit < each) & (each <= last) & before.term_at(each).equals(before.term)
         yield ~(is_own & _is_held(step, each))
-    is_done = config.has("auto_leave") & _is_joint(present) & (index <= before.commit)
+    is_done = config.has("auto_leave") & is_joint(present) & (index <= before.commit)
     yield is_done.implies(optional(part(before.role, "transferee"))[0])
     yield _votes(present, config.id) | ((index > before.commit) & _votes(previous, config.id))
 
