@@ -27,6 +27,7 @@ from model_check.proof.core.prove import CoreProof, in_order, prove_core
 from model_check.proof.core.report import ProveCoreReport, core_part, paths_report
 from model_check.proof.core.scope import (
     CHANGE_FEATURES,
+    PATH_FEATURES,
     PROVED_FEATURES,
     without_changes,
 )
@@ -35,6 +36,7 @@ from model_check.proof.core.text import core_lines, paths_lines, pytest_text
 from model_check.proof.core.vectors import has_effect, vector_text
 from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
 from raft_ref.entry.installation import how_to_add
+from raft_ref.features import FEATURES
 
 SolverChoice: TypeAlias = Literal["both"] | SolverName
 
@@ -70,12 +72,14 @@ fixed_members_option = click.option(
 )
 
 
-def _chosen(features: tuple[str, ...], *, is_of_all: bool, is_fixed: bool) -> frozenset[str]:
+def _chosen(features: tuple[str, ...], every: tuple[str, ...], *, is_fixed: bool) -> frozenset[str]:
+    """The named ``features``, or else ``every`` one."""
     if is_fixed and (named := [name for name in features if name in CHANGE_FEATURES]):
         raise click.UsageError(f"--fixed-members turns {named[0]} off: leave it out, or that")
-    if "auto_leave" in features and "joint_consensus" not in features:
-        raise click.UsageError("auto_leave needs joint_consensus: add --feature joint_consensus")
-    chosen = frozenset(PROVED_FEATURES if is_of_all else features)
+    for name in (each for each in features if not FEATURES[each].is_supported_by(features)):
+        needs = FEATURES[name].needs
+        raise click.UsageError(f"{name} needs {' or '.join(needs)}: add --feature {needs[0]}")
+    chosen = frozenset(features or every)
     return without_changes(chosen) if is_fixed else chosen
 
 
@@ -189,7 +193,7 @@ def core_command(
     """
     if is_plain and features:
         raise click.UsageError("--figure-2 turns all features off: leave it out, or --feature")
-    chosen = _chosen(features, is_of_all=not (is_plain or features), is_fixed=is_fixed)
+    chosen = _chosen(features, () if is_plain else PROVED_FEATURES, is_fixed=is_fixed)
     solvers, subject = solvers_of(solver), subject_of(mutant, core)
     require_installed(missing(solvers))
     require_writable(json_path)
@@ -218,7 +222,7 @@ def core_command(
 @click.option(
     "--feature",
     "features",
-    type=click.Choice(PROVED_FEATURES),
+    type=click.Choice(PATH_FEATURES),
     multiple=True,
     help="Include the paths with this feature on; may be given several times, and each multiplies "
     "their number. By default, those of Figure 2.",
@@ -227,7 +231,7 @@ def core_command(
     "--all-features",
     "is_of_all",
     is_flag=True,
-    help="List the paths of Figure 2, and those with each proved feature by itself. With all "
+    help="List the paths of Figure 2, and those with each of those features by itself. With all "
     "features together, list paths until each way at each branch, and each statement, has one.",
 )
 @fixed_members_option
@@ -262,7 +266,7 @@ def paths_command(
     """
     if is_of_all and features:
         raise click.UsageError("--all-features includes each feature: leave it out, or --feature")
-    chosen = _chosen(features, is_of_all=is_of_all, is_fixed=is_fixed)
+    chosen = _chosen(features, PATH_FEATURES if is_of_all else (), is_fixed=is_fixed)
     require_installed(missing(("z3",)))
     require_writable(json_path, path)
     cases = [

@@ -5,7 +5,7 @@ obeys the rules of `spec.rules`, then the safety properties of Figure 3 hold in 
 states. Messages may be lost, duplicated, delayed and reordered; servers may restart at any time,
 compact their logs, and install snapshots, each of which stands for a prefix of the committed log.
 If they also obey the rules of ``read_index``, the reads of their leaders are linearizable. Leases
-and follower reads are not proved.
+and follower reads are proved only of the core (`leases`).
 Here, disks are synchronous and the membership is fixed. `spec.proof.extended` proves the same of
 servers with asynchronous disks, with membership changes, or with both.
 
@@ -52,6 +52,7 @@ saves solvers time.
 **Reading order.** `vocabulary`, `step` and `guards` (the rules); `state`, `actions` and
 `decomposition` (what may happen); `invariants` and `properties` (what holds); `obligations` (what
 is proved). `logic` has formulas as such. `interpretation` evaluates guards on observed steps, and
-`finite_domains` lets solvers find counterexamples. `received` and `clients` have what the proof of
-the core takes from the invariants. Solvers are called by `model_check.proof`, never from here.
+`finite_domains` lets solvers find counterexamples. `received`, `clients` and `leases` have what the
+proof of the core takes from the invariants. Solvers are called by `model_check.proof`, never from
+here.
 """

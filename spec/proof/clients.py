@@ -17,19 +17,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import SERVER
-from spec.proof.extended import state as extended_state
-from spec.proof.extended.actions import EXTENDED_ACTIONS
-from spec.proof.extended.consequences import EXTENDED_CONSEQUENCES
-from spec.proof.extended.invariants import EXTENDED_INVARIANTS
-from spec.proof.extended.obligations import ExtendedObligation
-from spec.proof.invariants import INVARIANTS
-from spec.proof.invariants.consequences import CONSEQUENCES
+from spec.proof.established import established
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Not
 from spec.proof.logic.smtlib import is_alpha_equivalent
 from spec.proof.obligations import Obligation
-from spec.proof.state import PRE, ClusterState
+from spec.proof.state import ClusterState
 from spec.proof.vocabulary import LEADER, entry_term
 
 _OF_LEADERS = (
@@ -97,26 +90,11 @@ def _of_actions(pre: ClusterState, post: ClusterState) -> dict[str, Expr]:
 
 def client_obligations(*, with_changes: bool) -> Iterator[Obligation]:
     """Those for `spec.proof`; ``with_changes``, also those for `spec.proof.extended`."""
-    known = {each.name: each.formula(PRE) for each in (*INVARIANTS, *CONSEQUENCES)}
-    yield from _obligations(Obligation, "", known, _of_states(PRE))
-    for action in ACTIONS:
-        usable = {**known, **action.hypotheses(), **action.lemmas}
-        yield from _obligations(Obligation, action.name, usable, _of_actions(PRE, action.post))
-    if not with_changes:
-        return
-    pre = extended_state.PRE
-    known = {each.name: each.formula(pre) for each in EXTENDED_INVARIANTS}
-    known |= {each.name: each.formula for each in EXTENDED_CONSEQUENCES}
-    yield from _obligations(ExtendedObligation, "", known, _of_states(pre))
-    for own in EXTENDED_ACTIONS:
-        if goals := _of_actions(pre, own.post):
-            usable = {**known, **own.hypotheses, **{it.name: it.formula for it in own.lemmas}}
-            yield from _obligations(ExtendedObligation, own.name, usable, goals)
-
-
-def _obligations(
-    kind: type[Obligation], action: str, known: dict[str, Expr], goals: dict[str, Expr]
-) -> Iterator[Obligation]:
-    for name, goal in goals.items():
-        needed = {each: known[each] for each in _NEEDED[name] if each in known}
-        yield kind("lemma", name, action, 0, needed, goal)
+    for theory in established(with_changes=with_changes):
+        for name, goal in _of_states(theory.pre).items():
+            yield theory.obligation("lemma", name, "", goal, {}, _NEEDED[name])
+        for action in theory.actions:
+            for name, goal in _of_actions(theory.pre, action.post).items():
+                yield theory.obligation(
+                    "lemma", name, action.name, goal, action.known, _NEEDED[name]
+                )

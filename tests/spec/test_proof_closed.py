@@ -17,6 +17,7 @@ from model_check.proof.core import declarations, effects, module_state, prove
 from model_check.proof.core.case_proofs import prove_case
 from model_check.proof.core.declarations import UnmodelledField, declared_classes, unmodelled
 from model_check.proof.core.effects import without_effect
+from model_check.proof.core.fresh_import import other_than_imported
 from model_check.proof.core.prove import prove_core
 from model_check.proof.core.scope import PROVED_FEATURES
 from model_check.proof.core.shapes import ArbitraryValues
@@ -141,6 +142,12 @@ def test_a_global_that_may_vary_is_named(source, reason, tmp_path, monkeypatch):
     found = module_state.varying_global()
     del sys.modules["mine"]
     assert found is None if reason is None else found.endswith(reason)
+
+
+def test_a_new_program_must_get_the_code_that_was_read(monkeypatch):
+    assert other_than_imported() is None
+    monkeypatch.setattr(raft_ref.Log, "last_term", property(lambda _: 0))
+    assert other_than_imported().startswith("in a new program, raft_ref.types.Log is not")
 
 
 # --- declarations --------------------------------------------------------------------------------

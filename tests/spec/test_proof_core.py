@@ -63,9 +63,9 @@ def one_case(monkeypatch):
 # --- what is proved ------------------------------------------------------------------------------
 
 
-def test_there_is_a_case_for_every_role_event_and_message_but_those_of_follower_reads():
+def test_there_is_a_case_for_every_role_event_and_message():
     kinds = {each.__name__ for each in (*members_of(Event), *members_of(Message))}
-    kinds -= {"Receive", "ReadIndex", "ReadIndexReply"}
+    kinds -= {"Receive"}
     every = {f"{kind} at a {role.__name__}" for kind in kinds for role in members_of(Role)}
     assert {each.name for each in cases_of(ALL)} == every
 
@@ -166,7 +166,7 @@ def test_without_time_the_verdict_is_unknown():
         ("vote-sent-before-it-is-durable --disk sync", "synchronous disk"),
         ("two-changes-at-once --fixed-members", "needs single_server_changes"),
         ("campaign-with-unapplied-configuration", "needs members_on_apply"),
-        ("lease-from-reply-time", "needs lease_reads"),
+        ("lease-from-reply-time --feature read_index", "needs lease_reads"),
     ],
 )
 def test_a_bug_outside_the_theorem_is_not_proved(mutant, reason, capsys):
@@ -320,7 +320,9 @@ def test_the_whole_proof_stops_at_a_violation_by_a_core_of_ones_own(tmp_path, ca
     "arguments",
     [
         ["core", "--figure-2", "--feature", "noop"],
-        ["core", "--feature", "lease_reads"],
+        ["core", "--feature", "members_on_apply"],
+        ["core", "--feature", "follower_reads"],
+        ["paths", "--feature", "lease_reads"],
         ["core", "--feature", "auto_leave"],
         ["core", "--fixed-members", "--feature", "joint_consensus"],
         ["paths", "--all-features", "--feature", "noop"],

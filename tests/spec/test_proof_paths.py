@@ -16,7 +16,7 @@ from model_check.proof.core.history import has_orderly_changes
 from model_check.proof.core.models import StepInputs
 from model_check.proof.core.path_questions import PathQuestion, questions_for, side_questions
 from model_check.proof.core.paths import paths_of, small_style
-from model_check.proof.core.scope import PROVED_FEATURES
+from model_check.proof.core.scope import PATH_FEATURES
 from raft_ref import Config, NodeState, Restart, Transition, reconfiguration
 from raft_ref.codec import decode_config, decode_event, decode_state
 from raft_ref.features import FEATURES
@@ -30,12 +30,12 @@ COMPACT, SINGLE = "Compact at a Follower", "single_server_changes"
 
 
 def test_each_proved_feature_is_listed_with_what_it_needs_and_then_all_together():
-    questions = list(questions_for(frozenset(PROVED_FEATURES)))
-    assert {each.feature for each in questions} == {None, *PROVED_FEATURES}
+    questions = list(questions_for(frozenset(PATH_FEATURES)))
+    assert {each.feature for each in questions} == {None, *PATH_FEATURES}
     assert all(
         FEATURES[it.feature].is_supported_by(it.case.features) for it in questions if it.feature
     )
-    assert (questions[-1].cover, questions[-1].case.features) == ("outcomes", {*PROVED_FEATURES})
+    assert (questions[-1].cover, questions[-1].case.features) == ("outcomes", {*PATH_FEATURES})
 
 
 def test_a_feature_is_left_out_only_where_it_decides_nothing():

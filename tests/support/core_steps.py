@@ -39,6 +39,8 @@ STEPS_OF_A_RUN = 400
 def _config(chance: random.Random, server: int, servers: frozenset[int], changes) -> Config:
     switches = {name: chance.random() < 0.6 for name in PROVED_FEATURES if name not in OF_MEMBERS}
     switches |= {name: name in changes for name in OF_MEMBERS}
+    switches["lease_reads"] &= not switches["read_index"]
+    switches["follower_reads"] &= switches["read_index"] or switches["lease_reads"]
     window = Window(chance.randint(1, 4), chance.choice([None, 1, 3, 6]))
     switches["pipelining"] = window if switches["pipelining"] else None
     switches["max_size_per_append"] = chance.choice([None, 1, 4])
@@ -72,7 +74,7 @@ def _local_event(chance: random.Random, config: Config, state: NodeState, server
             events.TransferRequest(chance.choice([*servers, 99])),
             events.ChangeRequest(Members(frozenset(servers))),
             events.ClientRequest("x"),
-            events.ReadRequest(7),
+            *[events.ReadRequest(chance.randrange(10**9))] * (1 + 3 * config.follower_reads),
             events.LeaseExpired(1),
             *(each() for each in (events.Restart, events.ContactLost, events.QuorumCheck)),
             *(

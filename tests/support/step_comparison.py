@@ -43,8 +43,8 @@ PARTS = {
 
 
 def _nodes(node):
-    """Outer nodes first. The constructor of an exception is not interpreted."""
-    if getattr(node, "name", None) != MalformedEvent.__name__:
+    """Outer nodes first. Neither the constructor of an exception nor a hash is interpreted."""
+    if getattr(node, "name", None) not in (MalformedEvent.__name__, "__hash__"):
         yield node
         for each in ast.iter_child_nodes(node):
             yield from _nodes(each)
@@ -203,6 +203,7 @@ class StepComparison:
 
     def __init__(self):
         self._tracers = {False: _Tracer({}), True: _Tracer(PARTS)}
+        self._of_restart = _Tracer({it: name for it, name in PARTS.items() if name in CONTRACTS})
         self._cases, self._is_slow = cache(_ComparedCase), False
         self.counts = Counter()
         """The calls, by the name of the case or of the exception."""
@@ -212,7 +213,9 @@ class StepComparison:
     def compare(self, inputs: StepInputs, *, also_by_definition=False):
         """Compare a step; if members change, its head, each stage and each contract."""
         has_changes, self._is_slow = inputs.config.changes_members, also_by_definition
-        real = self._tracers[has_changes].run(raft_ref.step, inputs)
+        has_no_stages = has_changes and isinstance(inputs.event, Restart)
+        tracer = self._of_restart if has_no_stages else self._tracers[has_changes]
+        real = tracer.run(raft_ref.step, inputs)
         if has_changes:
             self._compare_parts(inputs, real)
         else:
@@ -231,7 +234,8 @@ class StepComparison:
         self._compare(case._replace(stage=HEAD), inputs, head, real.path)
         for each in stages:
             given = dict(zip(STAGES[each.name].parameters, each.arguments, strict=True))
-            own = (config, _state_for(each), ApplyTurn(), *filter(None, [given.get("earlier")]))
+            further = (given[name] for name in ("earlier", "event") if name in given)
+            own = (config, _state_for(each), ApplyTurn(), *further)
             case = case_of(ALL_FEATURES, *own[1:3])._replace(stage=each.name)
             self._compare(case, own, Transition(each.result.state, _own_outputs(each)), each.path)
         searches = (it for each in (real, *stages) for it in each.parts if it.name in CONTRACTS)
@@ -280,7 +284,7 @@ class StepComparison:
             while disks[config].writes and (number % 3 == 0 or len(disks[config].writes) > 3):
                 disks[config], _ = self._called(complete, disks[config])
             if isinstance(event, Restart):
-                crashed = raft_ref.NodeState(state.persistent)
+                crashed = raft_ref.NodeState(state.persistent, forwarding=state.forwarding)
                 self._called(crashes[config.changes_members], config, state, crashed)
         return self
 

@@ -6,8 +6,8 @@ the evidence that the proof's own actions give; that a *local invariant* is kept
 but `MalformedEvent` is raised.
 
 - `subject` says which code is proved, and `scope` for which features.
-- `declarations` and `module_state` refuse a core that has more than the proof models. `effects`
-  shows that each feature does something.
+- `declarations`, `module_state` and `fresh_import` refuse a core that has more than the proof
+  models. `effects` shows that each feature does something.
 - `shapes` makes arbitrary inputs from the core's types, and checks results against them.
 - `cases` interprets the step. `views` reads its states, without the core's methods.
 - `translation` gives the formulas of `spec.proof` their meaning in such a step, and `evidence`
@@ -17,6 +17,8 @@ but `MalformedEvent` is raised.
 - With membership changes, `stages` cuts a step into steps of the rules. `configurations` reads the
   members of a log, `contracts` says that the core reads the same ones, and `changes` gives the
   formulas of `spec.proof.extended` their meaning.
+- `forwarding` reduces follower reads to reads at the leader. `leases` has the evidence of
+  `spec.proof.leases`.
 - `disks` reduces the asynchronous disk of `raft_ref.disk` to a synchronous one. `side_cases` lists
   all cases that are no steps.
 - `queries` asks a solver, `case_proofs` settles one case, and `prove` goes through all.

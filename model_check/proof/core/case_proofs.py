@@ -17,6 +17,7 @@ from model_check.proof.core.queries import FURTHER_EFFORTS, GoalQueries, is_triv
 from model_check.proof.core.refutation import refute, tested
 from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import (
+    FURTHER_READS,
     ProofCase,
     has_changes,
 )
@@ -28,7 +29,7 @@ from model_check.symbolic.terms import ZERO
 
 MOST_REFUTATIONS = 6
 """The goals of one case for which a run is looked for."""
-_COSTLY = frozenset({"pipelining", "max_size_per_append"})
+_COSTLY = frozenset({"pipelining", "max_size_per_append", *FURTHER_READS})
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +99,8 @@ def prove_case(
     breach = None
     for solver in solvers:
         if not open_goals:
-            queries = GoalQueries(solver, seed, step.config.id, persists=bool(case.stage))
+            is_large = bool(case.stage or case.features.intersection(FURTHER_READS))
+            queries = GoalQueries(solver, seed, step.config.id, persists=is_large)
             open_goals, breach = _settled(subject, goals, queries, every)
             count += queries.count
     asked, seconds = sum(not is_trivial(each) for each in every), round(monotonic() - start, 3)

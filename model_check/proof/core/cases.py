@@ -33,7 +33,17 @@ from model_check.symbolic.values import (
     SymValue,
     lifted,
 )
-from raft_ref import Config, Event, MalformedEvent, Message, NodeState, Receive, Transition, schema
+from raft_ref import (
+    Config,
+    Event,
+    MalformedEvent,
+    Message,
+    NodeState,
+    Receive,
+    Restart,
+    Transition,
+    schema,
+)
 from raft_ref.messages import AppendEntries
 from raft_ref.schema import members_of
 from raft_ref.types import Leader, Log
@@ -65,6 +75,10 @@ class InterpretedCase:
     """By name: what a stage or the head must do besides, so that they make a whole step."""
     earlier: SymValue = None
     """The state before the whole step, if this is a stage that is given it."""
+    start: ServerView | None = None
+    """The same for any stage, and for the head."""
+    first_event: SymValue = None
+    """The event of the whole step, if this is a stage that is given it."""
 
     @property
     def message(self) -> SymObject | None:
@@ -138,18 +152,23 @@ def interpreted(
     horizon = sum(arbitrary.lengths, before.base + previous + 2)
     if case.event in members_of(Message):
         event = SymObject(Receive, {"message": event})
-    takes_earlier = case.stage in STAGES and "earlier" in STAGES[case.stage].parameters
-    earlier = arbitrary.record(NodeState, "earlier") if takes_earlier else None
+    parameters = STAGES[case.stage].parameters if case.stage in STAGES else ()
+    # The lengths of a state that the stage is not given are no inputs.
+    owner = arbitrary if "earlier" in parameters else ArbitraryValues(case.features)
+    start = ServerView(owner.record(NodeState, "earlier")) if parameters else before
+    earlier = start.value if "earlier" in parameters else None
+    others = schema.Sum(tuple(each for each in members_of(Event) if each is not Restart))
+    first_event = arbitrary.of(others, "first event") if "event" in parameters else None
     # The head is interpreted as if every stage returned, so a stage may raise nothing at all.
     machine = new_machine(() if case.stage in STAGES else (MalformedEvent,), horizon)
     machine.held = sum(arbitrary.lengths, ZERO)
     machine.statements = [] if traces else None
     machine.condition = changes = config.changes if case.stage else TRUE
-    call = _CaseCall(case, machine, {"config": config.value, "state": before.value})
+    call = _CaseCall(case, machine, config, before.value)
     with subject.in_force() as step:
         machine.summaries.update(contract_summaries(contracts, config, partial(call.is_a, Log)))
         run = (
-            partial(call.stage, earlier)
+            partial(call.stage, earlier, first_event)
             if case.stage in STAGES
             else partial(call.step, step, event)
         )
@@ -175,6 +194,8 @@ def interpreted(
         items(typed, "outputs"),
         call.promises,
         earlier,
+        start if case.stage else None,
+        first_event,
     )
 
 
@@ -182,31 +203,33 @@ class _CaseCall:
     """Calls the part of the step that a case is about."""
 
     def __init__(
-        self, case: ProofCase, machine: SymbolicMachine, given: Mapping[str, SymValue]
+        self, case: ProofCase, machine: SymbolicMachine, config: ConfigView, state: SymValue
     ) -> None:
-        self._case, self._machine, self._given = case, machine, given
+        self._case, self._machine, self._config = case, machine, config
+        self._given = {"config": config.value, "state": state}
         self.promises: dict[str, Sym] = {}
 
     def is_a(self, kind: type, value: SymValue) -> Sym:
         """Whether a value is a well-typed instance of a dataclass."""
         return TypeCheck(self._case.features).of(value, schema.Record(kind))[0]
 
-    def step(self, function: object, event: SymValue) -> SymValue:
+    def step(self, function: object, event: SymObject) -> SymValue:
         """The result of the whole step, or of its head."""
         machine, config, state = self._machine, self._given["config"], self._given["state"]
         if self._case.stage != HEAD:
             return machine.call(lifted(function), config, state, event)
-        chain = StageChain(machine, config, partial(self.is_a, NodeState))
+        chain = StageChain(machine, self._config, state, event)
         machine.summaries.update(chain.summaries)
         is_chain, result = chain.head(machine.call(lifted(function), config, state, event))
         self.promises["the step passes on the results of its stages"] = is_chain
         return result
 
-    def stage(self, earlier: SymValue) -> SymValue:
+    def stage(self, earlier: SymValue, event: SymValue) -> SymValue:
         """The result of a stage, without the outputs that it was given."""
         stage, made = STAGES[self._case.stage], opaque_outputs("an earlier output of the step")
         fields = {"state": self._given["state"], "outputs": SymSequence((made,))}
-        given = {**self._given, "earlier": earlier, "transition": SymObject(Transition, fields)}
+        given = {**self._given, "earlier": earlier, "event": event}
+        given["transition"] = SymObject(Transition, fields)
         function = lifted(getattr(stage.module, self._case.stage))
         result = self._machine.call(function, *(given[name] for name in stage.parameters))
         if "transition" not in stage.parameters:

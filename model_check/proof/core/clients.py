@@ -11,8 +11,7 @@ from dataclasses import replace
 
 from model_check.proof.core.cases import InterpretedCase
 from model_check.proof.core.configurations import is_configuration, is_joint, members_in
-from model_check.proof.core.further_rules import for_outputs
-from model_check.proof.core.views import if_a, is_a, part, term
+from model_check.proof.core.views import for_outputs, if_a, is_a, part, term
 from model_check.symbolic.binders import for_all
 from model_check.symbolic.comparison import equal
 from model_check.symbolic.sequences import for_each, length

@@ -18,6 +18,7 @@ from model_check.symbolic.terms import (
     TRUE,
     Sym,
     SymFunction,
+    conjunction,
     disjunction,
     ite,
     linear,
@@ -122,6 +123,14 @@ def has_quorum(config: ConfigView, server: ServerView, holds: Callable[[Sym], Sy
     if not config.may_change:
         return config.is_majority(holds)
     return is_quorum(members_in(config, server.log, server.last), holds)
+
+
+def have_same_voters(config: ConfigView, one: ServerView, other: ServerView) -> Sym:
+    """Whether two servers count the same quorums."""
+    if one is other or not config.may_change:
+        return TRUE
+    first, second = (members_in(config, each.log, each.last) for each in (one, other))
+    return conjunction(equal(part(first, it), part(second, it)) for it in ("voters", "outgoing"))
 
 
 def are_servers(config: ConfigView, named: SymValue) -> Sym:

@@ -23,11 +23,12 @@ from functools import partial
 from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.cases import any_config
 from model_check.proof.core.evidence import any_evidence
+from model_check.proof.core.forwarding import keeps_number
 from model_check.proof.core.goals import CoreGoal, SideGoals, mishap_goals
 from model_check.proof.core.invariant import local_invariant
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
 from model_check.proof.core.subject import ProofSubject
-from model_check.proof.core.views import ServerView, items, part, term
+from model_check.proof.core.views import ServerView, items, part, term, with_fields
 from model_check.symbolic.binders import for_all
 from model_check.symbolic.comparison import equal
 from model_check.symbolic.interpreter import new_machine
@@ -182,12 +183,21 @@ def restart_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals:
 
     def checked(both: SymValue) -> Iterator[tuple[str, Sym]]:
         one, other = (each.value for each in items(both).parts)
+        if "follower_reads" in features:
+            is_kept = keeps_number(config, ServerView(crashed), ServerView(part(other, "state")))
+            yield "a restart keeps only the number of the last request", is_kept
+            one, other = _unnumbered(one), _unnumbered(other)
         yield "a restart depends on the persistent state alone", equal(one, other)
 
     inputs = (config.value, own.value, crashed)
     call = InterpretedCall(inputs, arbitrary.lengths, arbitrary.ids, machine, None, real)
     with subject.in_force() as step:
         return _collected(call, assumed, run, checked)
+
+
+def _unnumbered(transition: SymValue) -> SymValue:
+    """The driver may raise the number of the last request, which keeps the local invariant."""
+    return with_fields(transition, state=with_fields(part(transition, "state"), forwarding=None))
 
 
 def _collected(

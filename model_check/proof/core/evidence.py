@@ -10,18 +10,20 @@ from collections.abc import Callable, Mapping
 from functools import cache, partial
 from typing import Any, NamedTuple, TypeAlias
 
+from model_check.proof.core.scope import READS
 from model_check.proof.core.translation import (
     Meanings,
     StepTranslation,
     constants,
-    kinds_of,
     of_output,
 )
-from model_check.proof.core.views import term
+from model_check.proof.core.views import kinds_of, term
+from model_check.symbolic.binders import exists
 from model_check.symbolic.terms import (
     FALSE,
     SERVERS,
     TRUE,
+    ZERO,
     Sym,
     SymFunction,
     SymRecurrence,
@@ -66,7 +68,24 @@ _OF_READS = {
 _DOMAINS: dict[str, tuple[str, ...]] = {**_OF_FIGURE_2, **_OF_READS}
 """By field: the domains of its arguments after the server."""
 
-_BY_OUTPUT = ("send", "apply", "restore", "answer-read", "drop-read")
+_FURTHER: dict[str, dict[str, tuple[bool, tuple[str, ...]]]] = {
+    "lease_reads": {
+        "expired_round": (False, ()),
+        **dict.fromkeys(("has_transferred", "is_bound"), (True, ())),
+    },
+    "follower_reads": {
+        **dict.fromkeys(("last_request", "asked_round"), (False, ())),
+        **dict.fromkeys(("asked_is_pending", "asked_is_confirmed"), (True, ())),
+        **dict.fromkeys(("read_request", "read_given"), (False, (_READS,))),
+        **dict.fromkeys(("read_has_index", "read_began_at_leader"), (True, (_READS,))),
+    },
+}
+"""By feature, the fields that `leases` and `forwarding` update: whether each is a truth value, and
+its domains. All begin as 0 or false."""
+
+_ENDING = ("answer-read", "drop-read")
+"""The actions that only set ``read_is_pending`` of their read to false."""
+_BY_OUTPUT = ("send", "apply", "restore", *_ENDING)
 _OTHER = constant("other", "Int")
 
 
@@ -104,20 +123,34 @@ def _actions(*, with_changes: bool) -> list[_Action]:
 
 
 def _names(features: frozenset[str]) -> list[str]:
-    return [*_OF_FIGURE_2, *(_OF_READS if "read_index" in features else ())]
+    return [*_OF_FIGURE_2, *(() if features.isdisjoint(READS) else _OF_READS)]
+
+
+def _further(features: frozenset[str]) -> dict[str, tuple[bool, tuple[str, ...]]]:
+    return {name: it for own in _FURTHER if own in features for name, it in _FURTHER[own].items()}
+
+
+def with_values(evidence: OwnEvidence, **values: Sym) -> OwnEvidence:
+    """The evidence with other values in some fields without arguments."""
+    return {**evidence, **{name: partial(_constant, it) for name, it in values.items()}}
+
+
+def _constant(value: Sym, *_: Sym) -> Sym:
+    return value
 
 
 def any_evidence(features: frozenset[str]) -> OwnEvidence:
     """Unknown evidence: the fields that the rules for these features depend on."""
-    return {
-        name: SymFunction(name, getattr(PRE, name).sort == "Bool", _DOMAINS[name], is_ghost=True)
-        for name in _names(features)
-    }
+    own = {name: (getattr(PRE, name).sort == "Bool", _DOMAINS[name]) for name in _names(features)}
+    own |= _further(features)
+    return {name: SymFunction(name, *each, is_ghost=True) for name, each in own.items()}
 
 
 def initial_evidence(features: frozenset[str], translation: StepTranslation) -> OwnEvidence:
     """The evidence in the initial state of the cluster."""
-    return {name: translation.function(_own(INITIAL, name)) for name in _names(features)}
+    own = {name: translation.function(_own(INITIAL, name)) for name in _names(features)}
+    zeros = {name: FALSE if is_bool else ZERO for name, (is_bool, _) in _further(features).items()}
+    return with_values(own, **zeros)
 
 
 def _own(state: object, name: str) -> Expr:
@@ -145,7 +178,9 @@ class StepEvidence:
         before: OwnEvidence,
         event: SymObject | None,
         outputs: SymSequence,
+        at_start: Callable[[OwnEvidence], OwnEvidence],
     ) -> None:
+        """``at_start`` takes further actions once a read has begun, before the server changes."""
         self._step, self._event = step, event
         self.definitions: list[Sym] = []
         """The formulas that define values which the actions choose. Such values always exist."""
@@ -155,6 +190,8 @@ class StepEvidence:
         for action in _actions(with_changes=step.config.may_change):
             name, substep = action.own.name, action.substep
             server = substep.step.before if substep else server
+            if name == "enter-term":
+                self.at_start = evidence = at_start(evidence)
             if name == "answer-read":
                 self.for_guards = {**evidence, "ever_applied": before["ever_applied"]}
             if action.changed(evidence):
@@ -182,6 +219,8 @@ class StepEvidence:
         self, action: _Action, server: SymbolicServer, old: OwnEvidence, part: Stretch
     ) -> OwnEvidence:
         """The action is taken for each of any number of outputs, as in a loop."""
+        if action.own.name in _ENDING:
+            return self._for_each_end(action, server, old, part)
         functions = {}
         for name in action.changed(old):
             domains = ("end", domain_of(part.key), *_DOMAINS[name])
@@ -202,6 +241,19 @@ class StepEvidence:
             if result is not current[name](*given):
                 new[name] = partial(function, 1, 0)
         return new
+
+    def _for_each_end(
+        self, action: _Action, server: SymbolicServer, old: OwnEvidence, part: Stretch
+    ) -> OwnEvidence:
+        """A read stays pending unless one of the outputs ends it. That needs no recurrence."""
+        (name,) = action.changed(old)
+        pending = {**old, name: partial(_constant, TRUE)}
+        stays = self._after(action, server, pending, Single(TRUE, part.value))[name]
+
+        def is_pending(read: Sym) -> Sym:
+            return old[name](read) & ~exists(part.key, part.guard & ~stays(read))
+
+        return {**old, name: cache(is_pending)}
 
     def _taken(
         self,

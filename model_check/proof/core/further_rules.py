@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 
 from model_check.proof.core.cases import InterpretedCase
-from model_check.proof.core.translation import (
+from model_check.proof.core.views import (
+    ServerView,
+    for_outputs,
+    if_a,
+    is_a,
     kinds_of,
+    optional,
+    part,
+    term,
 )
-from model_check.proof.core.views import ServerView, if_a, is_a, optional, part, term
 from model_check.symbolic.sequences import for_each, has_elements, part_length
 from model_check.symbolic.terms import TRUE, Sym, conjunction, ite, term_of
 from model_check.symbolic.values import (
@@ -21,13 +26,6 @@ from model_check.symbolic.values import (
 from raft_ref import events
 from raft_ref.messages import AppendEntries, AppendEntriesReply, ConflictHint, InstallSnapshot
 from raft_ref.types import Follower, Leader
-
-
-def for_outputs(outputs: SymSequence, holds: Callable[[SymObject], Sym]) -> Sym:
-    """Whether ``holds`` for each output, which it is given as one of `kinds_of`."""
-    return for_each(
-        outputs, lambda each: conjunction(when.implies(holds(it)) for when, it in kinds_of(each))
-    )
 
 
 def has_well_formed_hint(output: SymObject) -> Sym:

@@ -18,6 +18,7 @@ from functools import cache, cached_property, partial
 from types import FunctionType
 from typing import Literal, NamedTuple, TypeAlias
 
+from model_check.proof.core import forwarding, leases
 from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.cases import InterpretedCase, any_config
 from model_check.proof.core.changes import step_translation
@@ -32,24 +33,34 @@ from model_check.proof.core.evidence import (
 )
 from model_check.proof.core.further_rules import (
     applies_in_order,
-    for_outputs,
     has_well_formed_hint,
     redirects_to_leader,
 )
 from model_check.proof.core.invariant import local_invariant
 from model_check.proof.core.scope import CHANGE_FEATURES
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
+from model_check.proof.core.stages import has_old_lease
 from model_check.proof.core.translation import (
     StepTranslation,
     constants,
-    kinds_of,
     of_output,
 )
-from model_check.proof.core.views import ServerView, if_a, is_a, items, part, term, with_fields
+from model_check.proof.core.views import (
+    ServerView,
+    StepView,
+    for_outputs,
+    if_a,
+    is_a,
+    items,
+    kinds_of,
+    part,
+    term,
+    with_fields,
+)
 from model_check.symbolic.binders import exists
 from model_check.symbolic.machine import SourceLine, SymbolicMachine
 from model_check.symbolic.sequences import for_each
-from model_check.symbolic.terms import FALSE, TRUE, ZERO, Sym, conjunction
+from model_check.symbolic.terms import FALSE, TRUE, ZERO, Sym, conjunction, term_of
 from model_check.symbolic.values import (
     EMPTY,
     Stretch,
@@ -59,14 +70,21 @@ from model_check.symbolic.values import (
     lifted,
 )
 from raft_ref import events, schema
-from raft_ref.messages import AppendEntries, InstallSnapshot, TimeoutNow
+from raft_ref.messages import (
+    AppendEntries,
+    InstallSnapshot,
+    ReadIndexReply,
+    ReadMessage,
+    TimeoutNow,
+)
 from raft_ref.types import Follower, Leader, Log, Members, NodeState
 from spec.proof.actions.action import READ, SERVER
 from spec.proof.decomposition import step_hypotheses
 from spec.proof.extended import decomposition
 from spec.proof.extended.vocabulary import AXIOMS
 from spec.proof.guards import DERIVED, GUARDS, READ_GUARDS
-from spec.proof.logic.formulas import Expr, Implies, subexpressions
+from spec.proof.leases import EARLIER_MESSAGE, HAS_RECEIVED, lease_guards
+from spec.proof.logic.formulas import Expr, Implies, constant, subexpressions
 from spec.proof.received import of_received
 from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP
@@ -80,6 +98,10 @@ _OF_LOG_AFTER = "members-follow-entries"
 """The hypothesis that shows `configurations.members_in` to be the members of the rules."""
 _OF_ANSWERS = "only-pending-reads-are-answered"
 """The rules on reads say nothing of other answers."""
+_AT_LEADER = ("READ-LEADER", "READ-OWN-TERM", "READ-INDEX", "READ-CONFIRMED")
+"""The rules that do not bind the answer to a read that `forwarding.is_forwarded`."""
+_IS_BOUND, _HAS_LED = constant("was_bound", "Bool"), constant("has_led_new_term", "Bool")
+_OF_LEASES = lease_guards(ANY_STEP, _IS_BOUND, _HAS_LED)
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -116,7 +138,7 @@ def mishap_goals(machine: SymbolicMachine, assumed: Sym) -> list[CoreGoal]:
 def _hypotheses(*, with_changes: bool = False) -> dict[str, tuple[Expr, bool]]:
     """All that the proof of the rules assumes of a step; each with whether it is on an output."""
     assumed = decomposition.step_hypotheses() if with_changes else step_hypotheses()
-    formulas = {**assumed, DERIVED: GUARDS[DERIVED](ANY_STEP)}
+    formulas = {**assumed, DERIVED: GUARDS[DERIVED](ANY_STEP), **_OF_LEASES}
     formulas[_OF_ANSWERS] = Implies(ANY_STEP.output.is_answer, ANY_STEP.evidence.read.is_pending)
     on_output = of_output(None).keys()
     return {
@@ -155,8 +177,11 @@ class CaseGoals:
         """For ``is_exact``, see `step_translation`."""
         self._translation = partial(step_translation, step.config, is_exact=is_exact)
         self.step, self.evidence = step, any_evidence(step.case.features)
-        invariant = local_invariant(step.config, step.before, self.evidence)
+        invariant = self._invariant(step.before, self.evidence, is_after=False)
         self.is_state = conjunction((step.is_input, *invariant.values()))
+        self.is_state &= (
+            forwarding.is_normal(step.before) if "last_request" in self.evidence else TRUE
+        )
         """Whether the inputs are a configuration, an event, and a state with the invariant."""
         self.is_event = self._of_event()
         """Whether the event is one that may happen in a cluster."""
@@ -165,6 +190,23 @@ class CaseGoals:
             "invariant", "types", self.is_possible & step.returns, step.is_typed
         )
         """All other goals are about the result as `TypeCheck` gives it."""
+
+    def _voters(self, server: ServerView, *, is_after: bool) -> ServerView:
+        """The state on whose members a lease rests, before the step or after it."""
+        start = self.step.start
+        return start if start and has_old_lease(self.step.case.stage)[is_after] else server
+
+    def _invariant(
+        self, server: ServerView, evidence: OwnEvidence, *, is_after: bool
+    ) -> dict[str, Sym]:
+        """The local invariant, as it holds between steps or between their stages."""
+        start = self.step.start
+        parts = local_invariant(
+            self.step.config, server, evidence, self._voters(server, is_after=is_after)
+        )
+        if start and "last_request" in evidence:
+            parts.update(forwarding.within_step(start, server, evidence))
+        return parts
 
     def _of_event(self) -> Sym:
         step, message = self.step, self.step.message
@@ -194,7 +236,10 @@ class CaseGoals:
         config, is_snapshot = self.step.config, message.kind is InstallSnapshot
         needs_members = config.changes if is_snapshot else FALSE
         has_members = needs_members.implies(is_a(message.fields.get("members"), Members))
-        return have_terms & has_members & config.is_server(term(message, "destination"))
+        is_numbered = term(message, "id") >= 1 if issubclass(message.kind, ReadMessage) else TRUE
+        is_numbered &= term(message, "index") >= 0 if message.kind is ReadIndexReply else TRUE
+        is_routed = config.is_server(term(message, "destination"))
+        return have_terms & has_members & is_numbered & is_routed
 
     def all(self) -> list[CoreGoal]:
         """All goals, even those that hold as they are written."""
@@ -222,12 +267,37 @@ class CaseGoals:
             event = step.event if number == 0 else None
             outputs = step.outputs if after is servers[-1] else EMPTY
             translation = self._translation(servers[number], event, after)
-            updated = StepEvidence(translation, evidence, event, outputs)
-            assumed, evidence = conjunction((assumed, *updated.definitions)), updated.after
+            view = StepView(step.config, servers[number], event, after, outputs)
+            updated = StepEvidence(translation, evidence, event, outputs, partial(_at_start, view))
+            assumed = conjunction((assumed, *updated.definitions))
+            evidence = forwarding.at_end(view, leases.at_end(view, updated.after))
+            if "expired_round" in evidence:
+                first = updated.at_start
+                given = {_IS_BOUND: first["is_bound"](), _HAS_LED: first["was_leader"](after.term)}
+                received = {
+                    HAS_RECEIVED: term_of(bool(step.message)),
+                    EARLIER_MESSAGE: step.message,
+                }
+                translation = translation.extended(constants({**given, **received}))
+                yield from (
+                    CoreGoal("contract", name, assumed, it) for name, it in leases.lease_goals(view)
+                )
             for name, formula in _guards(translation, updated.for_guards, outputs):
                 if name != _OF_LOG_AFTER or formula is not self._of_log_before:
                     yield CoreGoal("rule", name, assumed, formula)
-        for name, formula in local_invariant(step.config, step.after, evidence).items():
+            if "last_request" in evidence:
+                yield CoreGoal(
+                    "rule", "READ-REPLY", assumed, forwarding.replies_as_it_reads(view, evidence)
+                )
+        invariant = self._invariant(step.after, evidence, is_after=True)
+        if leases.HAS_QUORUM in invariant:
+            old = leases.LeaseGivers(
+                step.before, self.evidence, self._voters(step.before, is_after=False)
+            )
+            new = leases.LeaseGivers(step.after, evidence, self._voters(step.after, is_after=True))
+            law = leases.more_are_a_quorum(step.config, old, new)
+            invariant[leases.HAS_QUORUM] = law.implies(invariant[leases.HAS_QUORUM])
+        for name, formula in invariant.items():
             yield CoreGoal("invariant", name, assumed, formula)
 
     @cached_property
@@ -248,6 +318,10 @@ class CaseGoals:
         yield "rule", "MESSAGE-WELL-FORMED", for_outputs(step.outputs, has_well_formed_hint)
         yield "rule", "APPLY-ORDER", applies_in_order(step)
         yield "rule", "REDIRECT-LEADER", redirects_to_leader(step)
+
+
+def _at_start(step: StepView, evidence: OwnEvidence) -> OwnEvidence:
+    return forwarding.at_start(step, leases.at_start(step, evidence))
 
 
 def _message(send: SymObject) -> SymObject:
@@ -278,9 +352,12 @@ def _guards(
     for name, (formula, is_on_output) in _hypotheses(with_changes=step.config.may_change).items():
         if name in (*READ_GUARDS, _OF_ANSWERS) and "read_is_pending" not in evidence:
             continue
+        if (binds := step.config.has("lease_reads") if name in _OF_LEASES else TRUE) is FALSE:
+            continue
         holds = [with_output(None).of(formula)]
         for each, when, output in kinds if is_on_output else ():
             fails = when & ~with_output(output).of(formula)
+            fails &= ~forwarding.is_forwarded(output, evidence) if name in _AT_LEADER else TRUE
             is_many = isinstance(each, Stretch)
             holds.append(~(exists(each.key, each.guard & fails) if is_many else each.when & fails))  # type: ignore[union-attr]
-        yield name, conjunction(holds)
+        yield name, binds.implies(conjunction(holds))

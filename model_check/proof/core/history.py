@@ -8,6 +8,7 @@ that obey the rules may. If that fails, the verdict is ``unknown``.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import astuple
 from itertools import pairwise, starmap
 from typing import Any
 
@@ -48,12 +49,19 @@ def may_arrive(run: MonitoredServerRun, event: Event) -> bool:
     """Whether an event is anything but the consent of a server that was never asked for it. With
     changes, a server does not address all others."""
     message = event.message if isinstance(event, Receive) else None
+    if isinstance(message, messages.ReadIndexReply):
+        return message.id <= _last_request(run)
     is_consent = isinstance(message, messages.AppendEntriesReply) or getattr(
         message, "vote_granted", False
     )
     if message is None or not is_consent or not run.config.changes_members:
         return True
     return (message.source, message.term) in run.addressed
+
+
+def _last_request(run: MonitoredServerRun) -> int:
+    reads = run.monitor.evidence.reads
+    return reads.last_request if reads else 0
 
 
 def has_orderly_changes(config: Config, state: NodeState, event: Event) -> bool:
@@ -105,6 +113,14 @@ def _probes(run: MonitoredServerRun) -> Iterator[Event]:
     position = {"last_log_index": log.last_index, "last_log_term": log.last_term}
     for peer in run.config.peers if term else ():
         yield _received(run, messages.RequestVote, peer, term, **position)
+        if run.config.lease_reads:
+            yield _received(run, messages.RequestVote, peer, term + 1, **position)
+        if run.config.follower_reads and isinstance(state.role, Leader):
+            yield _received(run, messages.ReadIndex, peer, term, id=10**6)
+        elif number := _last_request(run):
+            yield _received(
+                run, messages.ReadIndexReply, peer, term, id=number, index=log.last_index
+            )
         if isinstance(state.role, Candidate):
             yield _received(run, messages.RequestVoteReply, peer, term, vote_granted=True)
         elif isinstance(state.role, Leader):
@@ -119,7 +135,8 @@ def _probes(run: MonitoredServerRun) -> Iterator[Event]:
 def _entries(run: MonitoredServerRun, leader: NodeId, term: Term, log: Log, commit: int) -> Event:
     previous = {"prev_log_index": log.snapshot_index, "prev_log_term": log.snapshot_term}
     request = {**previous, "entries": log.entries, "leader_commit": min(commit, log.last_index)}
-    return _received(run, messages.AppendEntries, leader, term, **request)
+    number = int(run.config.lease_reads)  # the server then owes the leader its lease
+    return _received(run, messages.AppendEntries, leader, term, **request, round=number)
 
 
 class _Peers:
@@ -157,6 +174,7 @@ class _Peers:
             self._grant(messages.RequestVoteReply, role.votes_granted, Candidate)
         else:
             self._follow(role.leader if isinstance(role, Follower) else None)
+            self._forward()
         if isinstance(wanted.role, PreCandidate):
             self._take(events.ElectionTimeout())
             self._grant(messages.PreVoteReply, wanted.role.votes_granted, PreCandidate)
@@ -206,6 +224,14 @@ class _Peers:
         if not getattr(role, "in_contact", False):
             self._lose_contact()
 
+    def _forward(self) -> None:
+        own, leader = self._wanted.forwarding, getattr(self.run.state.role, "leader", None)
+        for read in own.waiting[:MOST_REPETITIONS] if own and leader is not None else ():
+            self._take(events.ReadRequest(read.id))
+            if read.index is not None:
+                given = {"id": _last_request(self.run), "index": read.index}
+                self._send(messages.ReadIndexReply, leader or 0, self._term, **given)
+
     def _append(self, last: int) -> None:
         for index in range(self.run.state.log.last_index + 1, last + 1):
             entry = self._wanted.log.entry_at(index)
@@ -252,3 +278,7 @@ class _Peers:
         lacking = len(reads.waiting) - len(role.reads.waiting) if isinstance(role, Leader) else 0
         for number in _within_reach(lacking):
             self._take(events.ReadRequest(2 * 10**6 + number))
+        if reads.expired > 0:
+            self._take(events.LeaseExpired(reads.expired))
+        for follower, request in (*reads.served.pairs, *(astuple(it)[:2] for it in reads.asked)):
+            self._send(messages.ReadIndex, follower, self._term, id=request)

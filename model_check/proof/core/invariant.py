@@ -12,6 +12,8 @@ from itertools import combinations
 
 from model_check.proof.core.configurations import are_servers, has_quorum
 from model_check.proof.core.evidence import OwnEvidence
+from model_check.proof.core.forwarding import forwarding_invariant
+from model_check.proof.core.leases import lease_invariant
 from model_check.proof.core.scope import CLASS_FEATURES, FIELD_FEATURES, default_of
 from model_check.proof.core.views import (
     ConfigView,
@@ -38,15 +40,25 @@ from model_check.symbolic.values import (
     options_of,
 )
 from raft_ref.schema import fields_of
-from raft_ref.types import Candidate, Leader, PreCandidate
+from raft_ref.types import Candidate, Forwarding, Leader, PreCandidate
 
 
 def local_invariant(
-    config: ConfigView, server: ServerView, evidence: OwnEvidence
+    config: ConfigView, server: ServerView, evidence: OwnEvidence, voters: ServerView | None = None
 ) -> dict[str, Sym]:
-    """Its parts, by name."""
-    parts = _LocalInvariant(config, server, evidence)
-    return dict([*parts.of_figure_2(), *(parts.of_reads() if "sent_round" in evidence else ())])
+    """Its parts, by name. Within a step, a lease may still rest on the members of ``voters``."""
+    own = _LocalInvariant(config, server, evidence)
+    parts = dict([*own.of_figure_2(), *(own.of_reads() if "sent_round" in evidence else ())])
+    if "expired_round" in evidence:
+        parts.update(lease_invariant(config, server, evidence, voters or server))
+    if "last_request" in evidence:
+        parts.update(forwarding_invariant(config, server, evidence))
+        parts["forwarded reads have distinct ids"] = if_a(
+            part(server.value, "forwarding"),
+            Forwarding,
+            lambda it: _are_distinct(items(it, "waiting")),
+        )
+    return parts
 
 
 class _LocalInvariant:
@@ -75,7 +87,8 @@ class _LocalInvariant:
         yield "a leader's indexes are in its log", self._of(Leader, self._indexes_are_in_log)
         yield "a leader's match indexes were acknowledged", self._of(Leader, self._is_acknowledged)
         yield "a leader hands over to a peer", self._of(Leader, self._hands_over_to_peer)
-        defaults = (self._has_defaults(each) for each in (server.log, server.role))
+        defaults = [self._has_defaults(each) for each in (server.log, server.role, server.value)]
+        defaults.append(self._of(Leader, lambda it: self._has_defaults(part(it, "reads"))))
         yield "a feature that is off leaves no trace", conjunction(defaults)
         if config.may_change:
             of_entries = for_each(
@@ -159,7 +172,8 @@ class _LocalInvariant:
         yield "a leader has inherited only earlier terms", self._of(Leader, self._has_inherited)
         yield "a leader's rounds were sent and answered", self._of(Leader, self._rounds_are_shown)
         yield "a leader's reads are pending", self._of(Leader, self._reads_are_pending)
-        yield "a leader's reads have distinct ids", self._of(Leader, _reads_are_distinct)
+        are_distinct = self._of(Leader, lambda it: _are_distinct(items(it, "reads", "waiting")))
+        yield "a leader's reads have distinct ids", are_distinct
 
     def _has_inherited(self, _: SymObject) -> Sym:
         server, last = self.server, self.evidence["inherited_index"]()
@@ -194,7 +208,8 @@ class _LocalInvariant:
             return conjunction(
                 (
                     shown("is_pending") & shown("has_led"),
-                    (shown("round") < number) & (number <= term(leader, "reads", "round")),
+                    shown("is_confirmed") | (shown("round") < number),
+                    number <= term(leader, "reads", "round"),
                     (number <= term(leader, "reads", "confirmed")).implies(shown("is_confirmed")),
                     shown("commit_index") <= self.server.commit,
                     shown("inherited_index") <= self.evidence["inherited_index"](),
@@ -204,11 +219,11 @@ class _LocalInvariant:
         return for_each(items(leader, "reads", "waiting"), holds)
 
 
-def _reads_are_distinct(leader: SymObject) -> Sym:
+def _are_distinct(waiting: SymSequence) -> Sym:
     def has(reads: SymSequence, read: SymValue) -> Sym:
         return for_some(reads, lambda each: term(each, "id").equals(term(read, "id")))
 
-    parts = items(leader, "reads", "waiting").parts
+    parts = waiting.parts
     pairs = combinations([SymSequence((each,)) for each in parts], 2)
     are_distinct = conjunction(
         [TRUE, *(~for_some(one, partial(has, other)) for one, other in pairs)]

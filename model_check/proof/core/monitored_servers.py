@@ -50,7 +50,7 @@ class MonitoredServers(CoreServers):
     def __init__(self, servers: Sequence[MonitoredServerRun]) -> None:
         super().__init__(Setup(bounds=Bounds(servers=len(servers))), Swarm(features=frozenset()))
         self.initial = tuple(map(_StateWithHistory.of, servers))
-        self.events = _EVENTS - {LeaseExpired}  # the rules of one server assume nothing of clocks
+        self.events = _EVENTS if servers[0].config.lease_reads else _EVENTS - {LeaseExpired}
 
     def _step(self, node: NodeId, state: NodeState, event: ServerEvent) -> Stepped[Message]:
         after = cast(_StateWithHistory, state).after(event)

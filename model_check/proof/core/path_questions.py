@@ -13,6 +13,7 @@ from model_check.proof.core.cases import InterpretedCase
 from model_check.proof.core.contracts import CONTRACTS
 from model_check.proof.core.scope import (
     CHANGE_FEATURES,
+    PATH_FEATURES,
     ProofCase,
     cases_of,
     cases_with_changes,
@@ -83,6 +84,7 @@ def all_paths(features: frozenset[str]) -> Iterator[PathQuestion]:
 def questions_for(features: frozenset[str]) -> Iterator[PathQuestion]:
     """All paths of Figure 2; those with each feature and one that it needs; and the outcomes with
     all features."""
+    features = features.intersection(PATH_FEATURES)
     yield from all_paths(frozenset())
     for name in (each for each in FEATURES if each in features):
         for needed in [it for it in FEATURES[name].needs if it in features] or [name]:
@@ -106,16 +108,18 @@ def staged_questions(features: frozenset[str]) -> Iterator[PathQuestion]:
 
 
 def call_of(step: InterpretedCase) -> InterpretedCall:
-    """A case beside the real code. A stage may have a fourth input: the earlier state."""
-    name, inputs = step.case.stage, (*step.inputs, *filter(None, [step.earlier]))
+    """A case beside the real code. A stage may have further inputs: the earlier state and event."""
+    name = step.case.stage
+    inputs = (*step.inputs, *filter(None, [step.earlier, step.first_event]))
     real = partial(_stage, name) if name in STAGES else _head if name else raft_ref.step
     return InterpretedCall(
         inputs, step.lengths, step.ids, step.machine, step.result, real, step.returns
     )
 
 
-def _stage(name: str, config: Config, state: NodeState, _: Event, earlier: object = None) -> object:
-    given = {"config": config, "earlier": earlier, "state": state, "transition": Transition(state)}
+def _stage(name: str, config: Config, state: NodeState, _: Event, *further: object) -> object:
+    given: dict[str, object] = {"config": config, "state": state, "transition": Transition(state)}
+    given.update(zip(("earlier", "event"), further, strict=False))
     return getattr(STAGES[name].module, name)(*(given[each] for each in STAGES[name].parameters))
 
 

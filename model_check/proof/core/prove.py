@@ -24,6 +24,7 @@ from model_check.proof.core.case_proofs import (
 )
 from model_check.proof.core.declarations import unmodelled
 from model_check.proof.core.effects import without_effect
+from model_check.proof.core.fresh_import import other_than_imported
 from model_check.proof.core.module_state import varying_global
 from model_check.proof.core.random_runs import breach_in_cluster
 from model_check.proof.core.replay import RuleBreach
@@ -40,6 +41,7 @@ from model_check.proof.solvers import SolverName
 from model_check.symbolic.values import OutsideSubset
 from spec.proof.clients import client_obligations
 from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_CLUSTERS, ProvedCluster
+from spec.proof.leases import lease_obligations
 from spec.proof.received import received_obligations
 
 _C = TypeVar("_C")
@@ -59,7 +61,7 @@ class CoreProof:
     left_out: int = 0
     """The cases that were not tried, since time ran out or a violation was found."""
     received: tuple[ObligationResult, ...] = ()
-    """The results for `spec.proof.received` and `spec.proof.clients`."""
+    """The results for `spec.proof.received`, `spec.proof.clients` and `spec.proof.leases`."""
     obstacle: str | None = None
     """Why the cases do not suffice for a proof, if they do not."""
     seconds: float = 0.0
@@ -240,10 +242,13 @@ class _ProofRun:
         self.proof = replace(self.proof, random_breach=found)
 
     def _begin(self) -> None:
-        """Add the base of the induction, the facts from the invariants, and the effects."""
+        """Add the base of the induction, the facts from the invariants, and the last checks."""
         proof, seed = self.proof, self._seed
-        of_clients = client_obligations(with_changes=has_changes(proof.features))
-        questions = [*map(ProofQuestion.of, (*received_obligations(), *of_clients))]
+        obligations = [*received_obligations()]
+        obligations += client_obligations(with_changes=has_changes(proof.features))
+        if "lease_reads" in proof.features:
+            obligations += lease_obligations(with_changes=has_changes(proof.features))
+        questions = map(ProofQuestion.of, obligations)
         received = tuple(
             discharge(it, solver, seed) for it in questions for solver in proof.solvers
         )
@@ -253,5 +258,5 @@ class _ProofRun:
         )
         cases = (*filter(None, initial), *self._contracts.values())
         with enforced(self._deadline):
-            obstacle = without_effect(proof.subject, proof.features)
+            obstacle = without_effect(proof.subject, proof.features) or other_than_imported()
         self.proof = replace(proof, cases=cases, received=received, obstacle=obstacle)

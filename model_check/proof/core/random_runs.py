@@ -27,7 +27,7 @@ from model_check.proof.core.subject import ProofSubject
 from raft_ref import Leader, Members, Message, NodeId, events
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from raft_ref.features import supported
+from raft_ref.features import EXCLUSIVE, supported
 from raft_ref.messages import LeaderRequest
 
 RUNS, STEPS = 250, 160
@@ -44,7 +44,7 @@ def breach_in_cluster(
     for seed, by_terms in (it for it in every if not it[1] or it[0] % LONGER == 0):
         chance = random.Random(seed)  # noqa: S311
         chosen = {each for each in sorted(features) if chance.random() < 0.3}
-        own = supported(features & (chosen | subject.needed_features))
+        own = _combinable(features & (chosen | subject.needed_features), subject.needed_features)
         size = chance.choice([3, 5, 5, 5] if by_terms else [3, 4])
         disk: RunDisk = "async" if is_asynchronous else "sync"
         try:
@@ -58,6 +58,12 @@ def breach_in_cluster(
             if take_moves(run, chooser.moves(), limit=limit) is Stabilized.VIOLATED:
                 return last_breach(shortened(run))
     return None
+
+
+def _combinable(features: frozenset[str], needed: frozenset[str]) -> frozenset[str]:
+    """Of two features that exclude each other, the first is left out unless it is ``needed``."""
+    both = ((one, other) for one, other in EXCLUSIVE if {one, other} <= features)
+    return supported(features - {other if one in needed else one for one, other in both})
 
 
 def _new_servers(
@@ -168,10 +174,14 @@ def _local_event(run: MonitoredServerRun, chance: random.Random) -> EnvironmentE
     config, state = run.config, run.state
     choices: list[EnvironmentEvent] = [events.Restart(), events.ContactLost()]
     choices += [events.Compact(state.last_applied)] * (3 * config.snapshots)
+    choices += [events.ReadRequest(len(run.events))] * (6 * config.follower_reads)
     if not isinstance(state.role, Leader):
         return chance.choice(choices + [events.ElectionTimeout()] * 8)
     choices += [events.ClientRequest(chance.choice("ab"))] * 4 + [events.HeartbeatTimeout()] * 3
     choices += [events.ReadRequest(len(run.events))] * (2 * config.read_index)
+    if config.lease_reads:
+        choices += [events.ReadRequest(len(run.events))] * 4
+        choices += [events.LeaseExpired(state.role.reads.round)] * 3
     choices += [events.ChangeRequest(_changed(run, chance))] * (6 * config.changes_members)
     return chance.choice(choices)
 

@@ -87,7 +87,7 @@ class CorePart(ReportPart, frozen=True, kw_only=True):
     left_out: Count
     """The cases that were not tried."""
     received: Sequence[ObligationResult]
-    """The facts about received messages and created entries, proved from the invariants."""
+    """The facts about received messages, created entries and leases, proved from the invariants."""
     functions: Sequence[str]
     """The functions that were interpreted."""
     breach: CoreBreachPart | None

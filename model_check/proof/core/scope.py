@@ -19,7 +19,7 @@ from raft_ref.config import Config
 from raft_ref.features import FEATURES
 from raft_ref.schema import members_of
 
-UNPROVED_FEATURES = ("lease_reads", "follower_reads", "members_on_apply")
+UNPROVED_FEATURES = ("members_on_apply",)
 PROVED_FEATURES = tuple(name for name in FEATURES if name not in UNPROVED_FEATURES)
 
 _CHANGES = ("single_server_changes", "joint_consensus")
@@ -27,30 +27,36 @@ CHANGE_FEATURES = (*_CHANGES, "auto_leave")
 FIXED_FEATURES = tuple(name for name in PROVED_FEATURES if name not in CHANGE_FEATURES)
 """Those with which the members stay the same."""
 
+READS = ("read_index", "lease_reads")
+FURTHER_READS = ("lease_reads", "follower_reads")
+"""The features with evidence of their own: see `leases` and `forwarding`."""
+PATH_FEATURES = tuple(name for name in PROVED_FEATURES if name not in FURTHER_READS)
+"""Those whose paths are listed, and written as test vectors."""
+
 FIELD_FEATURES: dict[tuple[type, str], tuple[str, ...]] = {
     **{(Config, name): (name,) for name in FEATURES},
     (types.Log, "snapshot_index"): ("snapshots",),
     (types.Log, "snapshot_term"): ("snapshots",),
     (types.Log, "snapshot_members"): _CHANGES,
     (types.Entry, "members"): _CHANGES,
-    (types.Follower, "in_contact"): ("sticky", "pre_vote"),
+    (types.Follower, "in_contact"): ("sticky", "pre_vote", "lease_reads"),
     (types.Leader, "active"): ("check_quorum",),
     (types.Leader, "transferee"): ("transfer",),
-    (types.Leader, "reads"): ("read_index",),
-    (types.Reads, "expired"): (),
-    (types.Reads, "has_transferred"): (),
-    (types.Reads, "revoked"): (),
-    (types.Reads, "asked"): (),
-    (types.Reads, "served"): (),
-    (types.NodeState, "forwarding"): (),
+    (types.Leader, "reads"): READS,
+    (types.Reads, "expired"): ("lease_reads",),
+    (types.Reads, "has_transferred"): ("lease_reads",),
+    (types.Reads, "revoked"): ("lease_reads",),
+    (types.Reads, "asked"): ("follower_reads",),
+    (types.Reads, "served"): ("follower_reads",),
+    (types.NodeState, "forwarding"): ("follower_reads",),
     (messages.RequestVote, "committed"): (),
     (messages.RequestVoteReply, "committed"): (),
     (messages.PreVote, "committed"): (),
     (messages.PreVoteReply, "committed"): (),
     (messages.InstallSnapshot, "round"): (),
     (messages.RequestVote, "by_transfer"): ("transfer",),
-    (messages.AppendEntries, "round"): ("read_index",),
-    (messages.AppendEntriesReply, "round"): ("read_index",),
+    (messages.AppendEntries, "round"): READS,
+    (messages.AppendEntriesReply, "round"): READS,
     (messages.AppendEntriesReply, "hint"): ("conflict_hints",),
     (messages.InstallSnapshot, "members"): ("snapshots",),
 }
@@ -62,10 +68,10 @@ CLASS_FEATURES: dict[type, tuple[str, ...]] = {
     messages.PreVoteReply: ("pre_vote",),
     messages.TimeoutNow: ("transfer",),
     messages.InstallSnapshot: ("snapshots",),
-    messages.ReadIndex: (),
-    messages.ReadIndexReply: (),
+    messages.ReadIndex: ("follower_reads",),
+    messages.ReadIndexReply: ("follower_reads",),
     events.Restore: ("snapshots",),
-    events.ReadReady: ("read_index",),
+    events.ReadReady: READS,
 }
 """By role, message or output: the features without which it does not occur."""
 
@@ -117,8 +123,19 @@ def _assumptions(features: frozenset[str], *, is_asynchronous: bool) -> Iterator
         "a driver carries out outputs in order; it reports a write as done only when it applies an "
         "entry with the index and term of its Appended",
     )
-    if "read_index" in features:
+    if not features.isdisjoint(READS):
         yield "read ids are unique", "no two pending reads of a server have the same id"
+    if "follower_reads" in features:
+        yield (
+            "requests for read indexes are never renumbered",
+            "a server restarts with a Forwarding.last_request no lower than its last one",
+        )
+    if "lease_reads" in features:
+        yield (
+            "for reads by lease: all servers have leases, which expire before election timers fire",
+            "only for reads by lease: all servers have lease_reads, and the lease of a round "
+            "expires before an election timer fires at a server that has received it",
+        )
 
 
 def assumptions_for(features: frozenset[str], *, is_asynchronous: bool = False) -> list[str]:
@@ -188,6 +205,7 @@ def cases_with_changes(features: frozenset[str]) -> Iterator[ProofCase]:
         return
     for name, stage in STAGES.items():
         for role in (types.Leader,) if stage.needs_leader else members_of(types.Role):
-            if hasattr(stage.module, name) and occurs(role, features):
+            is_called = hasattr(stage.module, name) and stage.feature in (None, *features)
+            if is_called and occurs(role, features):
                 yield ProofCase(events.ApplyTurn, role, features, name)  # no rule knows this event
     yield from (each._replace(stage=HEAD) for each in cases_of(features))

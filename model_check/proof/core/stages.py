@@ -15,11 +15,11 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from itertools import combinations, product
+from itertools import combinations, product, takewhile
 from types import ModuleType
 from typing import Literal, NamedTuple
 
-from model_check.proof.core.views import is_a, items, part
+from model_check.proof.core.views import ConfigView, is_a, items, part, term
 from model_check.symbolic.carried import fingerprint
 from model_check.symbolic.machine import CallSummary, SymbolicMachine
 from model_check.symbolic.merging import merge
@@ -47,18 +47,21 @@ from model_check.symbolic.values import (
     SymValue,
     options_of,
 )
-from raft_ref import Leader, NodeState, Transition, reconfiguration
-from raft_ref.extensions import membership, reads
+from raft_ref import Leader, NodeState, Restart, Transition, reconfiguration
+from raft_ref.extensions import follower_reads, membership, reads
 
 
 class StepStage(NamedTuple):
     """A function of the core that continues a step."""
 
     module: ModuleType
-    parameters: tuple[Literal["config", "earlier", "state", "transition"], ...]
-    """``earlier`` may be any state. The result continues a ``transition``, or follows ``state``."""
+    parameters: tuple[Literal["config", "earlier", "event", "state", "transition"], ...]
+    """``earlier`` is the state before the step, and ``event`` its event, which is no restart. The
+    result continues a ``transition``, or follows ``state``."""
     needs_leader: bool = True
     keeps_leader: bool = True
+    feature: str | None = None
+    """The feature without which it is not called."""
 
 
 STAGES = {
@@ -68,8 +71,24 @@ STAGES = {
     "recount_rounds": StepStage(reconfiguration, ("config", "earlier", "state")),
     "step_down_if_removed": StepStage(membership, ("config", "state"), keeps_leader=False),
     "answer_reads": StepStage(reads, ("earlier", "transition"), False, False),
+    "answer_followers": StepStage(
+        follower_reads, ("config", "transition"), False, False, "follower_reads"
+    ),
+    "answer_forwarded": StepStage(
+        follower_reads, ("config", "earlier", "event", "transition"), False, False, "follower_reads"
+    ),
 }
-"""By the name of the function."""
+"""By the name of the function, in the order of a step."""
+
+_RECOUNT = "recount_rounds"
+BEFORE_RECOUNT = tuple(takewhile(_RECOUNT.__ne__, STAGES))
+"""Until the rounds are counted again, a lease rests on the members from before the step."""
+
+
+def has_old_lease(stage: str) -> tuple[bool, bool]:
+    """Whether a lease may rest on those members before this stage or `HEAD`, and after it."""
+    return stage in (*BEFORE_RECOUNT, _RECOUNT), stage in (*BEFORE_RECOUNT, HEAD)
+
 
 HEAD = "head"
 
@@ -126,21 +145,28 @@ class StageChain:
     """The calls of stages in one interpretation of the step."""
 
     def __init__(
-        self, machine: SymbolicMachine, config: SymValue, is_state: Callable[[SymValue], Sym]
+        self, machine: SymbolicMachine, config: ConfigView, start: SymValue, event: SymObject
     ) -> None:
-        """``is_state`` checks the type of a value."""
-        self._machine, self._config, self._is_state = machine, config, is_state
+        """The step has these arguments."""
+        self._machine, self._event = machine, event
+        self._given = {"config": config.value, "earlier": start, "event": event}
+        self._has = config.has
         self._calls: list[_Call] = []
         self._checks: list[Sym] = []
         self._latest, self._head = StoreCell(), StoreCell()
         """The cells for the result of the last stage, and for the state after the head."""
         machine.put(self._latest, None)
         machine.put(self._head, None)
+        self._is_recounted = StoreCell()
+        machine.put(self._is_recounted, FALSE)
 
     @property
     def summaries(self) -> Iterator[tuple[object, CallSummary]]:
         """Each stage as it is in force now, with what stands for it."""
         for name, stage in STAGES.items():
+            # A restart gets the numbers of its requests back only from the last stage.
+            if stage.feature and (self._event.kind is Restart or self._has(stage.feature) is FALSE):
+                continue
             yield getattr(stage.module, name, None), partial(self._summary, name)
 
     def _summary(self, name: str, given: Sequence[SymValue]) -> Callable[[], SymValue] | None:
@@ -151,13 +177,17 @@ class StageChain:
 
     def _call(self, name: str, given: dict[str, SymValue]) -> SymValue:
         machine, stage = self._machine, STAGES[name]
-        if machine.keys or given.get("config", self._config) is not self._config:
-            raise OutsideSubset(f"a call of {name} in a loop, or with another configuration")
+        if machine.keys:
+            raise OutsideSubset(f"a call of {name} in a loop")
+        for parameter in given.keys() & self._given.keys():
+            if given[parameter] is not self._given[parameter]:
+                raise OutsideSubset(f"a call of {name} with another {parameter} than the step's")
         state, outputs = parts_of(given["transition"]) if "transition" in given else (None, ())
         self._pass_on(given.get("state", state), needs_leader=stage.needs_leader)
-        for when, each in options_of(given["earlier"]) if "earlier" in given else ():
-            is_result = any(each is it.state for it in self._calls)
-            self._check(when.implies(TRUE if is_result else self._is_state(each)))
+        self._check_lease(is_old=has_old_lease(name)[0])
+        machine.put(
+            self._is_recounted, TRUE if name == _RECOUNT else machine.get(self._is_recounted)
+        )
         made = opaque_outputs(f"an output of {name}, which is proved by itself")
         result = SymOpaque(f"the result of {name}, which is proved by itself")
         self._calls.append(_Call(machine.condition, stage, result, made))
@@ -166,6 +196,15 @@ class StageChain:
 
     def _check(self, holds: Sym) -> None:
         self._checks.append(self._machine.condition.implies(holds))
+
+    def _check_lease(self, *, is_old: bool) -> None:
+        """The next stage, or the next step, assumes that a lease rests on old or new members."""
+        is_recounted = term(self._machine.get(self._is_recounted))
+        head = _of_class(self._machine.get(self._head))
+        leads = TRUE if head is None else is_a(part(head, "role"), Leader)
+        self._check(
+            (self._has("lease_reads") & leads).implies(~is_recounted if is_old else is_recounted)
+        )
 
     def _pass_on(self, state: SymValue, *, needs_leader: bool) -> None:
         """A state is given to a stage, or is the result of the step."""
@@ -189,6 +228,7 @@ class StageChain:
         result of the head."""
         state, parts = parts_of(result)
         self._pass_on(state, needs_leader=False)
+        self._check_lease(is_old=False)
         expected = [(each.when, each.outputs) for each in self._calls]
         are_joined, outputs = own_outputs(SymSequence(parts), expected, are_first=True)
         fields = {"state": _of_class(self._machine.get(self._head)), "outputs": outputs}

@@ -18,7 +18,7 @@ from raft_ref import NodeState, disk, node, reconfiguration
 from raft_ref.extensions import follower_reads, leases, membership
 from spec.rule_forms import CoreFunction
 
-_OF_OTHER_FEATURES = {it.__name__ for it in (follower_reads, leases)}
+_OF_READS = {"follower_reads": follower_reads.__name__, "lease_reads": leases.__name__}
 _OF_CHANGES = {it.__name__ for it in (membership, reconfiguration)}
 
 
@@ -85,7 +85,8 @@ class ProofSubject:
     def is_of_other_features(self, features: frozenset[str]) -> bool:
         """Whether the mutant replaces a function that is there for a feature which is not among
         these. The core may call it, but only to learn that the feature is off."""
-        modules = _OF_OTHER_FEATURES.union(() if has_changes(features) else _OF_CHANGES)
+        modules = {module for name, module in _OF_READS.items() if name not in features}
+        modules.update(() if has_changes(features) else _OF_CHANGES)
         originals = (each.original for each in (self.record.substitutions if self.record else ()))
         return any(
             it.__module__ in modules or it is membership.recover_commit_index for it in originals

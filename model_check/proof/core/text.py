@@ -17,6 +17,7 @@ from model_check.proof.core.replay import RuleBreach, as_python
 from model_check.proof.core.report import CasePathsPart, ProvePathsReport
 from model_check.proof.core.scope import (
     PROVED_FEATURES,
+    READS,
     assumptions_for,
     free_settings,
     has_changes,
@@ -79,7 +80,7 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
         "features",
         f"each on or off at each server: {', '.join(proved)}" if proved else "none: Figure 2",
     )
-    reads = "; reads by index are linearizable" * ("read_index" in proof.features)
+    reads = "" if proof.features.isdisjoint(READS) else "; reads are linearizable"
     yield from _row("clients", _OF_CLIENTS + reads)
     yield from _row(
         "not proved", f"with {', '.join(name for name in FEATURES if name not in proved)}"

@@ -21,7 +21,6 @@ from model_check.proof.core.views import (
     entry_at,
     is_a,
     items,
-    part,
     term,
 )
 from model_check.symbolic.binders import earliest, exists, substitute
@@ -41,7 +40,7 @@ from model_check.symbolic.terms import (
     term_of,
     variable,
 )
-from model_check.symbolic.values import SymObject, SymValue, options_of
+from model_check.symbolic.values import SymObject, SymValue
 from raft_ref import events, types
 from raft_ref.messages import AppendEntries
 from spec.proof import vocabulary
@@ -207,7 +206,10 @@ def _scalar(name: str, message: SymObject | None) -> SymValue:
 
 
 def _kind(message: SymObject | None) -> Sym:
-    return _undefined("kind") if message is None else term_of(KINDS.index(message.kind))
+    """The rules allow messages of further kinds, and say only that they are routed."""
+    if message is None:
+        return _undefined("kind")
+    return term_of(KINDS.index(message.kind) if message.kind in KINDS else len(KINDS))
 
 
 def _last_new_index(message: SymObject | None) -> Sym:
@@ -309,14 +311,3 @@ def of_output(output: SymObject | None) -> Meanings:
             symbols.entry: given.get("entry", NO_ENTRY),
         }
     )
-
-
-def kinds_of(output: SymValue) -> Iterator[tuple[Sym, SymObject]]:
-    """The outputs that a value may be, each of one kind, and with a message of one kind."""
-    for when, each in options_of(output):
-        assert isinstance(each, SymObject)
-        if each.kind is not events.Send:
-            yield when, each
-            continue
-        for also, message in options_of(part(each, "message")):
-            yield when & also, SymObject(events.Send, {"message": message})

@@ -3,13 +3,13 @@ of them is used here."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 from model_check.symbolic.binders import total
-from model_check.symbolic.sequences import as_dict, at, described, length
+from model_check.symbolic.sequences import as_dict, at, described, for_each, length
 from model_check.symbolic.terms import (
     FALSE,
     SERVERS,
@@ -30,7 +30,8 @@ from model_check.symbolic.values import (
     lifted,
     options_of,
 )
-from raft_ref.types import Entry
+from raft_ref.events import Send
+from raft_ref.types import Entry, Leader
 
 NO_ENTRY = lifted(Entry(0, None))
 _V = TypeVar("_V")
@@ -99,6 +100,24 @@ def if_a(value: SymValue, kind: type, holds: Callable[[SymObject], Sym]) -> Sym:
         when.implies(holds(each))
         for when, each in options_of(value)
         if isinstance(each, SymObject) and each.kind is kind
+    )
+
+
+def kinds_of(output: SymValue) -> Iterator[tuple[Sym, SymObject]]:
+    """The outputs that a value may be, each of one kind, and with a message of one kind."""
+    for when, each in options_of(output):
+        assert isinstance(each, SymObject)
+        if each.kind is not Send:
+            yield when, each
+            continue
+        for also, message in options_of(part(each, "message")):
+            yield when & also, SymObject(Send, {"message": message})
+
+
+def for_outputs(outputs: SymSequence, holds: Callable[[SymObject], Sym]) -> Sym:
+    """Whether ``holds`` for each output, which it is given as one of `kinds_of`."""
+    return for_each(
+        outputs, lambda each: conjunction(when.implies(holds(it)) for when, it in kinds_of(each))
     )
 
 
@@ -183,3 +202,23 @@ class ServerView:
     def term_at(self, index: Sym) -> Sym:
         """The term of the base, or of an entry that the log `covers`."""
         return ite(index.equals(self.base), self.base_term, term(self.entry(index), "term"))
+
+
+class StepView(NamedTuple):
+    """A step of the rules. A step of the core may be several; only the first has the event."""
+
+    config: ConfigView
+    before: ServerView
+    event: SymObject | None
+    after: ServerView
+    outputs: SymSequence
+
+    @property
+    def keeps_term(self) -> Sym:
+        """Whether the term is the same before and after."""
+        return self.before.term.equals(self.after.term)
+
+    @property
+    def leads(self) -> Sym:
+        """Whether the server leads the same term before and after."""
+        return self.keeps_term & is_a(self.before.role, Leader) & is_a(self.after.role, Leader)

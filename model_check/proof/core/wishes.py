@@ -92,6 +92,11 @@ def of_a_run(step: InterpretedCase) -> Iterator[Sym]:
     if config.may_change:
         yield from _of_changes(step)
     yield before.has_voted.implies(before.term >= 1)
+    if "follower_reads" in step.case.features:
+        forwarding = part(before.value, "forwarding")
+        waits = ~if_a(forwarding, types.Forwarding, lambda it: length(items(it, "waiting")) <= 0)
+        has_leader = if_a(before.role, types.Follower, lambda it: optional(part(it, "leader"))[0])
+        yield waits.implies(is_a(before.role, types.Follower) & has_leader)
     has_own_term = (before.last > 0) & before.term_at(before.last).equals(before.term)
     if step.case.role is types.Leader:
         yield before.base_term < before.term

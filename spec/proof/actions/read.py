@@ -72,15 +72,19 @@ def _is_new(step: SymbolicStep) -> dict[str, Expr]:
     return {"new-read": Not(step.evidence.read.is_pending)}
 
 
-def check_read(is_quorum: Callable[[Expr], Expr] = lambda _: TRUE) -> ProofAction:
+def check_read(
+    is_quorum: Callable[[Expr], Expr] = lambda _: TRUE, after: Expr | None = None
+) -> ProofAction:
     """The server leads while a read is unconfirmed. The read is confirmed if a majority has
     answered a round that was first sent after it began.
 
-    ``is_quorum`` says which values of the sort `Quorum` count; with fixed members, all do."""
+    ``is_quorum`` says which values of the sort `Quorum` count; with fixed members, all do. With a
+    lease, all rounds ``after`` another one count."""
     quorum = constant("confirmers", "Quorum")
+    old = PRE.read_round(SERVER, READ) if after is None else after
 
     def has_answered(m: Expr) -> Expr:
-        is_later = PRE.read_round(SERVER, READ) < PRE.acknowledged_round(SERVER, m)
+        is_later = old < PRE.acknowledged_round(SERVER, m)
         return Or(Equal(m, SERVER), is_later)
 
     def confirms(q: Expr) -> Expr:

@@ -9,7 +9,8 @@ from model_check.proof.core.models import StepInputs
 from model_check.proof.core.path_questions import PathQuestion
 from model_check.proof.core.paths import paths_of
 from model_check.proof.core.prove import prove_core
-from model_check.proof.core.side_cases import disk_cases
+from model_check.proof.core.scope import PATH_FEATURES, cases_with_changes
+from model_check.proof.core.side_cases import SideCase, disk_cases
 from model_check.proof.core.stages import HEAD
 from model_check.proof.core.subject import ProofSubject
 from model_check.raft.mutants import MUTANTS
@@ -68,7 +69,10 @@ def test_the_paths_of_all_features_give_vectors(tmp_path, capsys):
     ):
         assert_has_legal_members(inputs)
         comparison.compare(inputs)
-    missed = comparison.missed(it for it in CASES_WITH_CHANGES if getattr(it, "stage", "") != HEAD)
+    stages = [it for it in cases_with_changes(frozenset(PATH_FEATURES)) if it.stage != HEAD]
+    missed = comparison.missed(
+        [*stages, *(it for it in CASES_WITH_CHANGES if isinstance(it, SideCase))]
+    )
     assert missed[1] == set()
 
 
