@@ -75,7 +75,9 @@ def _differs(step: StepFunction, name: str, config: Config, state: NodeState, ev
     return _result(step, config, state, event) != _result(step, without, state, event)
 
 
-def _result(step: StepFunction, config: Config, state: NodeState, event: Event) -> Any:
+def _result(
+    step: StepFunction, config: Config, state: NodeState, event: Event
+) -> events.Transition:
     try:
         return step(config, state, event)
     except MalformedEvent:

@@ -26,15 +26,17 @@ from model_check.proof.core.declarations import unmodelled
 from model_check.proof.core.effects import without_effect
 from model_check.proof.core.fresh_import import other_than_imported
 from model_check.proof.core.module_state import varying_global
-from model_check.proof.core.random_runs import breach_in_cluster
+from model_check.proof.core.random_runs import breach_beyond_proof, breach_in_cluster
 from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import (
+    PROVED_FEATURES,
+    ProofCase,
     cases_of,
     cases_with_changes,
     has_changes,
     without_changes,
 )
-from model_check.proof.core.side_cases import crash_cases, disk_cases, initial_cases
+from model_check.proof.core.side_cases import SideCase, crash_cases, disk_cases, initial_cases
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.prove import ObligationResult, ProofQuestion, discharge
 from model_check.proof.solvers import SolverName
@@ -175,7 +177,7 @@ class _ProofRun:
         groups: list[Sequence[AnyCase]] = [*steps]
         groups.insert(0 if proof.subject.is_of_disk else 2, self._of_disk)
         if proof.subject == ProofSubject():
-            plain = (*cases_of(frozenset()), *crash_cases(frozenset()))
+            plain: list[ProofCase | SideCase] = [*cases_of(frozenset()), *crash_cases(frozenset())]
             groups.append([Figure2Case(each) for each in plain])
         self._groups = {each: number for number, group in enumerate(groups) for each in group}
         self._contracts: dict[str, CaseResult] = {}
@@ -259,4 +261,8 @@ class _ProofRun:
         cases = (*filter(None, initial), *self._contracts.values())
         with enforced(self._deadline):
             obstacle = without_effect(proof.subject, proof.features) or other_than_imported()
-        self.proof = replace(proof, cases=cases, received=received, obstacle=obstacle)
+            is_whole = proof.features == {*PROVED_FEATURES} and proof.subject.core is None
+            breach = breach_beyond_proof(proof.subject) if is_whole else None
+        self.proof = replace(
+            proof, cases=cases, received=received, obstacle=obstacle, random_breach=breach
+        )
