@@ -116,6 +116,10 @@ class Field:
     """The default value; `dataclasses.MISSING` if the field is required."""
 
 
+class ShapelessField(TypeError):
+    """No shape describes a field of a dataclass. The argument names the field."""
+
+
 def fields_of(value_type: type) -> tuple[Field, ...]:
     """The fields of a dataclass, in the order of their declaration.
 
@@ -132,12 +136,19 @@ def _fields_of(value_type: type) -> tuple[Field, ...]:
         Field(
             each.name,
             _json_name(annotations[each.name], each.name),
-            shape_of(annotations[each.name]),
+            _shape_of_field(annotations[each.name], f"{value_type.__name__}.{each.name}"),
             each.metadata == EXTENSION,
             each.default,
         )
         for each in fields(value_type)
     )
+
+
+def _shape_of_field(annotation: object, place: str) -> Shape:
+    try:
+        return shape_of(annotation)
+    except TypeError as error:
+        raise ShapelessField(f"{place}: {error}") from None
 
 
 @cache

@@ -13,6 +13,7 @@ from raft_ref.entry.github import annotate_failure
 from raft_ref.entry.systems import ELSEWHERE, is_posix
 
 EXIT_USAGE = 2
+EXIT_UNKNOWN = 4
 EXIT_INTERNAL = 70
 """The exit code of an internal error, ``EX_SOFTWARE`` of ``sysexits.h``. It is not a verdict."""
 
@@ -32,6 +33,12 @@ def main() -> NoReturn:
 
         command_line(STARTED)
     except Exception as error:
+        from raft_ref.schema import ShapelessField
+
+        # The checker reads the core's declarations as it is imported, before a proof can begin.
+        if isinstance(error, ShapelessField) and sys.argv[1:2] == ["prove"]:
+            print(f"unknown: the core is not proved: the proof cannot model {error}")
+            sys.exit(EXIT_UNKNOWN)
         if (cause := _outside_cause(error)) is not None:
             print(f"raft-ref: {cause}", file=sys.stderr)
             annotate_failure(sys.argv[1:], "error", cause)

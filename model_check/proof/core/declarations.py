@@ -94,6 +94,8 @@ def _is_number(shape: Shape) -> bool:
 def _fields(kind: type) -> tuple[schema.Field, ...]:
     try:
         found = fields_of(kind)
+    except schema.ShapelessField as error:
+        raise UnmodelledField(str(error)) from None
     except (NameError, TypeError, ValueError) as error:
         raise UnmodelledField(f"a field of {kind.__name__}: {error}") from None
     if [each.name for each in found] != [each.name for each in fields(kind)]:
