@@ -199,6 +199,8 @@ def _local_event(run: MonitoredServerRun, chance: random.Random) -> EnvironmentE
     if config.lease_reads:
         choices += [events.ReadRequest(len(run.events))] * 4
         choices += [events.LeaseExpired(state.role.reads.round)] * 3
+        handing_over = events.TransferRequest(chance.choice(config.peers)), events.TransferTimeout()
+        choices += handing_over * (3 * config.transfer)
     choices += [events.ChangeRequest(_changed(run, chance))] * (6 * config.changes_members)
     return chance.choice(choices)
 

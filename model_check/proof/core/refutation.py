@@ -27,6 +27,7 @@ from model_check.proof.core.wishes import (
     for_readers,
     has_one_leader,
     have_commands,
+    holds_lease,
     is_plausible,
     of_a_run,
 )
@@ -37,6 +38,7 @@ from model_check.proof.core.witnesses import (
 )
 from model_check.proof.solvers import missing
 from model_check.symbolic.terms import TRUE, Sym, term_of
+from raft_ref import Leader
 
 UNIVERSES = (5, 12, 24, 48, 104)
 """The most servers in a first search for a model, and in further ones."""
@@ -134,6 +136,8 @@ def _harms(step: InterpretedCase) -> Iterator[Sym]:
     yield TRUE
     yield reads
     yield reads & (before.term > 0) & before.term_at(before.commit).equals(before.term)
+    if "lease_reads" in step.case.features and step.case.role is Leader:
+        yield holds_lease(step)
     yield before.commit < before.last
     yield (before.base < before.commit) & (before.commit + 1 < before.last)
 

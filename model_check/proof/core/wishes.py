@@ -114,6 +114,17 @@ def of_a_run(step: InterpretedCase) -> Iterator[Sym]:
         yield from (each <= most for each in step.lengths)
 
 
+def holds_lease(step: InterpretedCase) -> Sym:
+    """Whether a leader, whose peers have its whole log, may answer a read at once."""
+    before, reads = step.before, part(step.before.role, "reads")
+    runs = conjunction(term(reads, it) < term(reads, "confirmed") for it in ("expired", "revoked"))
+    matches = table(before.role, "match_index")
+    are_ready = for_all(
+        SERVERS, lambda it: matches.has(it).implies(term(matches.at(it)).equals(before.last))
+    )
+    return runs & are_ready & before.term_at(before.commit).equals(before.term)
+
+
 def has_one_leader(step: InterpretedCase) -> Sym:
     """Whether a request of a follower's term comes from the leader that it knows, if any."""
     message, before = step.message, step.before

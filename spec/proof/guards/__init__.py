@@ -95,7 +95,10 @@ DERIVED = "COMMIT-STABLE"
 """The rule that follows from the others: never assumed, but proved as the property
 CommitStability."""
 
-_NO_CLOCKS = "the proof has no clocks: LinearizableReads is proved of reads by index, not by lease"
+_NO_CLOCKS = (
+    "the proof has no clocks: LinearizableReads is proved of reads by index. Reads by lease are "
+    "proved only of the core"
+)
 
 _ON_APPEND = (
     "the proof has configurations that take effect on append. Those that take effect on apply are "
@@ -113,7 +116,7 @@ WITHOUT_GUARD = {
     "SNAPSHOT-APPLIED": "the proof has no state machines: its servers may compact any entry that "
     "they know to be committed. Only StateMachineOrder, which is not proved, needs more",
     "READ-REPLY": "the proof has no follower reads: LinearizableReads is proved of runs in which "
-    "no server sends a ReadIndexReply. Follower reads are only explored, within bounds",
+    "no server sends a ReadIndexReply. Follower reads are proved only of the core",
     "LEASE-GRANT": _NO_CLOCKS,
     "LEASE-KEPT": _NO_CLOCKS,
     "LEASE-TRANSFER": _NO_CLOCKS,

@@ -7,6 +7,7 @@ import re
 import pytest
 
 from model_check.proof.core.prove import prove_core
+from model_check.proof.core.scope import FURTHER_READS
 from model_check.proof.core.subject import ProofSubject
 from spec.rules import RULES_BY_ID
 from tests.detection.mutants import core_mutants
@@ -20,7 +21,7 @@ OF_CHANGES = re.compile(r"member|reconfiguration|outgoing|configuration_index", 
 
 def features_for(line):
     """The features with which a mutant is proved. None unless plain ``check`` has seen it break a
-    rule of safety, and the change is about features that are proved."""
+    rule of safety, and the change is not about leases, follower reads or changes on apply."""
     harm, change = line.harm.get("check"), line.change
     rule = harm and RULES_BY_ID.get(harm.violated)
     about = f"{change.file} {change.function} {change.before}".replace("members(config", "")
@@ -29,7 +30,7 @@ def features_for(line):
     if OF_CHANGES.search(about) or (rule and rule.group == "membership"):
         named = f"{about} {harm.violated}".lower()
         return CHANGES.union(it for it in ("snapshots", "transfer") if it[:8] in named)
-    return ALL
+    return ALL.difference(FURTHER_READS)
 
 
 FEATURES = {each.key: own for each in read(HELD_OUT) if (own := features_for(each))}
