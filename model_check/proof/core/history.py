@@ -265,9 +265,6 @@ class _Peers:
             self._reply(peer)
         if leader.transferee is not None:
             self._take(events.TransferRequest(leader.transferee))
-        elif leader.reads.has_transferred:
-            self._take(events.TransferRequest(self._peers[0]))
-            self._take(events.TransferTimeout())
 
     def _read(self, leader: Leader) -> None:
         reads = leader.reads

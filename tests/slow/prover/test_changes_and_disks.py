@@ -13,6 +13,7 @@ from model_check.raft.mutants import MUTANTS
 from model_check.symbolic.laws import Laws
 from model_check.symbolic.smtlib import ScriptWriter
 from model_check.symbolic.terms import ZERO
+from tests.slow.prover.test_prover import WITHOUT_RUN
 from tests.spec.test_proof_changes import EVERY_FEATURE
 from tests.spec.test_proof_core import ALL, CORE
 
@@ -23,8 +24,6 @@ BUGS = [
     and ProofSubject(name).obstacle(ALL)
     and each.bounds.needed_features <= EVERY_FEATURE
 ]
-WITHOUT_RUN = {"lease-outlasts-two-changes"}
-"""A goal stays open, but the search for a run is not known to find one."""
 
 
 @pytest.mark.parametrize("name", BUGS)
