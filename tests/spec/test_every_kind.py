@@ -101,7 +101,6 @@ LEFT_OUT: Mapping[str, Reasons] = {
     "proof": {
         "*.committed": DEPARTURE,
         "AppendEntriesReply.hint": "no rule says anything of hints",
-        "RequestVote.by_transfer": LIVENESS,
         **FOLLOWER_READS,
     },
     "tla": {"*.committed": DEPARTURE, **FOLLOWER_READS},

@@ -71,8 +71,10 @@ def _described(value: Any, outer: tuple[int, ...] = ()) -> Any:
         members = vars(value).items() if value.__module__.startswith("raft_ref") else ()
         own = {name: it for name, it in members if callable(it) or not name.startswith("__")}
         return [value.__qualname__, *inner(own)]
-    if isinstance(value, dict | list | tuple):
-        return inner(*(value.items() if isinstance(value, dict) else value))
+    if isinstance(value, dict):
+        return sorted(inner(*value.items()), key=repr)
+    if isinstance(value, list | tuple):
+        return inner(*value)
     if isinstance(value, set | frozenset):
         return sorted(map(repr, value))
     is_plain = value is None or isinstance(value, int | str) or is_dataclass(value)
