@@ -131,7 +131,7 @@ def _further(features: frozenset[str]) -> dict[str, tuple[bool, tuple[str, ...]]
 
 
 def with_values(evidence: OwnEvidence, **values: Sym) -> OwnEvidence:
-    """The evidence with other values in some fields without arguments."""
+    """The evidence with other values in some fields, whatever their arguments."""
     return {**evidence, **{name: partial(_constant, it) for name, it in values.items()}}
 
 
@@ -247,7 +247,7 @@ class StepEvidence:
     ) -> OwnEvidence:
         """A read stays pending unless one of the outputs ends it. That needs no recurrence."""
         (name,) = action.changed(old)
-        pending = {**old, name: partial(_constant, TRUE)}
+        pending = with_values(old, **{name: TRUE})
         stays = self._after(action, server, pending, Single(TRUE, part.value))[name]
 
         def is_pending(read: Sym) -> Sym:
