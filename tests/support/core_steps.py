@@ -117,6 +117,8 @@ def random_steps(seed: int, with_changes: float) -> Generator[StepInputs, Transi
                 place = chance.randrange(len(network))
                 message = network[place] if chance.random() < 0.1 else network.pop(place)
                 server, event = message.destination, Receive(message)
+                if isinstance(message, raft_ref.ReadIndexReply):  # at a server that never asked
+                    yield StepInputs(configs[server], NodeState(states[server].persistent), event)
                 if chance.random() < 0.15:
                     yield StepInputs(
                         configs[server], states[server], Receive(_garbled(chance, message))
