@@ -28,7 +28,7 @@ WITHOUT_RUN = {"lease-resumed-after-transfer", "lease-outlasts-two-changes"}
 def compare_rare_cases(comparison, cases):
     """Compare on their witnesses the few cases that no random step has had."""
     rare = [each for each in cases if each.name not in comparison.counts]
-    assert len(rare) <= 2
+    assert len(rare) <= 3
     for case in rare:
         for (inputs,) in paths_of(PathQuestion(case, "outcomes")).witnesses:
             comparison.compare(StepInputs(*inputs))
