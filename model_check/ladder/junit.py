@@ -66,9 +66,19 @@ def _with_consequences(result: Climb[F], faults: Sequence[RungFault[F]]) -> list
 
 def error_as_junit(error: str) -> str:
     """The XML text for a ladder that could not begin."""
+    return causes_as_junit((), error)
+
+
+def causes_as_junit(causes: Sequence[str], error: str | None) -> str:
+    """The XML text for a check without rungs: a failure for each cause, or else the verdict."""
     suite = Element("testsuite", name="raft-ref")
-    verdict = SubElement(suite, "testcase", classname="raft-ref", name="verdict")
-    _add_outcome(verdict, "error", error)
+    for number, text in enumerate(causes, start=1):
+        case = SubElement(suite, "testcase", classname="raft-ref", name=f"cause {number}")
+        _add_outcome(case, "failure", text)
+    if not causes:
+        verdict = SubElement(suite, "testcase", classname="raft-ref", name="verdict")
+        if error is not None:
+            _add_outcome(verdict, "error", error)
     return _text(suite)
 
 

@@ -16,7 +16,14 @@ from typing import Annotated, NamedTuple
 
 import msgspec
 
-from model_check.drive.baseline.conditions import AFTER, DUPLICATE, OF_RUNS, OF_STEPS
+from model_check.drive.baseline.conditions import (
+    AFTER,
+    DUPLICATE,
+    OF_RUNS,
+    OF_STEPS,
+    STORE_ERROR,
+    UNUSUAL_WITH_THREADS,
+)
 from model_check.drive.baseline.signature import Baseline, Signature, covering
 from model_check.drive.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
@@ -38,6 +45,8 @@ _REMEDY = "correct the file, or delete it and run with --update-baseline"
 _NAMES = (*RULES_BY_ID, *PROPERTY_NAMES, TOTALITY, PROGRESS)
 _NEEDS = (
     *OF_RUNS,
+    *UNUSUAL_WITH_THREADS,
+    STORE_ERROR,
     *(AFTER + each for each in RULES_BY_ID),
     *(DUPLICATE + each.removeprefix("raft.") for each in MESSAGE_TYPES),
 )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import time
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -37,15 +38,18 @@ def _on_library(context: click.Context, _option: object, text: str | None) -> st
 
 def _described(library: Library) -> str:
     default, *others = library.versions
-    rows = (
+    rows = [
         ("package", library.package),
         ("versions", ", ".join([f"{default} (default)", *others])),
         ("needs", ", ".join(TOOLCHAINS[library.language].tools)),
-        ("profile", library.profile),
-        ("network", library.network),
-        *(("--option", f"{name}: {values}") for name, values in library.options.items()),
-        ("adapter", str(library.directory)),
-    )
+    ]
+    if library.has_threads:
+        rows.append(("runs", "on its own threads, in virtual time; only plain conform checks it"))
+        rows.append(("harness", str(library.directory)))
+    else:
+        rows += ("profile", library.profile), ("network", library.network)
+        rows += (("--option", f"{name}: {values}") for name, values in library.options.items())
+        rows.append(("adapter", str(library.directory)))
     return "\n".join([library.name, *as_rows(rows)])
 
 
@@ -102,11 +106,27 @@ def library_adapter(choice: LibraryChoice, settings: Adapter) -> LibraryAdapter:
     Raises:
         click.ClickException: if it lacks one of the options, or cannot be built.
     """
-    require("adapters")
-    known, start = choice.library.options, time.monotonic()
+    if choice.library.has_threads:
+        raise click.UsageError(
+            f"{choice.name} owns its threads, so no adapter can step it: check it with raft-ref "
+            f"conform {shlex.join(choice.arguments)}"
+        )
+    known = choice.library.options
     for name, _ in settings.options:
         if name not in known:
             raise click.UsageError(f"{choice.name} has no option {name}, only {', '.join(known)}")
+    command = library_command(choice)
+    return LibraryAdapter(**vars(replace(settings, command=command)), choice=choice)
+
+
+def library_command(choice: LibraryChoice) -> tuple[str, ...]:
+    """The command of the library's adapter or harness, which is built if need be.
+
+    Raises:
+        click.ClickException: if it cannot be built.
+    """
+    require("adapters")
+    start = time.monotonic()
     try:
         with live_status(f"building the adapter for {choice}"):
             command = built(choice, lambda line: click.echo(line, err=True))
@@ -116,4 +136,4 @@ def library_adapter(choice: LibraryChoice, settings: Adapter) -> LibraryAdapter:
     context = click.get_current_context(silent=True)
     if context is not None and context.obj is not None:
         context.obj += time.monotonic() - start
-    return LibraryAdapter(**vars(replace(settings, command=command)), choice=choice)
+    return command

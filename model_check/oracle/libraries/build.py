@@ -10,6 +10,7 @@ import shutil
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
+from model_check.oracle.libraries import go_runtime
 from model_check.oracle.libraries.cache import BuildCache, cache_directory
 from model_check.oracle.libraries.cargo import Cargo
 from model_check.oracle.libraries.catalogue import MANIFEST, Library, LibraryChoice, LibraryError
@@ -49,7 +50,11 @@ def adapter_variants(library: Library) -> list[Files]:
     """The adapter's files for each API of the library, the newest first."""
     plumbing = TOOLCHAINS[library.language].plumbing
     common = {name: it for name, it in read_files(library.directory).items() if "/" not in name}
-    common[plumbing] = skeleton_files(library.language)[plumbing].encode()
+    if library.has_threads:
+        for name, text in read_files(go_runtime.STEERING).items():
+            common[name] = re.sub(rb"(?m)^package \w+", b"package main", text)
+    else:
+        common[plumbing] = skeleton_files(library.language)[plumbing].encode()
     del common[MANIFEST]
     apis = sorted(
         library.directory.glob("api/*/"),
@@ -72,7 +77,9 @@ def _key(choice: LibraryChoice, variants: Sequence[Files], checkout: Checkout | 
     """A digest of all inputs but the compiler, which a cached build does not need."""
     subject = choice.version if checkout is None else checkout.package
     digest = hashlib.sha256(ascii((platform.system(), platform.machine(), subject)).encode())
-    modules = (Path(inspect.getfile(it)) for it in (Toolchain, TOOLCHAINS[choice.library.language]))
+    tools = TOOLCHAINS[choice.library.language]
+    modules = [Path(inspect.getfile(each)) for each in (Toolchain, tools)]
+    modules += [Path(go_runtime.__file__)] * choice.library.has_threads
     recipe = {each.name: each.read_bytes() for each in modules}
     for number, files in enumerate([recipe, checkout.files if checkout else {}, *variants]):
         for name, content in sorted(files.items()):

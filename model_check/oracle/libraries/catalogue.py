@@ -31,8 +31,11 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """A file of the package, by which it is found in a checkout that gives it another name."""
     versions: tuple[str, ...]
     """The tested releases, the default first."""
-    profile: str
-    network: NetworkName
+    has_threads: bool = False
+    """Whether it owns its threads, and cannot be stepped. The directory then has a harness for
+    `model_check.wiretap.threaded`, and the fields below do not apply."""
+    profile: str = "paper"
+    network: NetworkName = "once"
     """The weakest network that the library's documentation allows."""
     options: dict[str, str] = {}
     """The options of the adapter, each with its values."""

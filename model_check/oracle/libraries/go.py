@@ -9,7 +9,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from model_check.oracle.libraries.checkout import Files, mirror
-from model_check.oracle.libraries.toolchain import OutputPatterns, Toolchain
+from model_check.oracle.libraries.go_runtime import is_of_overlay, virtual_time_flags
+from model_check.oracle.libraries.toolchain import CompileError, OutputPatterns, Toolchain
 
 
 class Go(Toolchain):
@@ -38,7 +39,9 @@ class Go(Toolchain):
 
     def environment(self) -> Mapping[str, str]:
         """Proxies and caches stay; flags, workspaces and other platforms do not."""
-        return os.environ | {
+        # With cgo, the runtime never finds all threads asleep, and virtual time stands still.
+        without_cgo = {"CGO_ENABLED": "0"} if self.choice.library.has_threads else {}
+        return os.environ | without_cgo | {
             "GOFLAGS": "-mod=mod -trimpath -buildvcs=false",
             "GOWORK": "off",
             "GO111MODULE": "on",
@@ -60,7 +63,18 @@ class Go(Toolchain):
             )
             edits = self._replacements(module, Path("../source", self.checkout.package))
             self.run("go", "mod", "edit", f"-droprequire={package}", *edits)
-        self.run("go", "build", "-o", output / self.program, ".")
+        target = "-o", output / self.program, "."
+        if not self.choice.library.has_threads:
+            self.run("go", "build", *target)
+            return
+        root = Path(self.run("go", "env", "GOROOT").splitlines()[-1])
+        repeatable, plain = virtual_time_flags(root, self.work)
+        try:
+            self.run("go", "build", *repeatable, *target)
+        except CompileError as error:
+            if not is_of_overlay(error.output):
+                raise
+            self.run("go", "build", *plain, *target)
 
     def _replacements(self, module: str, directory: Path) -> Iterator[str]:
         """The checkout's own are repeated, since Go obeys only those of the main module."""

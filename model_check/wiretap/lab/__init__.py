@@ -8,7 +8,7 @@ persister, ``ClientEnd.Call`` and ``MakeService``.
 - `checkout`: finds the Raft, the packages that it imports, and what its harness demands.
 - `edits`: the changes to the copy. ``hook/`` is the Go package that they call, and
   ``timeline/`` stands in for a module of the tester.
-- `toolchain` and `program`: the Go at hand, and the build. `repeatable` is for its runtime.
+- `toolchain` and `program`: the Go at hand, and the build.
 - `process`: one run, under a watchdog. `failures` reads panics, deadlocks and failed tests.
 - `statuses`: reads replies that have a status in the place of a flag.
 - `plan`: all runs, and the verdict. `report` and `text` show it.

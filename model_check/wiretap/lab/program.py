@@ -7,19 +7,19 @@ import shutil
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from importlib.resources import files as resources
 from pathlib import Path
 from typing import Literal, TypeAlias
 
+from model_check.oracle.libraries.go_runtime import STEERING, is_of_overlay, virtual_time_flags
 from model_check.wiretap.lab.checkout import CALL, HOST, PERSISTER, LabCheckout, LabError, shown
 from model_check.wiretap.lab.edits import HOOK, HOOK_IMPORT, MODULE, RENAMED, BuildKind, hooked
 from model_check.wiretap.lab.go_source import GoEdit, GoFile
-from model_check.wiretap.lab.repeatable import overlay_flags
 from model_check.wiretap.lab.toolchain import GoToolchain, minor_in
 
 _LOOP_VARIABLES = 22
 """The minor version of Go that gave each turn of a loop its own variables."""
 _MOST_LINES = 20
+_OURS = Path(__file__).parent
 _TIMELINE = "github.com/anishathalye/porcupine"
 _Extent: TypeAlias = Literal["all", "no timeline", "no tester"]
 _DRIVER = "raftrefdriver"
@@ -104,7 +104,8 @@ class _ModuleCopy:
             self._add_file(each, "main", is_solution=False)
         self._require(CALL, "func (e *ClientEnd) Call")
         self._require(PERSISTER, "func MakePersister()")
-        self._add_ours("hook", HOOK)
+        self._add_ours(_OURS / "hook", HOOK)
+        self._add_ours(STEERING, HOOK)
         if not kind.is_test:
             self._write(f"{_DRIVER}/main.go", _MAIN % own)
         self._write_module()
@@ -120,11 +121,9 @@ class _ModuleCopy:
         """None, or the errors."""
         if not self._kind.is_virtual:
             return self._build([])
-        errors = self._build(["-tags=faketime", *overlay_flags(self._go, self._root.parent)])
-        is_of_overlay = errors and any(
-            re.match(r"# runtime$|go: .*overlay", each) for each in errors
-        )
-        return self._build(["-tags=faketime"]) if is_of_overlay else errors
+        repeatable, plain = virtual_time_flags(self._go.root, self._root.parent)
+        errors = self._build(repeatable)
+        return self._build(plain) if errors and is_of_overlay("\n".join(errors)) else errors
 
     def _build(self, flags: list[str]) -> list[str] | None:
         flags += ["-ldflags=-s -w"]
@@ -141,8 +140,8 @@ class _ModuleCopy:
             [*command, *flags, "-o", self.program.binary, f"./{package}"], self._root
         )
 
-    def _add_ours(self, folder: str, name: str) -> None:
-        for source in (resources(__package__) / folder).iterdir():
+    def _add_ours(self, folder: Path, name: str) -> None:
+        for source in folder.iterdir():
             self._write(f"{name}/{source.name}", source.read_text("utf-8"))
 
     def _add_package(self, directory: Path) -> str:
@@ -197,7 +196,7 @@ class _ModuleCopy:
             if self._go.is_standard(each.path):
                 continue
             if each.path == _TIMELINE and not self._has_timeline:
-                self._add_ours("timeline", f"{HOOK}/timeline")
+                self._add_ours(_OURS / "timeline", f"{HOOK}/timeline")
                 edits.append(GoEdit(each.start, each.end, f"{MODULE}/{HOOK}/timeline"))
             elif directory := self._checkout.resolve(file, each.path):
                 edits.append(

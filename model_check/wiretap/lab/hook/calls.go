@@ -1,3 +1,16 @@
+// Package raftrefhook is compiled into a copy of a lab solution by raft-ref lab.
+//
+// It knows the solution only by reflection, and uses no language feature newer than Go 1.13,
+// since it is built under the go.mod of the checkout. It also gets the files of
+// model_check/oracle/libraries/steering.
+//
+//	values.go   turns messages into JSON; items.go numbers their entries
+//	calls.go    the moments of a call, for both kinds of run
+//	threads.go  what the edited sources call: the clock, loops and locks
+//	tap.go      records a test of the lab
+//	cluster.go  the servers of a steered run; network.go carries their calls
+//	service.go  the state machine above each of them
+//	steer.go    the plan of a steered run
 package raftrefhook
 
 import (

@@ -47,10 +47,9 @@ func newCluster(construct reflect.Value, isCalm bool) *cluster {
 		}
 		offset = between(0, 100*time.Millisecond) // for those who draw from the clock
 	})
-	c.lives, c.until = make([]*life, servers), make([]time.Time, servers)
-	c.sides, c.highest, c.lastLine = make([]int, servers), make([]int, servers), make([]int, servers)
-	c.newest, c.indexOf, c.commands = map[link]int64{}, map[int]int{}, map[int]interface{}{}
-	c.unit, c.lastCommand = 300*time.Millisecond, 100
+	c.network = newNetwork(c, servers, 300*time.Millisecond)
+	c.lives, c.highest, c.lastLine = make([]*life, servers), make([]int, servers), make([]int, servers)
+	c.indexOf, c.commands, c.lastCommand = map[int]int{}, map[int]interface{}{}, 100
 	for range c.lives {
 		c.persisters = append(c.persisters, NewPersister())
 	}
@@ -82,10 +81,7 @@ func (c *cluster) faultyRun() {
 	for phase := 0; phase < phases && !isClosed(); phase++ {
 		c.phase(hasPauses)
 	}
-	locked(func() {
-		c.faults, pauses.chance = faults{}, 0
-		c.until = make([]time.Time, len(c.lives))
-	})
+	locked(c.heal)
 	if number("AGREES") != 0 && !c.agree() {
 		return
 	}
@@ -114,25 +110,12 @@ func (c *cluster) measureUnit() {
 	})
 }
 
-// phase draws new rates of faults. Most are zero, so that the others can have an effect.
+// phase draws new faults, and offers commands while they last.
 func (c *cluster) phase(hasPauses bool) {
 	var end time.Time
 	var gap float64
 	locked(func() {
-		c.faults = faults{
-			loss:           pick(0, 0, 0.05, 0.2),
-			lateRequest:    pick(0, 0, 0.1, 0.4),
-			lateReply:      pick(0, 0, 0.1, 0.4),
-			lateVote:       pick(0, 0, 0.4, 0.8),
-			duplicate:      pick(0, 0.1) * float64(number("DUPLICATES")),
-			afterGrant:     pick(0, 0.3, 0.9),
-			afterAck:       pick(0, 0, 0.05, 0.2),
-			afterOvertaken: pick(0, 0.5),
-			afterSnapshot:  pick(0, 0.5),
-		}
-		if hasPauses {
-			pauses.chance, pauses.longest = pick(0, 0.02, 0.1), c.units(0.02, pick(0.1, 0.5))
-		}
+		c.drawFaults(hasPauses)
 		// Without commands, a new leader has only entries of earlier terms to commit.
 		gap = pick(0, 0, 0.2, 0.6, 1.5)
 		end = time.Now().Add(c.units(5, 10))
@@ -147,26 +130,6 @@ func (c *cluster) phase(hasPauses bool) {
 			}
 		})
 		time.Sleep(rest)
-	}
-}
-
-// upset begins a phase. The caller holds mu.
-func (c *cluster) upset() {
-	servers := random.Perm(len(c.lives))
-	switch random.Intn(8) {
-	case 0, 1: // it takes commands that nobody else gets
-		c.isolate(c.leader)
-		c.propose(int(pick(1, 2, 5)))
-	case 2:
-		c.isolate(servers[:len(servers)/2]...)
-	case 3:
-		c.restart(c.leader, c.units(0, 4))
-	case 4:
-		c.restart(servers[0], c.units(0, 8))
-	case 5:
-		for _, each := range servers {
-			c.restart(each, c.units(0, 0.2))
-		}
 	}
 }
 
@@ -225,10 +188,4 @@ func (c *cluster) explainStall() {
 		}
 	}
 	note("stall", fmt.Sprintf("%.0f s\t%d", patience.Seconds(), applied))
-}
-
-func isClosed() bool {
-	mu.Lock()
-	defer mu.Unlock()
-	return closed
 }

@@ -1,16 +1,11 @@
-// Package raftrefhook is compiled into a copy of a lab solution by raft-ref lab.
+// The files of this directory record and steer a run of a Raft with threads. They are compiled into
+// the hook of raft-ref lab, so they use no language feature newer than Go 1.13, and into the harness
+// of each library that cannot be stepped.
 //
-// It knows the solution only by reflection, and uses no language feature newer than Go 1.13,
-// since it is built under the go.mod of the checkout.
-//
-//	record.go   writes the wire, and the notes for raft-ref
-//	values.go   turns messages into JSON; items.go numbers their entries
-//	calls.go    the moments of a call, for both kinds of run
-//	threads.go  what the edited sources call: the clock, loops and locks
-//	tap.go      records a test of the lab
-//	cluster.go  the servers of a steered run; network.go carries their calls
-//	service.go  the state machine above each of them
-//	steer.go    the plan of a steered run
+//	record.go  writes the wire, and the notes for raft-ref
+//	faults.go  the network, and the faults of a run
+//	pauses.go  delays goroutines
+
 package raftrefhook
 
 import (
@@ -122,6 +117,12 @@ func endWire(reason string) {
 		closed = true
 		note("cut", reason)
 	}
+}
+
+func isClosed() bool {
+	mu.Lock()
+	defer mu.Unlock()
+	return closed
 }
 
 // note tells raft-ref something that is not on the wire, once. The caller holds mu.

@@ -1,0 +1,123 @@
+"""``raft-ref conform --library`` for a library that owns its threads."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Protocol
+
+import click
+
+from model_check.cli.answers import show_lines
+from model_check.cli.baseline import BaselineOptions
+from model_check.cli.exit_codes import exit_code
+from model_check.cli.ladder import MOST_WORKERS, LadderOptions
+from model_check.cli.options.budget import deadline_of
+from model_check.cli.options.library import library_command
+from model_check.cli.options.usage import given, refuse
+from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.sinks import Sinks
+from model_check.kernel.deadline import enforced
+from model_check.kernel.machine import cores
+from model_check.ladder.junit import causes_as_junit
+from model_check.oracle.baseline_file import NewEntry, extend_baseline
+from model_check.oracle.libraries.catalogue import LibraryChoice, LibraryError
+from model_check.oracle.play.plan import Plan
+from model_check.present.text.verdict_text import annotation
+from model_check.wiretap.threaded.answer import cause_texts, threaded_answer, threaded_lines
+from model_check.wiretap.threaded.causes import accepts
+from model_check.wiretap.threaded.plan import RUNS, ThreadedOutcome, ThreadedPlan, carry_out
+from model_check.wiretap.threaded.report import threaded_report
+
+_APPLICABLE = frozenset(
+    {
+        *("library_name", "source", "baseline_path", "update_baseline", "depth", "seed"),
+        *("max_seconds", "workers", "stop_at_first", "verbose", "json_path", "junit_path"),
+        *("github", "schedule_path"),
+    }
+)
+_LARGEST_SEED = 1 << 62
+
+
+class _Options(Protocol):
+    """The other options of ``raft-ref conform`` that apply."""
+
+    @property
+    def plan(self) -> Plan: ...
+    @property
+    def baseline(self) -> BaselineOptions: ...
+    @property
+    def sinks(self) -> Sinks: ...
+    @property
+    def max_seconds(self) -> float | None: ...
+    @property
+    def schedule_path(self) -> str | None: ...
+    @property
+    def github(self) -> bool: ...
+
+
+def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOptions) -> int:
+    """Judge the library, write the results, and return the exit code."""
+    plan, baseline = options.plan, options.baseline
+    json_path, keep = options.sinks.json_path, options.schedule_path
+    _require_applicable(library, plan)
+    require_writable(json_path, ladder.junit_path)
+    known = baseline.read(json_path, ladder.junit_path)
+    if keep is not None:
+        with usable(Path(keep)):
+            Path(keep).mkdir(parents=True, exist_ok=True)
+    runs = ThreadedPlan(
+        harness=Path(library_command(library)[0]),
+        runs=RUNS[ladder.depth],
+        seed=plan.seed,
+        workers=plan.workers or min(cores(), MOST_WORKERS),
+        stop_at_first=ladder.stop_at_first,
+        baseline=known,
+        keep=None if keep is None else Path(keep),
+    )
+    deadline = deadline_of(options.max_seconds)
+    try:
+        with live_status("making the first runs") as update, enforced(deadline):
+            outcome = carry_out(runs, deadline, update)
+    except LibraryError as error:
+        raise click.ClickException(str(error)) from None
+    if baseline.update_baseline:
+        outcome = _accepted(outcome, baseline)
+    report = threaded_report(outcome, library)
+    has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]
+    doubt = report.reason if report.verdict == "inconclusive" else None
+    ladder.write_junit(causes_as_junit(texts, doubt))
+    if has_stdout:
+        show_lines(partial(threaded_answer, report, outcome), threaded_lines(report, outcome))
+    if options.github and report.verdict != "conforms":
+        for text in texts or [f"{report.verdict}: {report.reason}"]:
+            title, _, details = text.partition(": ")
+            is_error = bool(texts or doubt)
+            click.echo(annotation(title, details, is_error=is_error), err=not has_stdout)
+    return exit_code(is_wrong=bool(texts), is_unfinished=doubt is not None)
+
+
+def _require_applicable(library: LibraryChoice, plan: Plan) -> None:
+    reason = f"does not apply to {library.name}, which runs on its own threads and is not stepped"
+    refuse(given("html_path"), f"{reason}; raft-ref wire FILE --html draws a recording")
+    names = (each.name or "" for each in click.get_current_context().command.params)
+    refuse(given(*(each for each in names if each not in _APPLICABLE)), reason)
+    if plan.seed > _LARGEST_SEED:
+        raise click.UsageError(f"--seed must be at most {_LARGEST_SEED}")
+
+
+def _accepted(outcome: ThreadedOutcome, options: BaselineOptions) -> ThreadedOutcome:
+    """The outcome after the update. A baseline changes no run, so none is made again."""
+    assert options.baseline_path is not None
+    entries: list[NewEntry] = []
+    for cause in outcome.causes:
+        if not any(accepts(each.signature, cause.signature) for each in entries):
+            entries.append(NewEntry(cause.signature, (f"For example: {cause.finding.cause.title}.",)))
+    with usable(options.baseline_path):
+        extend_baseline(options.baseline_path, entries)
+    if entries:
+        click.echo(f"added {len(entries)} to {options.baseline_path}", err=True)
+    before, after = outcome.plan.baseline, options.read()
+    seen = outcome.seen | {at for at, each in enumerate(after) if each not in before}
+    return replace(outcome, plan=replace(outcome.plan, baseline=after), causes=(), seen=seen)

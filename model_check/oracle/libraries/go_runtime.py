@@ -1,0 +1,74 @@
+"""Builds of Go programs that run in virtual time, with the `STEERING` of faults.
+
+The clock is that of Go's playground. Unlike that of ``testing/synctest``, it also advances while a
+goroutine waits for a mutex, so a goroutine may be paused while it holds one.
+
+An overlay takes three sources of chance out of the runtime, so that a seed repeats its run. With a
+Go whose sources differ, a run may not repeat, and the report says so.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+STEERING = Path(__file__).parent / "steering"
+"""The Go files that record a run and inject its faults."""
+
+_CHANGES = {
+    # The choice among the cases of a select that are ready.
+    "select.go": (
+        r"\b(?:fast|cheap)randn\(",
+        "raftrefChoice(",
+        """
+var raftrefState uint64
+func raftrefChoice(n uint32) uint32 {
+	raftrefState = raftrefState*6364136223846793005 + 1442695040888963407
+	return uint32(raftrefState>>33) % n
+}
+""",
+    ),
+    # The order in which a loop goes through a small map.
+    "rand.go": (
+        r"(?<=func maps_rand\(\) uint64 \{\n\treturn )rand\(\)",
+        "raftrefOrder()",
+        """
+var raftrefMaps uint64
+func raftrefOrder() uint64 {
+	raftrefMaps = raftrefMaps*6364136223846793005 + 1442695040888963407
+	return raftrefMaps >> 24
+}
+""",
+    ),
+    # A thread that runs in real time takes the processor from a goroutine that computes or writes.
+    "proc.go": (r"\bif retake\(now\)", "if false && retake(now)", ""),
+}
+"""By file: a pattern that must match once, its replacement, and what to append."""
+
+
+def virtual_time_flags(root: Path, place: Path) -> tuple[list[str], list[str]]:
+    """The flags of a build by the Go in ``root``: with the overlay, whose files go to ``place``,
+    and without it."""
+    return ["-tags=faketime", *_overlay_flags(root, place)], ["-tags=faketime"]
+
+
+def is_of_overlay(errors: str) -> bool:
+    """Whether a build has failed because of the overlay."""
+    return bool(re.search(r"^(# runtime$|go: .*overlay)", errors, re.MULTILINE))
+
+
+def _overlay_flags(root: Path, place: Path) -> list[str]:
+    if "toolchain@" in root.name:  # Go allows no overlay of what it has downloaded
+        return []
+    replaced = {}
+    for name, (pattern, replacement, appendix) in _CHANGES.items():
+        source = root / "src" / "runtime" / name
+        text, count = re.subn(
+            pattern, replacement, source.read_text("utf-8") if source.exists() else ""
+        )
+        if count == 1:
+            (place / name).write_text(text + appendix, "utf-8")
+            replaced[str(source)] = str(place / name)
+    (place / "overlay.json").write_text(json.dumps({"Replace": replaced}), "utf-8")
+    return [f"-overlay={place / 'overlay.json'}"]

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/raft"
+)
+
+// The methods on the wire.
+const (
+	appendEntries   = "AppendEntries"
+	heartbeat       = "Heartbeat"
+	installSnapshot = "InstallSnapshot"
+	requestVote     = "RequestVote"
+	requestPreVote  = "RequestPreVote"
+	timeoutNow      = "TimeoutNow"
+)
+
+// A message is a request as it was when it was sent.
+type message struct {
+	method, fields string
+	request        any // a copy, for the receiver
+	term           uint64
+	// previous precedes its entries. last is its last entry, or that of its snapshot or its log.
+	previous, last position
+	isTransfer     bool
+}
+
+func messageOf(request any) (m message) {
+	switch request := request.(type) {
+	case *raft.AppendEntriesRequest:
+		return appendOf(*request)
+	case *raft.InstallSnapshotRequest:
+		r := *request
+		m = message{method: installSnapshot, request: &r, term: r.Term, last: position{r.LastLogIndex, r.LastLogTerm}}
+		m.fields = fmt.Sprintf(`{"Term":%d,"LastIncludedIndex":%d,"LastIncludedTerm":%d,"Members":%s}`,
+			r.Term, r.LastLogIndex, r.LastLogTerm, asJSON(votersOf(raft.DecodeConfiguration(r.Configuration))))
+	case *raft.RequestVoteRequest:
+		r := *request
+		m = message{method: requestVote, request: &r, term: r.Term, last: position{r.LastLogIndex, r.LastLogTerm}}
+		m.isTransfer = r.LeadershipTransfer
+		m.fields = fmt.Sprintf(`{"Term":%d,"LastLogIndex":%d,"LastLogTerm":%d,"LeadershipTransfer":%t}`,
+			r.Term, r.LastLogIndex, r.LastLogTerm, r.LeadershipTransfer)
+	case *raft.RequestPreVoteRequest:
+		r := *request
+		m = message{method: requestPreVote, request: &r, term: r.Term, last: position{r.LastLogIndex, r.LastLogTerm}}
+		m.fields = fmt.Sprintf(`{"Term":%d,"LastLogIndex":%d,"LastLogTerm":%d}`, r.Term, r.LastLogIndex, r.LastLogTerm)
+	case *raft.TimeoutNowRequest:
+		r := *request
+		m = message{method: timeoutNow, request: &r, fields: "{}"}
+	}
+	return m
+}
+
+func appendOf(r raft.AppendEntriesRequest) message {
+	m := message{method: appendEntries, request: &r, term: r.Term, previous: position{r.PrevLogEntry, r.PrevLogTerm}}
+	m.last = m.previous
+	if m.previous == (position{}) && len(r.Entries) == 0 && r.LeaderCommitIndex == 0 {
+		m.method, m.fields = heartbeat, fmt.Sprintf(`{"Term":%d}`, r.Term)
+		return m
+	}
+	copies, texts := make([]*raft.Log, len(r.Entries)), make([]string, len(r.Entries))
+	for i, each := range r.Entries {
+		copied, members := *each, ""
+		if each.Type == raft.LogConfiguration {
+			members = `,"Members":` + asJSON(votersOf(raft.DecodeConfiguration(each.Data)))
+		}
+		texts[i] = fmt.Sprintf(`{"Index":%d,"Term":%d,"Command":%q%s}`, each.Index, each.Term, commandOf(each), members)
+		copies[i], m.last = &copied, positionOf(each)
+	}
+	r.Entries = copies
+	m.fields = fmt.Sprintf(`{"Term":%d,"PrevLogIndex":%d,"PrevLogTerm":%d,"LeaderCommit":%d,"Entries":[%s]}`,
+		r.Term, r.PrevLogEntry, r.PrevLogTerm, r.LeaderCommitIndex, strings.Join(texts, ","))
+	return m
+}
+
+// replyOf gives the fields of a reply for the wire, and whether it accepts its request.
+func replyOf(response raft.RPCResponse) (fields string, isAccepted bool) {
+	if response.Error != nil {
+		return "null", false
+	}
+	switch r := response.Response.(type) {
+	case *raft.AppendEntriesResponse:
+		return fmt.Sprintf(`{"Term":%d,"Success":%t}`, r.Term, r.Success), r.Success
+	case *raft.InstallSnapshotResponse:
+		return fmt.Sprintf(`{"Term":%d}`, r.Term), r.Success
+	case *raft.RequestVoteResponse:
+		return fmt.Sprintf(`{"Term":%d,"Granted":%t}`, r.Term, r.Granted), r.Granted
+	case *raft.RequestPreVoteResponse:
+		return fmt.Sprintf(`{"Term":%d,"Granted":%t}`, r.Term, r.Granted), r.Granted
+	}
+	return "{}", false
+}
+
+func (m message) String() string {
+	switch m.method {
+	case appendEntries:
+		return fmt.Sprintf("%s of term %d with %d entries after %v", m.method, m.term, m.last.index-m.previous.index, m.previous)
+	case heartbeat:
+		return fmt.Sprintf("%s of term %d", m.method, m.term)
+	case timeoutNow:
+		return m.method
+	}
+	return fmt.Sprintf("%s of term %d up to %v", m.method, m.term, m.last)
+}
+
+func commandOf(log *raft.Log) string {
+	switch log.Type {
+	case raft.LogCommand:
+		return string(log.Data)
+	case raft.LogConfiguration:
+		return describe(raft.DecodeConfiguration(log.Data))
+	}
+	return log.Type.String()
+}
+
+func asJSON(value any) string {
+	text, err := json.Marshal(value)
+	if err != nil {
+		giveUp(err)
+	}
+	return string(text)
+}

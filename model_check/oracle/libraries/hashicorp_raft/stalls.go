@@ -1,0 +1,59 @@
+package main
+
+import (
+	"slices"
+	"time"
+)
+
+// explainLag reports a server that stays behind, by what it has done of late.
+func (own *life) explainLag(leader *life) {
+	has := func(kind string) bool { return time.Since(own.recent[kind].time) < patience/2 }
+	installs, refuses := has("accepts"+installSnapshot), has("refuses"+appendEntries)
+	after, report, symptom := own.refusedAfter.index, own.report, "it handles no entries"
+	switch {
+	case own.raft == nil:
+		symptom = "NewRaft does not return"
+	case installs && own.conflictsWithSnapshot():
+		report, symptom = own.diagnose, "it installs snapshots again and again, and keeps a conflicting log"
+	case refuses && after <= own.disk.base().index && after < own.disk.end().index:
+		report, symptom = own.diagnose, "it refuses requests for entries that it has, after one that it has compacted"
+	case installs && refuses:
+		symptom = "it refuses the entries that follow its snapshot"
+	case installs:
+		symptom = "it gets nothing but snapshots"
+	case refuses || has("refuses"+installSnapshot):
+		symptom = "it refuses every request"
+	case has("accepts" + appendEntries):
+		symptom = "it accepts requests, but does not apply them all"
+	}
+	report(progress, "does not catch up with leader %d: "+symptom, leader.server)
+}
+
+// explainNoLeader reports why no sole leader has committed its log.
+func (c *cluster) explainNoLeader() {
+	if found := c.leaders(); len(found) > 0 {
+		leader := found[0]
+		for _, server := range votersOf(leader.members()) {
+			if each := c.lives[server]; !each.disk.holds(leader.disk.end()) {
+				each.explainLag(leader)
+				return
+			}
+		}
+		leader.report(progress, "leads, but does not commit its log")
+		return
+	}
+	best := slices.MaxFunc(c.lives, func(a, b *life) int {
+		if a.disk.end().isAhead(b.disk.end()) {
+			return 1
+		}
+		return -1
+	})
+	members, _ := best.disk.members()
+	for _, server := range votersOf(members) {
+		if theirs, _ := c.disks[server].members(); describe(theirs) != describe(members) {
+			best.diagnose(progress, "has the best log, but no server is elected while voter %d has another configuration", server)
+			return
+		}
+	}
+	best.report(progress, "has the best log, but no server is elected")
+}
