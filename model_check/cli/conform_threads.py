@@ -113,7 +113,9 @@ def _accepted(outcome: ThreadedOutcome, options: BaselineOptions) -> ThreadedOut
     entries: list[NewEntry] = []
     for cause in outcome.causes:
         if not any(accepts(each.signature, cause.signature) for each in entries):
-            entries.append(NewEntry(cause.signature, (f"For example: {cause.finding.cause.title}.",)))
+            entries.append(
+                NewEntry(cause.signature, (f"For example: {cause.finding.cause.title}.",))
+            )
     with usable(options.baseline_path):
         extend_baseline(options.baseline_path, entries)
     if entries:

@@ -41,13 +41,17 @@ class Go(Toolchain):
         """Proxies and caches stay; flags, workspaces and other platforms do not."""
         # With cgo, the runtime never finds all threads asleep, and virtual time stands still.
         without_cgo = {"CGO_ENABLED": "0"} if self.choice.library.has_threads else {}
-        return os.environ | without_cgo | {
-            "GOFLAGS": "-mod=mod -trimpath -buildvcs=false",
-            "GOWORK": "off",
-            "GO111MODULE": "on",
-            "GOOS": "",
-            "GOARCH": "",
-        }
+        return (
+            os.environ
+            | without_cgo
+            | {
+                "GOFLAGS": "-mod=mod -trimpath -buildvcs=false",
+                "GOWORK": "off",
+                "GO111MODULE": "on",
+                "GOOS": "",
+                "GOARCH": "",
+            }
+        )
 
     def compile(self, files: Files, output: Path) -> None:
         """Point ``go.mod`` at the release or the checkout, and build."""

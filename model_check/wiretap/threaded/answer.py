@@ -9,9 +9,9 @@ from dataclasses import replace
 from model_check.drive.cost import CONSEQUENCES
 from model_check.present.text.answer import FIRST_ONLY, AnswerCause, AnswerRow, Caveat, ShortAnswer
 from model_check.present.text.baseline import baseline_rows
+from model_check.present.text.layout import MOST_FURTHER
 from model_check.present.text.rows import as_line, as_rows
 from model_check.present.text.severity import risk_of, severity_of
-from model_check.present.text.summary import count
 from model_check.wiretap.answer import describe_reached
 from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.plan import ThreadedOutcome
@@ -23,6 +23,7 @@ _LIMITS = "limits", "random runs, without errors of the stores, and without Rest
 def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAnswer:
     """The verdict, with the run of the worst cause."""
     causes = [_shown(*each, report) for each in zip(outcome.causes, report.causes, strict=True)]
+    unnamed = [("more", each.name) for each in report.causes[1 + MOST_FURTHER :]]
     advice = "--depth deep makes more runs, and --seed N other ones"
     if causes:
         advice = "to fail only on new findings, add --baseline FILE --update-baseline once"
@@ -33,7 +34,7 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
         is_pass=not (causes or report.doubts),
         causes=causes,
         checked=_checked(report),
-        caveats=[*_caveats(report, outcome)],
+        caveats=[*unnamed, *_caveats(report, outcome)],
         advice=advice,
         replay=report.causes[0].replay if causes else (),
     )
@@ -79,17 +80,19 @@ def _shown(found: FoundCause, part: ThreadedCause, report: ThreadedReport) -> An
     cause, harm = found.finding.cause, found.finding.harm
     needs = " and ".join(part.needs)
     effect = CONSEQUENCES.get(part.violates) or risk_of([part.violates])
-    if harm and harm[0] != part.violates:
+    if harm:
         effect = f"the same run then {CONSEQUENCES[harm[0]]} (line {harm[1]})"
         cause = replace(cause, severity=severity_of([part.violates, harm[0]]))
     is_repeated = part.judge != "harness" or part.replay[1] == "conform"
     rows: list[AnswerRow] = [
         ("harm", effect),
         *cause.rows,
-        ("seen", f"in {part.runs:,} of {count(report.runs, 'run')}" + f", all with: {needs}" * bool(needs)),
+        (
+            "seen",
+            f"in {part.runs:,} of {report.runs:,} runs" + f", all with: {needs}" * bool(needs),
+        ),
         ("also as", ", ".join(part.also)),
         ("recording", part.recording),
         ("note", "its seed did not repeat the run" * (not is_repeated)),
     ]
-    name = part.violates + f" ({needs})" * bool(needs)
-    return replace(cause, rows=rows, summary=f"{name}: {cause.title}", briefer=[name])
+    return replace(cause, rows=rows, summary=f"{part.name}: {cause.title}", briefer=[part.name])

@@ -8,12 +8,13 @@ unusual condition, so these runs show the bugs that an entry for it would hide.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Collection, Hashable
 from dataclasses import dataclass, replace
+from itertools import chain
 
 from model_check.drive.baseline.conditions import UNUSUAL_WITH_THREADS
 from model_check.drive.baseline.signature import ENOUGH, Baseline, Signature
-from model_check.drive.cost import rank, risks_no_data
+from model_check.drive.cost import SAFETY, rank, risks_no_data
 from model_check.drive.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.wiretap.threaded.runs import RunFinding, RunResult
@@ -44,15 +45,21 @@ class FoundCause:
     runs: int
     needs: frozenset[str]
     """The conditions that all of them have."""
-    rules: frozenset[str]
-    """All that they violate."""
+    also: frozenset[str] = frozenset()
+    """What the others violate, if they have no further unusual condition."""
 
     @property
     def order(self) -> tuple[int, ...]:
-        """A key that puts the worst first; among equals, those that a file proves, and early."""
-        finding = self.finding
-        ranks = rank(finding.rule), rank(finding.harm[0] if finding.harm else finding.rule)
-        return gravity(finding.rule), *ranks, finding.judge == "harness", finding.line
+        """Among findings of several kinds, this key puts the best example first: a violated
+        property, then harm to data, then the most frequent, which is nearest to the defect."""
+        rule = self.finding.rule
+        ranks = (min(each, len(SAFETY)) for each in (rank(rule), self.severity))
+        return gravity(rule), *ranks, -self.runs
+
+    @property
+    def severity(self) -> int:
+        """The rank of its worst consequence."""
+        return rank(self.finding.harm[0] if self.finding.harm else self.finding.rule)
 
     @property
     def signature(self) -> Signature:
@@ -61,11 +68,14 @@ class FoundCause:
         usual = self.needs.difference(UNUSUAL_WITH_THREADS) if self.runs >= ENOUGH else frozenset()
         return replace(own, needs=_unusual(own) or usual)
 
-    def merged(self, other: FoundCause, *, keeps_example: bool = False) -> FoundCause:
-        """The two as one."""
-        best = self if keeps_example or self.order <= other.order else other
-        needs, rules = self.needs & other.needs, self.rules | other.rules
-        return replace(best, runs=self.runs + other.runs, needs=needs, rules=rules)
+    def merged(self, other: FoundCause) -> FoundCause:
+        """The two as one, with this example."""
+        return replace(self, runs=self.runs + other.runs, needs=self.needs & other.needs)
+
+
+def _clarity(cause: FoundCause) -> tuple[int, ...]:
+    """Among findings of one kind: the worst, then one that a file proves, then the earliest."""
+    return cause.severity, cause.finding.judge == "harness", cause.finding.line
 
 
 class FindingTally:
@@ -73,13 +83,13 @@ class FindingTally:
 
     def __init__(self, baseline: Baseline) -> None:
         self._baseline = baseline
-        self._symptoms: dict[Signature, FoundCause] = {}
+        self._kinds: dict[Signature, FoundCause] = {}
         self.seen: set[int] = set()
         """The places of the entries that have accepted a finding."""
 
     def __bool__(self) -> bool:
         """Whether there is a new finding."""
-        return bool(self._symptoms)
+        return bool(self._kinds)
 
     def add(self, run: RunResult) -> None:
         """Count the findings of a run."""
@@ -89,13 +99,13 @@ class FindingTally:
             if known := {at for at, it in enumerate(self._baseline) if accepts(it, found)}:
                 self.seen |= known
                 continue
-            rules = frozenset([finding.rule])
-            cause = FoundCause(run=run, finding=finding, runs=1, needs=found.needs, rules=rules)
-            symptom = replace(found, needs=_unusual(found))
-            if earlier := self._symptoms.get(symptom):
+            cause = FoundCause(run=run, finding=finding, runs=1, needs=found.needs)
+            kind = replace(found, needs=_unusual(found))
+            if earlier := self._kinds.get(kind):
                 spare.append(earlier.run)
-            self._symptoms[symptom] = earlier.merged(cause) if earlier else cause
-        examples = {each.run.seed for each in self._symptoms.values()}
+                cause = FoundCause.merged(*sorted([earlier, cause], key=_clarity))
+            self._kinds[kind] = cause
+        examples = {each.run.seed for each in self._kinds.values()}
         for each in spare:
             if each.seed not in examples:
                 each.discard()
@@ -103,19 +113,19 @@ class FindingTally:
     def causes(self) -> list[FoundCause]:
         """The new findings, the worst first."""
         groups: dict[Hashable, FoundCause] = {}
-        for symptom in sorted(self._symptoms, key=lambda each: len(each.needs)):
-            cause, keys = self._symptoms[symptom], [*_keys(symptom)]
-            key = next((each for each in keys if each in groups), keys[-1])
-            if key in groups:  # a run with further unusual conditions is no clean example
-                cause = groups[key].merged(cause, keeps_example=key != keys[-1])
+        for kind, cause in sorted(
+            self._kinds.items(), key=lambda it: (len(it[0].needs), it[1].order)
+        ):
+            if (key := self._group_of(kind, groups)) in groups:
+                also = groups[key].also.union([kind.violates] * (key == kind.needs))
+                cause = replace(groups[key].merged(cause), also=also)
             groups[key] = cause
-        return sorted(groups.values(), key=lambda each: each.order)
+        return sorted(groups.values(), key=lambda each: (each.severity, each.order))
 
-
-def _keys(symptom: Signature) -> Iterator[Hashable]:
-    """The groups that a symptom may belong to. It begins the last, if there is none of them."""
-    yield replace(symptom, needs=frozenset())
-    kind = symptom.detail if symptom.violates == PROGRESS else gravity(symptom.violates)
-    yield from ((frozenset([each]), kind) for each in sorted(symptom.needs))
-    if symptom.needs:
-        yield symptom.needs, kind
+    def _group_of(self, kind: Signature, groups: Collection[Hashable]) -> Hashable:
+        """A run may have met an unusual condition by chance, so fewer of them are preferred."""
+        if (plain := replace(kind, needs=frozenset())) in self._kinds:
+            return plain
+        singles = [frozenset([each]) for each in sorted(kind.needs)]
+        alike = (each for each in singles if replace(kind, needs=each) in self._kinds)
+        return next(chain(alike, (each for each in singles if each in groups)), kind.needs)

@@ -17,6 +17,8 @@ from model_check.wiretap.threaded.runs import Judge
 class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     """Similar findings, and the run that shows them best."""
 
+    name: str
+    """What it violates, with its symptom or its conditions."""
     violates: str
     """The rule or property; `Totality` for a panic, or `Progress`."""
     detail: str
@@ -100,12 +102,14 @@ def _cause(cause: FoundCause, outcome: ThreadedOutcome, library: LibraryChoice) 
         replay = ["linearizable", files["history"]]
     elif finding.judge == "harness" and seed not in outcome.unrepeated:
         replay = ["conform", *library.arguments, "--seed", str(seed), "--stop-at-first"]
+    mark = finding.symptom or " and ".join(sorted(cause.signature.needs))
     return ThreadedCause(
+        name=finding.rule + f" ({mark})" * bool(mark),
         violates=finding.rule,
         detail=finding.signature.detail,
         needs=sorted(cause.signature.needs),
         runs=cause.runs,
-        also=sorted(cause.rules - {finding.rule}),
+        also=sorted(cause.also - {finding.rule}),
         summary=finding.cause.title,
         consequence=finding.harm[0] if finding.harm else None,
         seed=seed,

@@ -57,8 +57,8 @@ class RunFinding:
     cause: AnswerCause
     harm: tuple[str, int] | None = None
     """The worst consequence in the run from there on, with its line."""
-    names_cause: bool = False
-    """Whether its detail identifies it, even after an unusual condition."""
+    symptom: str = ""
+    """A short name, if its detail identifies it even after an unusual condition."""
 
     @property
     def rule(self) -> str:
@@ -96,7 +96,7 @@ class _NotedFinding(msgspec.Struct):
     summary: str
     format: str
     steps: list[_NotedStep]
-    names_cause: bool
+    symptom: str
 
 
 def judged_run(harness: Path, seed: int, place: Path) -> RunResult:
@@ -111,7 +111,8 @@ def judged_run(harness: Path, seed: int, place: Path) -> RunResult:
     files: dict[Judge, Path] = {"wire": ended.wire, "harness": ended.printed}
     wire = judge_file(ended.wire)
     found = [*map(_of_wire, wire.findings), *_of_harness(ended), *_of_failure(ended, wire.lines)]
-    doubts = [*wire.reasons, *ended.notes.get("cut", ()), ended.stopped_by]
+    doubts = [*wire.reasons] * any(it.method for it in wire.reading)  # a sole member sends nothing
+    doubts += [*ended.notes.get("cut", ()), ended.stopped_by]
     reached = {name: n for name, n in wire.reached.items() if name != "servers"}
     if noted := ended.notes.get("history"):
         files["history"] = ended.wire.with_suffix(".history.ndjson")
@@ -137,9 +138,10 @@ def _independent(found: list[RunFinding]) -> Iterator[RunFinding]:
     """The findings up to the first that corrupts the run. After it, correct code breaks rules."""
     found = sorted(found, key=lambda each: (each.line, each.judge != "wire", rank(each.rule)))
     for at, each in enumerate(found):
-        later = (it for it in found[at:] if it.rule in CONSEQUENCES)
+        # After a request that misstates its sender's log, the wire suggests harm that may not exist.
+        later = [it for it in found[at:] if it.rule in CONSEQUENCES and it.judge != "wire"]
         worst = min(later, key=lambda it: rank(it.rule), default=None)
-        if worst and _corrupts(each):
+        if worst and _corrupts(each) and rank(worst.rule) < rank(each.rule):
             yield replace(each, harm=(worst.rule, worst.line))
         else:
             yield each
@@ -149,7 +151,7 @@ def _independent(found: list[RunFinding]) -> Iterator[RunFinding]:
 
 def _with_conditions(finding: RunFinding, conditions: list[dict[str, Any]]) -> RunFinding:
     met = frozenset(each["name"] for each in conditions if each["line"] <= finding.line)
-    if finding.names_cause:
+    if finding.symptom:
         met = met.difference(UNUSUAL_WITH_THREADS)
     return replace(finding, signature=replace(finding.signature, needs=met))
 
@@ -184,7 +186,7 @@ def _of_harness(ended: EndedRun) -> Iterator[RunFinding]:
             signature=Signature(noted.rule, _detail(noted.format)),
             judge="harness",
             line=noted.line,
-            names_cause=noted.names_cause,
+            symptom=noted.symptom,
             cause=AnswerCause(
                 severity=severity_of([noted.rule]), title=noted.summary, rows=[rule], steps=steps
             ),

@@ -26,6 +26,11 @@ func (own *life) checkSent(sent *exchange) {
 	if sent.method == appendEntries && sent.last.term > sent.term {
 		own.report("APPEND-TRUTHFUL", "sends %v in a request of the earlier term %d", sent.last, sent.term)
 	}
+	if request, isAppend := sent.request.(*raft.AppendEntriesRequest); isAppend {
+		if claimed, known := request.LeaderCommitIndex, own.commitIn[sent.term]; claimed > known {
+			own.report("APPEND-COMMIT", "sends commit index %d in a request of term %d, in which it has committed only index %d", claimed, sent.term, known)
+		}
+	}
 	if sent.method == timeoutNow {
 		own.checkTarget(sent.to)
 	}
@@ -119,7 +124,7 @@ func (own *life) checkStored(log *raft.Log) {
 	added := own.create(log)
 	previous := added.previous
 	if previous.index+1 != at.index {
-		own.report("LeaderAppendOnly", "appends %v to a log that ends at %v", at, previous.position)
+		own.report("LEADER-APPEND-ONLY", "appends %v to a log that ends at %v", at, previous.position)
 	}
 	if own.raft != nil {
 		own.checkLeader(added)
@@ -145,6 +150,8 @@ func (own *life) checkLeader(added *entry) {
 	switch last := own.committed[len(own.committed)-1]; {
 	case isKnown && leader != own.server:
 		own.report("ElectionSafety", "creates %v as leader, but server %d leads that term", added.position, leader)
+	case !isKnown && own.ownVote < added.term && own.isVoter():
+		own.report("VOTE-REQUEST-DURABLE", "leads term %d, but has not stored its own vote", added.term)
 	case !isKnown && added.term > last.committedBy && !added.follows(last.position):
 		own.report("LeaderCompleteness", "leads term %d without %v, which is committed", added.term, last.position)
 	}
@@ -240,7 +247,8 @@ func (own *life) checkCommit() {
 		return
 	}
 	before, index := own.commitIndex, own.raft.CommitIndex()
-	if own.commitIndex = index; index < before {
+	own.commitIndex, own.commitIn[own.raft.CurrentTerm()] = index, index
+	if index < before {
 		own.report("COMMIT-MONOTONIC", "lowers its commit index from %d to %d", before, index)
 	} else if index > before && index > own.disk.base().index {
 		if log, isHeld := own.disk.log[index]; isHeld {

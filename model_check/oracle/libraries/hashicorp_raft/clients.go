@@ -89,7 +89,7 @@ func (own *life) begin(name string, call func() error) <-chan error {
 		done <- errors.New("earlier calls have not returned")
 		return done
 	}
-	own.calls[&name] = true
+	_, own.calls[&name] = own.disk.members()
 	go func() {
 		err := call()
 		locked(func() {
@@ -212,13 +212,13 @@ func (own *life) checkConfirmed(members raft.Configuration, began int) bool {
 	case 2*count(voters, sent) > len(voters):
 		return true
 	case 2*replies > len(voters):
-		own.diagnose("READ-CONFIRMED", "completes VerifyLeader with replies to requests that it sent before the call")
+		own.diagnose("READ-CONFIRMED", "early replies", "completes VerifyLeader with replies to requests that it sent before the call")
 	case 2*(replies+count(learnersOf(members), returned)) > len(voters):
-		own.diagnose("READ-CONFIRMED", "counts a non-voter in the majority for VerifyLeader")
+		own.diagnose("READ-CONFIRMED", "non-voter", "counts a non-voter in the majority for VerifyLeader")
 	case !own.isVoter():
-		own.diagnose("READ-CONFIRMED", "counts itself in the majority for VerifyLeader, although it is no voter")
+		own.diagnose("READ-CONFIRMED", "leader without a vote", "counts itself in the majority for VerifyLeader, although it is no voter")
 	default:
-		own.diagnose("READ-CONFIRMED", "completes VerifyLeader without replies of a majority")
+		own.report("READ-CONFIRMED", "completes VerifyLeader without replies of a majority")
 	}
 	return false
 }

@@ -51,15 +51,11 @@ func meet(condition string) {
 // report notes the first finding of its kind, with the last events of the server. The format
 // identifies it in other runs, so all that varies must be among the values.
 func (own *life) report(rule, format string, values ...any) {
-	own.noteFinding(false, rule, format, values)
+	own.diagnose(rule, "", format, values...)
 }
 
-// diagnose is report for a text that names the cause, whichever conditions the run has met.
-func (own *life) diagnose(rule, format string, values ...any) {
-	own.noteFinding(true, rule, format, values)
-}
-
-func (own *life) noteFinding(namesCause bool, rule, format string, values []any) {
+// diagnose is report for a finding that its symptom identifies, whichever conditions the run has met.
+func (own *life) diagnose(rule, symptom, format string, values ...any) {
 	if reported[rule+format] {
 		return
 	}
@@ -75,6 +71,6 @@ func (own *life) noteFinding(namesCause bool, rule, format string, values []any)
 	}
 	note("finding", asJSON(map[string]any{
 		"rule": rule, "line": lines, "summary": who + fmt.Sprintf(format, values...),
-		"format": "server %d " + format, "steps": steps, "names_cause": namesCause,
+		"format": "server %d " + format, "steps": steps, "symptom": symptom,
 	}))
 }

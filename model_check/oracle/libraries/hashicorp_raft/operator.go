@@ -45,6 +45,9 @@ func (c *cluster) operate(plan agenda) {
 			}
 		}
 		if chance(plan.change) {
+			if chance(0.5) { // a read races with the change
+				own.begin("VerifyLeader", own.getAsLeader)
+			}
 			own.changeMembers(random.Intn(len(c.lives)))
 		}
 	}

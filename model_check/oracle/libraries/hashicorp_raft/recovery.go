@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -178,7 +177,7 @@ func (c *cluster) writeAt(choose func(leader *life) int) bool {
 		case leader == nil:
 			c.explainNoLeader()
 		case problem == raft.ErrLeadershipTransferInProgress.Error():
-			leader.diagnose(progress, "leads, but answers every call with: "+problem)
+			leader.diagnose(progress, "stuck transfer", "leads, but answers every call with: "+problem)
 		case isWrite:
 			leader.report(progress, "leads, but takes no write: "+problem)
 		default:
@@ -226,11 +225,12 @@ func (c *cluster) returnAll() bool {
 		}
 		return at < 0
 	}, func() {
-		var names []string
-		for name := range maps.Keys(busy.calls) {
-			names = append(names, *name)
+		name := slices.MinFunc(slices.Collect(maps.Keys(busy.calls)), func(a, b *string) int { return strings.Compare(*a, *b) })
+		if _, index := busy.disk.members(); index != busy.calls[name] {
+			busy.diagnose(progress, "call during a change", "never answers a call of "+*name+" that precedes a membership change")
+		} else {
+			busy.report(progress, "never answers a call of "+*name)
 		}
-		busy.report(progress, fmt.Sprintf("never answers a call of %s", slices.Min(names)))
 	})
 }
 

@@ -9,24 +9,24 @@ import (
 func (own *life) explainLag(leader *life) {
 	has := func(kind string) bool { return time.Since(own.recent[kind].time) < patience/2 }
 	installs, refuses := has("accepts"+installSnapshot), has("refuses"+appendEntries)
-	after, report, symptom := own.refusedAfter.index, own.report, "it handles no entries"
+	after, symptom, text := own.refusedAfter.index, "", "it handles no entries"
 	switch {
 	case own.raft == nil:
-		symptom = "NewRaft does not return"
+		text = "NewRaft does not return"
 	case installs && own.conflictsWithSnapshot():
-		report, symptom = own.diagnose, "it installs snapshots again and again, and keeps a conflicting log"
+		symptom, text = "snapshot loop", "it installs snapshots again and again, and keeps a conflicting log"
 	case refuses && after <= own.disk.base().index && after < own.disk.end().index:
-		report, symptom = own.diagnose, "it refuses requests for entries that it has, after one that it has compacted"
+		symptom, text = "compacted follower", "it refuses entries that follow one which it has compacted"
 	case installs && refuses:
-		symptom = "it refuses the entries that follow its snapshot"
+		text = "it refuses the entries that follow its snapshot"
 	case installs:
-		symptom = "it gets nothing but snapshots"
+		text = "it gets nothing but snapshots"
 	case refuses || has("refuses"+installSnapshot):
-		symptom = "it refuses every request"
+		text = "it refuses every request"
 	case has("accepts" + appendEntries):
-		symptom = "it accepts requests, but does not apply them all"
+		text = "it accepts requests, but does not apply them all"
 	}
-	report(progress, "does not catch up with leader %d: "+symptom, leader.server)
+	own.diagnose(progress, symptom, "does not catch up with leader %d: "+text, leader.server)
 }
 
 // explainNoLeader reports why no sole leader has committed its log.
@@ -51,7 +51,7 @@ func (c *cluster) explainNoLeader() {
 	members, _ := best.disk.members()
 	for _, server := range votersOf(members) {
 		if theirs, _ := c.disks[server].members(); describe(theirs) != describe(members) {
-			best.diagnose(progress, "has the best log, but no server is elected while voter %d has another configuration", server)
+			best.diagnose(progress, "unfinished change", "has the best log, but no server is elected while voter %d has another configuration", server)
 			return
 		}
 	}

@@ -190,7 +190,7 @@ func (s stableStore) set(key string, value any, act func()) (err error) {
 	locked(func() {
 		own.isBetweenWrites = own.storedAt.Equal(time.Now())
 		old := own.disk.values[key]
-		own.tearsVote = own.isBetweenWrites && key == candidateKey && old != nil && string(old) != value
+		own.tearsVote = own.isBetweenWrites && key == candidateKey && own.storedKey != key && old != nil && string(old) != value
 		if own.isBetweenWrites && !own.isDown && chance(own.local.tear) {
 			own.restart(own.server, 0)
 		}
@@ -198,13 +198,16 @@ func (s stableStore) set(key string, value any, act func()) (err error) {
 	own.write(func() {
 		// The library panics on purpose if it cannot store a term.
 		if key != termKey && !own.isBetweenWrites && own.fails(key, false) {
-			err = errDiskFull
+			err, own.lostVote = errDiskFull, own.raft.CurrentTerm()
 			return
 		}
 		own.remember(key, "stores %s = %v", key, value)
 		act()
 		if own.isBetweenWrites, own.tearsVote = false, false; key != termKey {
-			own.storedAt = time.Now()
+			own.storedAt, own.storedKey = time.Now(), key
+		}
+		if key == candidateKey && value == string(addressOf(own.server)) {
+			own.ownVote = own.disk.numbers[termKey]
 		}
 	})
 	return err

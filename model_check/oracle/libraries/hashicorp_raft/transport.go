@@ -92,6 +92,9 @@ func (own *life) travel(sent *exchange, deliver func(flight) any, done chan<- an
 // send records a request. It returns nil if the connection fails before that.
 func (own *life) send(id raft.ServerID, request any, snapshot []byte) (sent *exchange) {
 	to, asked := serverOf(id), messageOf(request)
+	if asked.method == requestVote && !own.awaitOwnVote(asked.term) {
+		return nil
+	}
 	var delay time.Duration
 	locked(func() {
 		if own.isCalm && asked.method != heartbeat {
@@ -123,6 +126,22 @@ func (own *life) send(id raft.ServerID, request any, snapshot []byte) (sent *exc
 		time.Sleep(time.Millisecond)
 	}
 	return sent
+}
+
+// awaitOwnVote delays a RequestVote while its sender may still be storing its own vote, and says
+// whether that has not failed. The library asks first. That is safe, since it counts its own vote
+// only once it is stored, but a reader of the wire takes the request for that vote.
+func (own *life) awaitOwnVote(term uint64) (isSent bool) {
+	for isStoring := true; isStoring; {
+		locked(func() {
+			isStoring = own.ownVote < term && own.delayed > 0 && own.disk.numbers[termKey] == term
+			isSent = own.lostVote != term
+		})
+		if isStoring {
+			time.Sleep(unit / 200)
+		}
+	}
+	return isSent
 }
 
 // receive waits for the result of carry, and hands it to the sender.
