@@ -24,11 +24,11 @@ from model_check.ladder.junit import causes_as_junit
 from model_check.oracle.baseline_file import NewEntry, extend_baseline
 from model_check.oracle.libraries.catalogue import LibraryChoice, LibraryError
 from model_check.oracle.play.plan import Plan
-from model_check.present.text.verdict_text import annotation
 from model_check.wiretap.threaded.answer import cause_texts, threaded_answer, threaded_lines
 from model_check.wiretap.threaded.causes import accepts
 from model_check.wiretap.threaded.plan import RUNS, ThreadedOutcome, ThreadedPlan, carry_out
 from model_check.wiretap.threaded.report import threaded_report
+from raft_ref.entry.github import annotation
 
 _APPLICABLE = frozenset(
     {

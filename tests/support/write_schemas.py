@@ -89,6 +89,7 @@ from model_check.wiretap.format import WireRecord
 from model_check.wiretap.lab.report import LabReport
 from model_check.wiretap.maelstrom.report import MaelstromReport
 from model_check.wiretap.report import WireReport
+from model_check.wiretap.threaded.report import ThreadedReport
 from spec import formats
 
 DIRECTORY = Path(formats.__file__).parent / "schemas"
@@ -176,6 +177,7 @@ SCHEMAS: Mapping[str, Schema] = {
             ScheduleReport,
             PlayedScheduleReport,
             FailureReport,
+            ThreadedReport,
         ),
     ),
     "linearizable_report": Schema(

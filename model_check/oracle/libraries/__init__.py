@@ -9,4 +9,7 @@ To add a library:
    skeleton's protocol file.
 2. Put files that differ between versions into ``api/VERSION/``. The newest that compiles is used.
 3. Add its name to ``tests/slow/libraries/test_builds.py`` and ``tests/support/library_builds.py``.
+
+A library that owns its threads has a harness instead, which is built with ``steering/`` and the
+`go_runtime`, and judged by `model_check.wiretap.threaded`.
 """

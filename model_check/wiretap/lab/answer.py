@@ -57,7 +57,7 @@ def lab_answer(report: LabReport, command: Sequence[str], fields: str | None) ->
         replay += ["--fields", fields] if fields else []
         details |= {"again"} if is_repeatable else set()
     if run and run.failure:
-        causes.append(_cause(run.failure, report))
+        causes.insert(0 if report.verdict == "failed" else len(causes), _cause(run.failure, report))
         if run.failure.kind == "deadlock":  # it explains what the messages only hint at
             details.add("hint")
     runs = f"{report.runs:,} of {report.planned:,} runs in {report.time} time"

@@ -1,7 +1,7 @@
 """All runs of a solution, and their verdict.
 
 A calm run comes first: it shows whether the Raft works at all, and whether its messages are
-understood. The plan ends at the first run that breaks a rule or fails.
+understood. The plan ends at the first run that fails, or breaks a rule in a way that can do harm.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
+from functools import partial
 from itertools import islice
 from pathlib import Path
 from threading import Event
@@ -21,6 +22,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from model_check.drive.cost import risks_no_data
 from model_check.kernel.deadline import Deadline
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.elections import FOR_THE_WINNER
@@ -33,7 +35,7 @@ from model_check.wiretap.lab.program import LabProgram, build
 from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun, LabWord
 from model_check.wiretap.lab.statuses import is_proved, learnt_successes
 from model_check.wiretap.lab.toolchain import find_go
-from model_check.wiretap.report import WireVerdict
+from model_check.wiretap.report import WireFinding, WireVerdict
 from model_check.wiretap.text import wire_headline
 
 STEERED_RUNS = {"virtual": 100, "real": 16}
@@ -50,10 +52,9 @@ _NOTES = {
     "parameter": "Make has a further parameter of type {}; steered runs give it the zero value",
 }
 """By the kind of the hook's note."""
-_MILD = (
-    "with seed {}, a candidate gives its vote to the winner of its term. That breaks VOTE-ONCE, "
-    "but does no harm by itself, so the search went on"
-)
+_HARMLESS = "with seed {}, {}. That breaks {}, but does no harm by itself, so the search went on"
+_REAL_TIME = "the runs are in real time, since {}"
+_NO_LEADER = "no leader is elected"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -85,6 +86,16 @@ class JudgedRun(NamedTuple):
         """The rules that it breaks, and the kind of its failure."""
         kinds = [self.failure.kind] if self.failure else []
         return [*(each.rule for each in self.wire.findings), *kinds]
+
+    @property
+    def is_harmful(self) -> bool:
+        """Whether it fails, or has a finding that can do harm."""
+        return bool(self.failure) or not all(map(is_harmless, self.wire.findings))
+
+
+def is_harmless(finding: WireFinding) -> bool:
+    """Whether the rule serves only liveness, or the second vote elects nobody."""
+    return risks_no_data(finding.rule) or finding.summary.endswith(FOR_THE_WINNER)
 
 
 class _ClockStands(Exception):
@@ -125,12 +136,30 @@ def judge_lab(
                 cause = f"{go.version} has no virtual time"
             else:
                 try:
-                    return attempt([], is_virtual=True)
+                    virtual = attempt([], is_virtual=True)
                 except _ClockStands as problem:
                     cause = str(problem)
-            return attempt([f"the runs are in real time, since {cause}"], is_virtual=False)
+                else:
+                    if _elects_nobody(virtual):
+                        return _either(virtual, partial(attempt, is_virtual=False))
+                    return virtual
+            return attempt([_REAL_TIME.format(cause)], is_virtual=False)
     except LabError as error:
         return LabReport(verdict="malformed", reason=str(error), details=error.details)
+
+
+def _elects_nobody(report: LabReport) -> bool:
+    is_test = bool(report.run and report.run.failure and report.run.failure.kind == "test")
+    is_read = bool(report.wire and not (report.wire.reasons and report.wire.reading))
+    return _NO_LEADER in report.reason or (is_test and is_read and not report.reached["leaders"])
+
+
+def _either(virtual: LabReport, in_real_time: Callable[[list[str]], LabReport]) -> LabReport:
+    """In virtual time, code takes no time, so servers without random timeouts stay in step."""
+    real = in_real_time([_REAL_TIME.format(f"{_NO_LEADER} in virtual time")])
+    if _elects_nobody(real):
+        return replace(virtual, notes=[*virtual.notes, f"{_NO_LEADER} in real time, either"])
+    return real
 
 
 class LabPlan:
@@ -154,7 +183,7 @@ class LabPlan:
         self._doubt: tuple[str, JudgedRun | None] | None = None
         """The first reason not to say ``conforms``."""
         self._mild: JudgedRun | None = None
-        """The first run whose only finding cannot do harm. The search goes on after it."""
+        """The first run whose findings cannot do harm. The search goes on after it."""
         self._corrections = options.corrections or FieldCorrections()
         self._learnt: dict[str, str] = {}
         demands = checkout.demands
@@ -203,19 +232,17 @@ class LabPlan:
         if run.wire.reasons and not run.faults and "stall" not in run.ended.notes:
             run = self._with_statuses(run)
         notes, wire = run.ended.notes, run.wire
-        if run.faults:
+        if run.is_harmful:
             self._notes["this run had no faults: first check how the fields are read"] = None
         elif "stall" in notes and not wire.reading:
             self._count(run)
-            return self._report(
-                "inconclusive", "no server sends a request: no leader is elected", run
-            )
+            return self._report("inconclusive", f"no server sends a request: {_NO_LEADER}", run)
         elif "stall" in notes and not wire.reasons and not wire.reached["leaders"]:
             self._count(run)
-            return self._report("inconclusive", "no leader is elected on a calm network", run)
+            return self._report("inconclusive", f"{_NO_LEADER} on a calm network", run)
         elif "stall" in notes:
             self._settings["AGREES"] = 0  # its elections can still be judged
-        if "forgetful" in notes and self._options.has_restarts and not run.faults:
+        if "forgetful" in notes and self._options.has_restarts and not run.is_harmful:
             self._settings["RESTARTS"] = 0
             self._notes["no server was restarted, since the calm run has persisted nothing"] = None
             if "stall" not in notes:
@@ -249,17 +276,20 @@ class LabPlan:
         """Returns the verdict if this run decides it."""
         self._count(run)
         ended, wire = run.ended, run.wire
-        if run.faults == ["VOTE-ONCE"] and wire.findings[0].summary.endswith(FOR_THE_WINNER):
-            if self._mild is None:
-                self._notes[_MILD.format(ended.order.seed)] = None
-                self._mild = run
-                return None
-        elif wire.findings:
+        if not all(map(is_harmless, wire.findings)):
             return self._finding(run)
         if run.failure:
             return self._report("failed", run.failure.summary, run)
+        if wire.findings and self._mild is None:
+            first, self._mild = wire.findings[0], run
+            self._notes[_HARMLESS.format(ended.order.seed, first.summary, first.rule)] = None
+            return None
         if wire.reasons:
-            return self._report("inconclusive", f"a run cannot be judged: {wire.reasons[0]}", run)
+            unjudged = f"a run cannot be judged: {wire.reasons[0]}"
+            if self._mild is None:
+                return self._report("inconclusive", unjudged, run)
+            self._notes[unjudged] = None
+            return self._finding(self._mild)
         if (reason := _doubt_about(ended)) and not (self._doubt and self._doubt[1]):
             self._doubt = reason, run
         else:
@@ -296,8 +326,9 @@ class LabPlan:
 
     def _judged(self, ended: EndedRun) -> JudgedRun:
         wire = judge_file(ended.wire, self._corrections)
+        wire = replace(wire, findings=sorted(wire.findings, key=is_harmless))
         run = JudgedRun(ended, wire, failure_of(ended, self._program.solution))
-        if ended.stopped_by == CLOCK_STANDS and not run.faults:
+        if ended.stopped_by == CLOCK_STANDS and not run.is_harmful:
             cause = standstill_cause(ended, self._program.solution)
             raise _ClockStands(f"{cause}, which stops a virtual clock")
         return run

@@ -44,7 +44,7 @@ class LabReport(Report, frozen=True, kw_only=True):
 
     command: Literal["lab"] = "lab"
     verdict: LabWord
-    """`failed`: no rule of messages is broken, but the run has a failure."""
+    """`failed`: the run has a failure, and breaks no rule of messages in a harmful way."""
     reason: str
     details: Sequence[str] = ()
     """The errors of the compiler."""

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from model_check.drive.cost import CONSEQUENCES
+from model_check.drive.stall import PROGRESS
 from model_check.present.text.answer import FIRST_ONLY, AnswerCause, AnswerRow, Caveat, ShortAnswer
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.layout import MOST_FURTHER
@@ -17,7 +18,10 @@ from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.plan import ThreadedOutcome
 from model_check.wiretap.threaded.report import ThreadedCause, ThreadedReport
 
-_LIMITS = "limits", "random runs, without errors of the stores, and without Restore"
+_LIMITS = (
+    "limits",
+    "random runs, without Restore, and without the library's own transports and stores",
+)
 
 
 def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAnswer:
@@ -81,7 +85,8 @@ def _shown(found: FoundCause, part: ThreadedCause, report: ThreadedReport) -> An
     needs = " and ".join(part.needs)
     effect = CONSEQUENCES.get(part.violates) or risk_of([part.violates])
     if harm:
-        effect = f"the same run then {CONSEQUENCES[harm[0]]} (line {harm[1]})"
+        words = "does not recover" if harm[0] == PROGRESS else CONSEQUENCES[harm[0]]
+        effect = f"the same run then {words} (line {harm[1]})"
         cause = replace(cause, severity=severity_of([part.violates, harm[0]]))
     is_repeated = part.judge != "harness" or part.replay[1] == "conform"
     rows: list[AnswerRow] = [

@@ -38,6 +38,8 @@ Judge: TypeAlias = Literal["wire", "history", "harness"]
 _STALE, _UNCONFIRMED = "LinearizableReads", "READ-CONFIRMED"
 _LATENT = _STALE, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
 """A run goes on correctly after these, unless a further finding shows their harm."""
+_MISSTATES = "APPEND-TRUTHFUL", "APPEND-COMMIT"
+"""From such a request on, the wire suggests harm that may not exist. Only the harness sees harm."""
 _HISTORY_BUDGET = SearchBudget(max_states=200_000)
 _PANIC = re.compile(r"^(?:panic|fatal error): (.*)", re.MULTILINE)
 _FRAME = re.compile(r"^(\S+)\(.*\)\n\t(?!runtime/|harness/)\S*/(\w+\.go):(\d+)", re.MULTILINE)
@@ -136,9 +138,11 @@ def _corrupts(finding: RunFinding) -> bool:
 
 def _independent(found: list[RunFinding]) -> Iterator[RunFinding]:
     """The findings up to the first that corrupts the run. After it, correct code breaks rules."""
-    found = sorted(found, key=lambda each: (each.line, each.judge != "wire", rank(each.rule)))
+    found = sorted(
+        found,
+        key=lambda it: (it.line, it.rule not in _MISSTATES, it.judge != "wire", rank(it.rule)),
+    )
     for at, each in enumerate(found):
-        # After a request that misstates its sender's log, the wire suggests harm that may not exist.
         later = [it for it in found[at:] if it.rule in CONSEQUENCES and it.judge != "wire"]
         worst = min(later, key=lambda it: rank(it.rule), default=None)
         if worst and _corrupts(each) and rank(worst.rule) < rank(each.rule):

@@ -198,3 +198,12 @@ def test_real_time_takes_over_if_the_virtual_clock_stands_still(lab, tmp_path, m
     report = json.loads(text)
     assert (code, report["time"], report["run"]["repeats"]) == (1, "real", None)
     assert "stops a virtual clock" in report["notes"][0]
+
+
+def test_real_time_takes_over_if_the_virtual_clock_gives_equal_timeouts(lab, tmp_path):
+    raft = laid_out("module", tmp_path / "clock")
+    replace_in(raft / "raft.go", "rand.Intn(300)", "rand.Intn(1)+time.Now().Nanosecond()/1e4%300")
+    code, text = lab(raft, "--runs", "1", "--json", "-")
+    report = json.loads(text)
+    assert (code, report["time"]) == (0, "real")
+    assert report["notes"][0].endswith("no leader is elected in virtual time")

@@ -16,11 +16,12 @@ class TestBuilds(BuildTests):
     pass
 
 
-def test_the_linter_finds_nothing():
-    lint("openraft")
+@pytest.mark.parametrize("name", ["openraft", "hashicorp-raft"])
+def test_the_linter_finds_nothing(name):
+    lint(name)
 
 
-@pytest.mark.parametrize("name", libraries())
+@pytest.mark.parametrize("name", [name for name, it in libraries().items() if not it.has_threads])
 def test_one_command_gives_a_verdict_whose_findings_replay(name, tmp_path):
     report = report_on(name, "conform", "--depth=quick", "--workers=1", "--save-schedule", tmp_path)
     assert report["verdict"] in ("conforms", "violates", "failed-step")

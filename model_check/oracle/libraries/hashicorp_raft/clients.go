@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -185,28 +186,31 @@ func (own *life) getAsLeader() error {
 		}
 		locked(func() { own.barrierTerm = term })
 	}
-	op, members := own.invoke("get"), own.members()
+	op, members, began := own.invoke("get"), own.members(), time.Now()
+	var changed uint64
+	locked(func() { _, changed = own.disk.members() })
 	err := own.raft.VerifyLeader().Error()
 	locked(func() {
-		if err == nil && !own.isDown && own.raft.CurrentTerm() == term && describe(own.members()) == describe(members) {
-			op.isUnconfirmed = !own.checkConfirmed(members, int(op.Invoked))
+		if _, index := own.disk.members(); err == nil && !own.isDown && own.raft.CurrentTerm() == term && index == changed {
+			op.isUnconfirmed = !own.checkConfirmed(members, int(op.Invoked), began)
 			own.read(op, "after VerifyLeader")
 		}
 	})
 	return err
 }
 
-// checkConfirmed follows a VerifyLeader that began after this line, and has succeeded.
-func (own *life) checkConfirmed(members raft.Configuration, began int) bool {
-	count := func(servers []int, lineOf func(exchange) int) (found int) {
+// checkConfirmed follows a VerifyLeader that began at this line and time, and has succeeded.
+func (own *life) checkConfirmed(members raft.Configuration, line int, began time.Time) bool {
+	count := func(servers []int, counts func(exchange) bool) (found int) {
 		for _, each := range servers {
-			if each == own.server || lineOf(own.answers[each]) > began {
+			if each == own.server || counts(own.answers[each]) {
 				found++
 			}
 		}
 		return found
 	}
-	sent, returned := func(e exchange) int { return e.line }, func(e exchange) int { return e.returned }
+	sent := func(e exchange) bool { return e.line > line }
+	returned := func(e exchange) bool { return !e.returned.Before(began) }
 	voters := votersOf(members)
 	switch replies := count(voters, returned); {
 	case 2*count(voters, sent) > len(voters):

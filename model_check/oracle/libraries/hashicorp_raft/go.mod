@@ -2,6 +2,7 @@ module harness
 
 go 1.25.0
 
+// The oldest tested release, since a build only raises the versions of its dependencies.
 require (
 	github.com/hashicorp/go-hclog v1.6.2
 	github.com/hashicorp/raft v1.7.3

@@ -15,7 +15,7 @@ func (own *life) explainLag(leader *life) {
 		text = "NewRaft does not return"
 	case installs && own.conflictsWithSnapshot():
 		symptom, text = "snapshot loop", "it installs snapshots again and again, and keeps a conflicting log"
-	case refuses && after <= own.disk.base().index && after < own.disk.end().index:
+	case refuses && own.disk.hasCompacted(max(after, 1)) && after < own.disk.end().index:
 		symptom, text = "compacted follower", "it refuses entries that follow one which it has compacted"
 	case installs && refuses:
 		text = "it refuses the entries that follow its snapshot"

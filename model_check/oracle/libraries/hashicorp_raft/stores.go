@@ -55,6 +55,11 @@ func (d *disk) holds(at position) bool {
 	return at.index <= d.base().index || d.log[at.index].Term == at.term
 }
 
+func (d *disk) hasCompacted(index uint64) bool {
+	_, isHeld := d.log[index]
+	return !isHeld && index <= d.base().index
+}
+
 // members are those of its last configuration, which has this index.
 func (d *disk) members() (raft.Configuration, uint64) {
 	for index := d.last; index > d.base().index; index-- {

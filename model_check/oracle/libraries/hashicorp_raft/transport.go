@@ -26,7 +26,7 @@ type exchange struct {
 	message
 	snapshot []byte
 	line     int
-	returned int // the line at which its reply has arrived
+	returned time.Time // when its reply has arrived
 }
 
 type reply struct {
@@ -164,7 +164,7 @@ func (own *life) receive(sent *exchange, done <-chan any, response any) error {
 			reflect.ValueOf(response).Elem().Set(reflect.ValueOf(got.Response).Elem())
 		}
 		if got.isAccepted && !sent.isVote {
-			sent.returned = lines
+			sent.returned = time.Now()
 			newest := *sent
 			newest.line = max(sent.line, own.answers[sent.to].line)
 			own.answers[sent.to] = newest

@@ -1,0 +1,186 @@
+"""``conform --library`` for a library with threads, on given runs."""
+
+import json
+import shlex
+from itertools import islice
+from pathlib import Path
+from xml.etree import ElementTree
+
+import jsonschema
+import pytest
+
+from model_check.cli import conform_threads
+from model_check.cli.main import run
+from model_check.wiretap.threaded import plan
+from spec import formats
+from tests.support.answers import flat, replay_in
+from tests.support.recorded_programs import GivenRun, recorded_program, two_leaders
+from tests.support.wire_scripts import Script, led
+
+CONFORM = "conform --library hashicorp-raft --workers 1 --save-schedule found/"
+RACE, SNAPSHOT = "concurrent heartbeat", "conflicting snapshot"
+DONE = "done", ""
+
+
+def finding(rule, text="fails at %d", line=5, symptom=""):
+    fields = {"summary": text.replace("%d", str(line)), "format": text, "symptom": symptom}
+    return "finding", {"rule": rule, "line": line, "steps": [], **fields}
+
+
+def given(*notes, after=(), script=led):
+    conditions = [("condition", {"name": each, "line": 1}) for each in after]
+    return GivenRun(script(), [*conditions, *notes, DONE])
+
+
+def operation(kind, invoked, **fields):
+    times = {"invoked": invoked, "responded": invoked + 1}
+    return {"operation": kind, "client": "server 0", "key": "x", **times, **fields}
+
+
+WRITE, STALE = operation("set", 1, value="1", result="OK"), operation("get", 7, result=None)
+
+
+@pytest.fixture(autouse=True)
+def harness(tmp_path, monkeypatch):
+    """Sets the first runs of the plan."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setitem(plan.RUNS, "standard", 6)
+
+    def set_runs(*runs):
+        seeds = islice(plan.seeds_from(0), len(runs))
+        program = recorded_program(tmp_path / "harness", dict(zip(seeds, runs, strict=True)))
+        monkeypatch.setattr(conform_threads, "library_command", lambda _: (str(program),))
+
+    set_runs()
+    return set_runs
+
+
+@pytest.fixture
+def checked(harness, capsys):
+    def report_on(code, *runs, options=""):
+        harness(*runs)
+        assert run(shlex.split(f"{CONFORM} --json - {options}")) == code
+        report = json.loads(capsys.readouterr().out)
+        jsonschema.Draft202012Validator(formats.schema("conform_report")).validate(report)
+        return report
+
+    return report_on
+
+
+def names(report):
+    return [each["name"] for each in report["causes"]]
+
+
+def test_correct_runs_conform_and_leave_no_file(answer):
+    assert "6 of 6 runs in virtual time" in answer(0, CONFORM)
+    assert not [*Path("found").iterdir()]
+
+
+def test_a_sole_member_without_messages_conforms(checked):
+    assert checked(0, given(script=Script))["verdict"] == "conforms"
+
+
+@pytest.mark.parametrize(
+    ("found", "command", "shown"),
+    [
+        (given(script=two_leaders), "wire", "ElectionSafety"),
+        (given(("history", [WRITE, STALE])), "linearizable", "returns a wrong value"),
+        (given(finding("COMMIT-STABLE")), "conform", "breaks COMMIT-STABLE"),
+    ],
+)
+def test_each_judge_has_a_replay(found, command, shown, harness, answer):
+    harness(given(), found)
+    text = answer(1, CONFORM)
+    assert shown in flat(text)
+    assert replay_in(text)[0] == command
+    more = ["--workers", "1", "--save-schedule", "again/"] * (command == "conform")
+    answer(1, "", *replay_in(text), *more)
+
+
+def test_a_panic_is_a_finding_but_a_silent_end_is_an_error(checked, harness, capsys):
+    stack = "goroutine 9 [running]:\nraft.(*Raft).processLogs(0x1)\n\tlib/raft.go:7 +0x1\n"
+    (cause,) = checked(1, GivenRun(led(), [], f"panic: log 3 not found\n\n{stack}"))["causes"]
+    assert (cause["name"], cause["detail"]) == ("Totality", "panic: log # not found in processLogs")
+    harness(GivenRun(led(), []))
+    assert run(shlex.split(CONFORM)) == 2
+    assert "the harness has ended" in capsys.readouterr().err
+
+
+def test_a_run_that_is_not_judged_in_full_is_no_pass(checked):
+    report = checked(4, given(("cut", "it has reached the limit")))
+    assert report["reason"].endswith("with seed 0, it has reached the limit")
+    assert checked(4, options="--budget 0.001")["runs"] < 6
+
+
+def test_a_corrupted_run_has_one_cause_and_its_harm(checked):
+    notes = finding("READ-CONFIRMED", line=2), finding("COMMIT-STABLE"), finding("Progress", line=9)
+    report = checked(1, given(*notes))
+    found = [(each["name"], each["consequence"]) for each in report["causes"]]
+    assert found == [("COMMIT-STABLE", "Progress"), ("READ-CONFIRMED", None)]
+
+
+def test_a_stale_read_is_the_harm_of_its_broken_rule(checked):
+    notes = finding("READ-CONFIRMED"), ("history", [WRITE]), ("unconfirmed", [STALE])
+    (cause,) = checked(1, given(*notes))["causes"]
+    assert (cause["name"], cause["consequence"]) == ("READ-CONFIRMED", "LinearizableReads")
+
+
+def test_the_findings_after_an_unusual_condition_are_one_cause(checked):
+    report = checked(
+        1,
+        given(finding("TERM-ADOPT"), after=[RACE]),
+        given(after=[RACE], script=two_leaders),
+        given(finding("SNAPSHOT-KEEPS"), after=[RACE, SNAPSHOT]),
+        given(finding("SNAPSHOT-KEEPS"), after=[SNAPSHOT]),
+        given(finding("Progress", symptom="stuck transfer"), after=[RACE]),
+    )
+    assert [(each["name"], each["runs"], each["also"]) for each in report["causes"]] == [
+        (f"ElectionSafety ({RACE})", 2, ["TERM-ADOPT"]),
+        ("Progress (stuck transfer)", 1, []),
+        (f"SNAPSHOT-KEEPS ({SNAPSHOT})", 2, []),
+    ]
+    assert len([*Path("found").glob("*.ndjson")]) == 3
+
+
+def test_a_known_finding_hides_no_new_cause(checked):
+    known = (
+        given(finding("MonotonicTerm"), after=[RACE]),
+        given(finding("Progress"), after=[SNAPSHOT]),
+    )
+    options = "--baseline known.toml"
+    checked(0, *known, options=f"{options} --update-baseline")
+    report = checked(0, *known, given(after=[RACE], script=two_leaders), options=options)
+    assert report["reason"] == "nothing new; the baseline accepts 2 known findings"
+    for new, name in [
+        (given(finding("MonotonicTerm")), "MonotonicTerm"),
+        (given(finding("COMMIT-STABLE"), after=[SNAPSHOT]), f"COMMIT-STABLE ({SNAPSHOT})"),
+    ]:
+        assert names(checked(1, *known, new, options=options)) == [name]
+
+
+def test_an_entry_that_is_not_seen_is_named(checked, answer, harness):
+    checked(0, given(finding("Progress")), options="--baseline known.toml --update-baseline")
+    harness()
+    assert "not seen Progress" in flat(answer(0, f"{CONFORM} --baseline known.toml"))
+
+
+def test_every_cause_is_named_on_one_screen(harness, answer):
+    notes = [finding("READ-CONFIRMED", f"{it} " * 60, symptom=it * 9) for it in "abcdefghijklmno"]
+    harness(given(*notes))
+    text = flat(answer(1, f"{CONFORM} --junit junit.xml"))
+    assert all(f"READ-CONFIRMED ({it * 9})" in text for it in "bcdefghijklmno")
+    assert len(ElementTree.parse("junit.xml").findall(".//failure")) == len(notes)  # noqa: S314
+
+
+@pytest.mark.parametrize(
+    ("words", "error"),
+    [
+        ("conform --servers 5", "--servers does not apply to hashicorp-raft"),
+        ("conform --html page.html", "raft-ref wire FILE --html"),
+        ("conform play", "check it with raft-ref conform --library hashicorp-raft@"),
+        ("adapter test", "no adapter can step it"),
+    ],
+)
+def test_what_needs_an_adapter_is_refused(words, error, capsys):
+    assert run([*words.split(), "--library", "hashicorp-raft"]) == 2
+    assert error in flat(capsys.readouterr().err)
