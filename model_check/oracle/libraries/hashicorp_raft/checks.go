@@ -15,11 +15,12 @@ type observation struct {
 	end    position
 	leader raft.ServerID
 	isIdle bool
+	term   uint64
 }
 
 func (own *life) observe() observation {
 	_, leader := own.raft.LeaderWithID()
-	return observation{time.Now(), own.disk.end(), leader, own.delayed == 0}
+	return observation{time.Now(), own.disk.end(), leader, own.delayed == 0, own.disk.numbers[termKey]}
 }
 
 func (own *life) checkSent(sent *exchange) {
@@ -66,6 +67,9 @@ func (own *life) checkAccepted(sent *exchange, before observation) {
 	if sent.isVote {
 		own.checkGranted(sent, before)
 		return
+	}
+	if sent.isSnapshot && sent.term < before.term { // the wire shows this only for entries
+		own.diagnose("SNAPSHOT-SOURCE", "earlier term", "installs a snapshot of term %d in term %d", sent.term, before.term)
 	}
 	switch term, isStored := own.disk.numbers[termKey]; {
 	case !isStored || term > sent.term: // a later leader may have changed its log since the reply

@@ -226,8 +226,8 @@ func (c *cluster) returnAll() bool {
 		return at < 0
 	}, func() {
 		name := slices.MinFunc(slices.Collect(maps.Keys(busy.calls)), func(a, b *string) int { return strings.Compare(*a, *b) })
-		if _, index := busy.disk.members(); index != busy.calls[name] {
-			busy.diagnose(progress, "call during a change", "never answers a call of "+*name+" that precedes a membership change")
+		if _, index := busy.disk.members(); index != busy.calls[name] && *name == "VerifyLeader" {
+			busy.diagnose(progress, "call during a change", "never answers a call of VerifyLeader that precedes a membership change")
 		} else {
 			busy.report(progress, "never answers a call of "+*name)
 		}

@@ -84,6 +84,15 @@ func (own *life) call(to raft.ServerID, request any, snapshot []byte, response a
 
 // travel gives done the result of carry, unless that is a loss which stays silent.
 func (own *life) travel(sent *exchange, deliver func(flight) any, done chan<- any) {
+	if sent.isSnapshot { // it may be large
+		var transfer time.Duration
+		locked(func() {
+			if !own.isCalm && chance(0.2) {
+				transfer = own.units(0, 4)
+			}
+		})
+		time.Sleep(transfer)
+	}
 	if answer := own.carry(sent.flight, deliver); answer != nil || !own.hasSilentLoss {
 		done <- answer
 	}
