@@ -142,6 +142,12 @@ def test_the_findings_after_an_unusual_condition_are_one_cause(checked):
     assert len([*Path("found").glob("*.ndjson")]) == 3
 
 
+def test_a_graver_finding_is_not_merged_into_a_milder_cause(checked):
+    mild = given(finding("Progress"), after=[RACE])
+    report = checked(1, mild, given(after=[RACE, SNAPSHOT], script=two_leaders))
+    assert names(report) == [f"ElectionSafety ({RACE} and {SNAPSHOT})", f"Progress ({RACE})"]
+
+
 def test_a_known_finding_hides_no_new_cause(checked):
     known = (
         given(finding("MonotonicTerm"), after=[RACE]),

@@ -8,7 +8,7 @@ unusual condition, so these runs show the bugs that an entry for it would hide.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Hashable
+from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, replace
 from itertools import chain
 
@@ -17,7 +17,7 @@ from model_check.drive.baseline.signature import ENOUGH, Baseline, Signature
 from model_check.drive.cost import SAFETY, rank, risks_no_data
 from model_check.drive.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
-from model_check.wiretap.threaded.runs import RunFinding, RunResult
+from model_check.wiretap.threaded.runs import HarnessRun, RunFinding
 
 
 def gravity(rule: str) -> int:
@@ -40,7 +40,7 @@ def accepts(entry: Signature, found: Signature) -> bool:
 class FoundCause:
     """Similar findings, with the best example."""
 
-    run: RunResult
+    run: HarnessRun
     finding: RunFinding
     runs: int
     needs: frozenset[str]
@@ -91,7 +91,7 @@ class FindingTally:
         """Whether there is a new finding."""
         return bool(self._kinds)
 
-    def add(self, run: RunResult) -> None:
+    def add(self, run: HarnessRun) -> None:
         """Count the findings of a run."""
         spare = [run]
         for finding in run.findings:
@@ -122,10 +122,11 @@ class FindingTally:
             groups[key] = cause
         return sorted(groups.values(), key=lambda each: (each.severity, each.order))
 
-    def _group_of(self, kind: Signature, groups: Collection[Hashable]) -> Hashable:
+    def _group_of(self, kind: Signature, groups: Mapping[Hashable, FoundCause]) -> Hashable:
         """A run may have met an unusual condition by chance, so fewer of them are preferred."""
         if (plain := replace(kind, needs=frozenset())) in self._kinds:
             return plain
         singles = [frozenset([each]) for each in sorted(kind.needs)]
         alike = (each for each in singles if replace(kind, needs=each) in self._kinds)
-        return next(chain(alike, (each for each in singles if each in groups)), kind.needs)
+        known = (it for it in singles if it in groups and accepts(groups[it].signature, kind))
+        return next(chain(alike, known), kind.needs)

@@ -17,7 +17,7 @@ from model_check.drive.baseline.signature import Baseline
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.wiretap.threaded.causes import FindingTally, FoundCause
-from model_check.wiretap.threaded.runs import RunResult, judged_run
+from model_check.wiretap.threaded.runs import HarnessRun, judged_run
 
 RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
 """By depth."""
@@ -105,13 +105,13 @@ def carry_out(
     )
 
 
-def _runs(plan: ThreadedPlan, place: Path) -> Generator[RunResult, None, None]:
+def _runs(plan: ThreadedPlan, place: Path) -> Generator[HarnessRun, None, None]:
     """In order, so that the result does not depend on the workers."""
     seeds = islice(seeds_from(plan.seed), plan.runs)
     if plan.workers == 1:
         yield from (judged_run(plan.harness, seed, place) for seed in seeds)
         return
-    pending: deque[Future[RunResult]] = deque()
+    pending: deque[Future[HarnessRun]] = deque()
     with workers(plan.workers) as pool:
         while True:
             with leaving_interrupts_to_the_parent():

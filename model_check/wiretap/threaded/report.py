@@ -11,7 +11,7 @@ from model_check.present.json.report import Count, Report, ReportPart
 from model_check.present.text.summary import count
 from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.plan import ThreadedOutcome
-from model_check.wiretap.threaded.runs import Judge
+from model_check.wiretap.threaded.runs import FindingSource
 
 
 class ThreadedCause(ReportPart, frozen=True, kw_only=True):
@@ -32,7 +32,7 @@ class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     consequence: str | None
     """The worst property that the run violates from there on."""
     seed: Count
-    judge: Judge
+    judge: FindingSource
     """`wire`: the messages prove it. `history`: the clients' answers do. `harness`: it needs a
     view of the servers."""
     line: Count

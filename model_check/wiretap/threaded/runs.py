@@ -33,7 +33,7 @@ from model_check.wiretap.lab.program import LabProgram
 from model_check.wiretap.report import WireFinding
 from raft_ref.files.text import abridged
 
-Judge: TypeAlias = Literal["wire", "history", "harness"]
+FindingSource: TypeAlias = Literal["wire", "history", "harness"]
 
 _STALE, _UNCONFIRMED = "LinearizableReads", "READ-CONFIRMED"
 _LATENT = _STALE, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
@@ -53,7 +53,7 @@ class RunFinding:
 
     signature: Signature
     """It needs all the conditions that the run had met by then."""
-    judge: Judge
+    judge: FindingSource
     line: int
     """That of the wire at which it is proved."""
     cause: AnswerCause
@@ -69,7 +69,7 @@ class RunFinding:
 
 
 @dataclass(frozen=True, kw_only=True)
-class RunResult:
+class HarnessRun:
     """A run with its files."""
 
     seed: int
@@ -78,7 +78,7 @@ class RunResult:
     doubt: str
     """Why it was not judged in full."""
     reached: Mapping[str, int]
-    files: Mapping[Judge, Path]
+    files: Mapping[FindingSource, Path]
     """The wire, the history if there is one, and what the harness has printed."""
 
     def discard(self) -> None:
@@ -101,7 +101,7 @@ class _NotedFinding(msgspec.Struct):
     symptom: str
 
 
-def judged_run(harness: Path, seed: int, place: Path) -> RunResult:
+def judged_run(harness: Path, seed: int, place: Path) -> HarnessRun:
     """Make the run of this seed, with its files in ``place``.
 
     Raises:
@@ -110,7 +110,7 @@ def judged_run(harness: Path, seed: int, place: Path) -> RunResult:
     kind = BuildKind(is_test=False, is_virtual=True)
     program = LabProgram(binary=harness, root=place, folders=(), kind=kind, solution=frozenset())
     ended = run_once(program, RunOrder(seed=seed), {}, place, Event())
-    files: dict[Judge, Path] = {"wire": ended.wire, "harness": ended.printed}
+    files: dict[FindingSource, Path] = {"wire": ended.wire, "harness": ended.printed}
     wire = judge_file(ended.wire)
     found = [*map(_of_wire, wire.findings), *_of_harness(ended), *_of_failure(ended, wire.lines)]
     doubts = [*wire.reasons] * any(it.method for it in wire.reading)  # a sole member sends nothing
@@ -129,7 +129,7 @@ def judged_run(harness: Path, seed: int, place: Path) -> RunResult:
     reached["recoveries"] = int("recovered" in ended.notes)
     findings = [_with_conditions(each, conditions) for each in _independent(found)]
     doubt = "" if any(map(_corrupts, findings)) else next(filter(None, doubts), "")
-    return RunResult(seed=seed, findings=findings, doubt=doubt, reached=reached, files=files)
+    return HarnessRun(seed=seed, findings=findings, doubt=doubt, reached=reached, files=files)
 
 
 def _corrupts(finding: RunFinding) -> bool:

@@ -9,6 +9,14 @@ import (
 
 // The checks compare what a server says with what its disk holds. All are called under mu.
 
+// claims are what a life has said of itself.
+type claims struct {
+	commitIndex uint64
+	commitIn    map[uint64]uint64 // its last commit index in each term
+	transfers   map[uint64]bool   // the terms of its elections that it calls transfers
+	saysItLeads bool              // by LeaderCh
+}
+
 // An observation is a server at the moment when a request arrives.
 type observation struct {
 	time   time.Time
@@ -29,7 +37,8 @@ func (own *life) checkSent(sent *exchange) {
 	}
 	if request, isAppend := sent.request.(*raft.AppendEntriesRequest); isAppend {
 		if claimed, known := request.LeaderCommitIndex, own.commitIn[sent.term]; claimed > known {
-			own.report("APPEND-COMMIT", "sends commit index %d in a request of term %d, in which it has committed only index %d", claimed, sent.term, known)
+			own.report("APPEND-COMMIT", "sends commit index %d in a request of term %d, in which it has committed only index %d",
+				claimed, sent.term, known)
 		}
 	}
 	if sent.method == timeoutNow {
@@ -57,7 +66,8 @@ func (own *life) checkTarget(server int) {
 	isCurrent := own.raft.State() == raft.Leader && own.answers[server].term == own.raft.CurrentTerm()
 	// The library takes a server that it has just added to be up to date.
 	_, changed := own.disk.members()
-	if end := own.disk.end(); end.index > changed && !own.hasPauses && !own.hasStalls && isCurrent && !own.disks[server].holds(end) {
+	end, isPrompt := own.disk.end(), !own.hasPauses && !own.hasStalls
+	if end.index > changed && isPrompt && isCurrent && !own.disks[server].holds(end) {
 		own.report("TRANSFER-TARGET", "sends TimeoutNow to server %d, which lacks %v", server, end)
 	}
 }

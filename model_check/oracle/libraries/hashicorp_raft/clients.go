@@ -35,6 +35,13 @@ type clients struct {
 	clock   int          // in thousandths of a line of the wire
 }
 
+// callers are the clients of one life.
+type callers struct {
+	calls       map[*string]uint64 // the open ones, each with the index of its configuration
+	hasClients  bool               // they stay with a leader until it refuses them
+	barrierTerm uint64             // the last term in which it has completed a Barrier
+}
+
 // now is a time that tells the line of the wire, and never repeats.
 func (c *clients) now() float64 {
 	c.clock = max(c.clock+1, 1000*lines)
@@ -216,11 +223,13 @@ func (own *life) checkConfirmed(members raft.Configuration, line int, began time
 	case 2*count(voters, sent) > len(voters):
 		return true
 	case 2*replies > len(voters):
-		own.diagnose("READ-CONFIRMED", "early replies", "completes VerifyLeader with replies to requests that it sent before the call")
+		own.diagnose("READ-CONFIRMED", "early replies",
+			"completes VerifyLeader with replies to requests that it sent before the call")
 	case 2*(replies+count(learnersOf(members), returned)) > len(voters):
 		own.diagnose("READ-CONFIRMED", "non-voter", "counts a non-voter in the majority for VerifyLeader")
 	case !own.isVoter():
-		own.diagnose("READ-CONFIRMED", "leader without a vote", "counts itself in the majority for VerifyLeader, although it is no voter")
+		own.diagnose("READ-CONFIRMED", "leader without a vote",
+			"counts itself in the majority for VerifyLeader, although it is no voter")
 	default:
 		own.report("READ-CONFIRMED", "completes VerifyLeader without replies of a majority")
 	}

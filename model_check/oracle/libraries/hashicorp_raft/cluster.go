@@ -37,28 +37,13 @@ type life struct {
 	onHeartbeat func(raft.RPC)
 	// delayed counts its goroutines that sleep in a call. Without any, it is between two steps.
 	delayed int
-	// raising counts the heartbeats that are raising its term, and callsMeanwhile its calls since.
-	raising, callsMeanwhile int
-	storedAt, deletedAt     time.Time // its last write to the StableStore, and its last DeleteRange
-	isBetweenWrites         bool
-	role                    raft.RaftState // at its last call
-	commitIndex             uint64
-	commitIn                map[uint64]uint64 // its last commit index in each term
-	saysItLeads             bool              // by LeaderCh
-	hasClients              bool              // they stay with a leader until it refuses them
-	tearsVote               bool              // a crash now would leave a new term with the candidate of an old one
-	transfers               map[uint64]bool   // the terms of its elections that claim to be transfers
-	received                map[position]bool // the entries that requests have brought
-	refusedAfter            position          // what precedes the last entries that it has refused
-	storedKey               string
-	// The last terms in which it has stored its vote for itself, and has failed to store a vote.
-	ownVote, lostVote uint64
-	timeoutNows       int                // those that it has received
-	barrierTerm       uint64             // the last term in which it has completed a Barrier
-	answers           map[int]exchange   // by server: the last request that it has accepted
-	sent              map[int]int        // by server: the requests while a goal is awaited
-	calls             map[*string]uint64 // the open calls of its API, with the index of their configuration
-	recent            map[string]event
+	role    raft.RaftState // at its last call
+	recent  map[string]event
+
+	traffic
+	lastWrites
+	callers
+	claims
 }
 
 func idOf(server int) raft.ServerID           { return raft.ServerID(strconv.Itoa(server)) }
@@ -101,9 +86,10 @@ func (c *cluster) bootstrap() {
 func (c *cluster) start(server int, members raft.Configuration) {
 	own := &life{
 		cluster: c, server: server, disk: c.disks[server], gone: make(chan struct{}),
-		requests: make(chan raft.RPC), answers: map[int]exchange{}, sent: map[int]int{},
-		calls: map[*string]uint64{}, recent: map[string]event{}, transfers: map[uint64]bool{},
-		received: map[position]bool{}, commitIn: map[uint64]uint64{},
+		requests: make(chan raft.RPC), recent: map[string]event{},
+		traffic: traffic{answers: map[int]exchange{}, sent: map[int]int{}, received: map[position]bool{}},
+		callers: callers{calls: map[*string]uint64{}},
+		claims:  claims{commitIn: map[uint64]uint64{}, transfers: map[uint64]bool{}},
 	}
 	var config *raft.Config
 	var fsm raft.FSM

@@ -51,7 +51,8 @@ func (c *cluster) explainNoLeader() {
 	members, _ := best.disk.members()
 	for _, server := range votersOf(members) {
 		if theirs, _ := c.disks[server].members(); describe(theirs) != describe(members) {
-			best.diagnose(progress, "unfinished change", "has the best log, but no server is elected while voter %d has another configuration", server)
+			best.diagnose(progress, "unfinished change",
+				"has the best log, but no server is elected while voter %d has another configuration", server)
 			return
 		}
 	}

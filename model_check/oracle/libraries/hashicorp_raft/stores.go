@@ -29,6 +29,18 @@ type disk struct {
 	staged      map[int64]uint64
 }
 
+// lastWrites are those of a life.
+type lastWrites struct {
+	deletedAt       time.Time // its last DeleteRange
+	storedAt        time.Time // its last write of a part of a vote
+	storedKey       string    // that part
+	isBetweenWrites bool
+	// tearsVote: a crash now would leave the term of a new vote with the candidate of the last.
+	tearsVote bool
+	// The last terms in which it has stored its vote for itself, and has failed to store a vote.
+	ownVote, lostVote uint64
+}
+
 func newDisk() *disk {
 	return &disk{
 		log: map[uint64]raft.Log{}, values: map[string][]byte{}, numbers: map[string]uint64{},

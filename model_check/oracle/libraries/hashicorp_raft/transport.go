@@ -20,6 +20,17 @@ var errNoReply = errors.New("the connection has failed")
 // its sender has given up.
 type transport struct{ own *life }
 
+// traffic is what the transport has seen of a life.
+type traffic struct {
+	answers      map[int]exchange  // by server: the last request that it has accepted
+	sent         map[int]int       // by server: the requests while a goal is awaited
+	received     map[position]bool // the entries that requests have brought
+	refusedAfter position          // what precedes the last entries that it has refused
+	timeoutNows  int               // those that it has received
+	// raising counts the heartbeats that are raising its term, and callsMeanwhile its calls since.
+	raising, callsMeanwhile int
+}
+
 // An exchange is a request with its place on the wire.
 type exchange struct {
 	flight
