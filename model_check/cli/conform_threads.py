@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -83,6 +84,9 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
     except LibraryError as error:
         raise click.ClickException(str(error)) from None
     if baseline.update_baseline:
+        if keep is None:  # the answer names none of these recordings
+            for place in {each.run.files["wire"].parent for each in outcome.causes}:
+                shutil.rmtree(place)
         outcome = _accepted(outcome, baseline)
     report = threaded_report(outcome, library)
     has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]

@@ -32,8 +32,10 @@ func (own *life) observe() observation {
 }
 
 func (own *life) checkSent(sent *exchange) {
-	if sent.method == appendEntries && sent.last.term > sent.term {
-		own.report("APPEND-TRUTHFUL", "sends %v in a request of the earlier term %d", sent.last, sent.term)
+	if tip := own.tips[sent.term]; sent.method == appendEntries || sent.isSnapshot {
+		if sent.last.term > sent.term || tip != nil && !(tip.follows(sent.last) && tip.follows(sent.previous)) {
+			own.report("APPEND-TRUTHFUL", "sends %v in term %d, in which its log was another", sent.last, sent.term)
+		}
 	}
 	if request, isAppend := sent.request.(*raft.AppendEntriesRequest); isAppend {
 		if claimed, known := request.LeaderCommitIndex, own.commitIn[sent.term]; claimed > known {

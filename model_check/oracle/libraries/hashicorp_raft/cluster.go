@@ -57,7 +57,8 @@ func serverOf(id raft.ServerID) int {
 func newCluster(f features) *cluster {
 	c := &cluster{features: f, lives: make([]*life, f.voters+f.spares)}
 	c.network = newNetwork(c, len(c.lives), unit)
-	c.created, c.creators, c.committed = map[position]*entry{}, map[uint64]int{}, []*entry{{}}
+	c.created, c.committed = map[position]*entry{}, []*entry{{}}
+	c.creators, c.tips = map[uint64]int{}, map[uint64]*entry{}
 	for range c.lives {
 		c.disks = append(c.disks, newDisk())
 	}

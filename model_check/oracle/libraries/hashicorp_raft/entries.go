@@ -39,7 +39,8 @@ func (e *entry) follows(other position) bool {
 }
 
 type entries struct {
-	creators    map[uint64]int // by term
+	tips        map[uint64]*entry // by term: the last that its leader has created
+	creators    map[uint64]int    // by term
 	created     map[position]*entry
 	committed   []*entry // by index, as far as state machines and snapshots show
 	highestTerm uint64
@@ -62,7 +63,7 @@ func (own *life) create(log *raft.Log) *entry {
 	case raft.LogConfiguration:
 		added.members, added.membersIndex = raft.DecodeConfiguration(log.Data), log.Index
 	}
-	own.created[added.position] = &added
+	own.created[added.position], own.tips[added.term] = &added, &added
 	return &added
 }
 

@@ -177,7 +177,7 @@ func (c *cluster) writeAt(choose func(leader *life) int) bool {
 		case leader == nil:
 			c.explainNoLeader()
 		case problem == raft.ErrLeadershipTransferInProgress.Error():
-			leader.diagnose(progress, "stuck transfer", "leads, but answers every call with: "+problem)
+			leader.diagnose(progress, "stuck transfer", "leads, but answers every call with: leadership transfer in progress")
 		case isWrite:
 			leader.report(progress, "leads, but takes no write: "+problem)
 		default:
