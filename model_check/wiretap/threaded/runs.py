@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -40,6 +41,8 @@ _LATENT = _STALE, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
 """A run goes on correctly after these, unless a further finding shows their harm."""
 _MISSTATES = "APPEND-TRUTHFUL", "APPEND-COMMIT"
 """From such a request on, the wire suggests harm that may not exist. Only the harness sees harm."""
+_SETTLED = "may have appended a change of the members"
+"""The wire has this doubt about a commit. The harness checks each commit on the disks."""
 _HISTORY_BUDGET = SearchBudget(max_states=200_000)
 _PANIC = re.compile(r"^(?:panic|fatal error): (.*)", re.MULTILINE)
 _FRAME = re.compile(r"^(\S+)\(.*\)\n\t(?!runtime/|harness/)\S*/(\w+\.go):(\d+)", re.MULTILINE)
@@ -113,7 +116,8 @@ def judged_run(harness: Path, seed: int, place: Path) -> HarnessRun:
     files: dict[FindingSource, Path] = {"wire": ended.wire, "harness": ended.printed}
     wire = judge_file(ended.wire)
     found = [*map(_of_wire, wire.findings), *_of_harness(ended), *_of_failure(ended, wire.lines)]
-    doubts = [*wire.reasons] * any(it.method for it in wire.reading)  # a sole member sends nothing
+    has_requests = any(each.method for each in wire.reading)  # a sole member sends none
+    doubts = [each for each in wire.reasons if has_requests and _SETTLED not in each]
     doubts += [*ended.notes.get("cut", ()), ended.stopped_by]
     reached = {name: n for name, n in wire.reached.items() if name != "servers"}
     if noted := ended.notes.get("history"):
@@ -136,12 +140,15 @@ def _corrupts(finding: RunFinding) -> bool:
     return not (risks_no_data(finding.rule) or finding.rule in _LATENT)
 
 
+def _moment(finding: RunFinding) -> tuple[int, ...]:
+    """Within a line, the findings of the harness keep their order."""
+    place = rank(finding.rule) if finding.judge == "wire" else sys.maxsize
+    return finding.line, finding.rule not in _MISSTATES, place
+
+
 def _independent(found: list[RunFinding]) -> Iterator[RunFinding]:
     """The findings up to the first that corrupts the run. After it, correct code breaks rules."""
-    found = sorted(
-        found,
-        key=lambda it: (it.line, it.rule not in _MISSTATES, it.judge != "wire", rank(it.rule)),
-    )
+    found = sorted(found, key=_moment)
     for at, each in enumerate(found):
         later = [it for it in found[at:] if it.rule in CONSEQUENCES and it.judge != "wire"]
         worst = min(later, key=lambda it: rank(it.rule), default=None)

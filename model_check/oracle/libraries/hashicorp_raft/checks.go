@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -268,10 +269,31 @@ func (own *life) checkCommit() {
 		own.report("COMMIT-MONOTONIC", "lowers its commit index from %d to %d", before, index)
 	} else if index > before && index > own.disk.base().index {
 		if log, isHeld := own.disk.log[index]; isHeld {
+			own.checkQuorum(positionOf(&log))
 			own.commit(positionOf(&log))
 		} else {
 			own.report("COMMIT-CONFIRMED", "commits index %d, which it does not hold", index)
 		}
+	}
+}
+
+// checkQuorum allows for a leader that has appended a configuration since it counted.
+func (own *life) checkQuorum(at position) {
+	last := own.created[own.disk.end()]
+	if last == nil || own.raft.State() != raft.Leader {
+		return
+	}
+	change := last
+	for change.index > last.membersIndex {
+		change = change.previous
+	}
+	hasMajority := func(members raft.Configuration) bool {
+		voters := votersOf(members)
+		lacking := slices.DeleteFunc(slices.Clone(voters), func(each int) bool { return own.disks[each].holds(at) })
+		return 2*len(lacking) < len(voters)
+	}
+	if !hasMajority(last.members) && (change.previous == nil || !hasMajority(change.previous.members)) {
+		own.report("COMMIT-QUORUM", "commits %v, which no majority has stored", at)
 	}
 }
 

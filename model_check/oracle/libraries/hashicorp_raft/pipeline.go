@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// unreadAfter is longer than any delay of a goroutine.
-const unreadAfter = 5 * unit
+// unreadAfter is longer than any pause of the goroutine that reads the replies.
+const unreadAfter = unit
 
 // A pipeline is one connection: requests and replies keep their order, and a loss ends it.
 type pipeline struct {

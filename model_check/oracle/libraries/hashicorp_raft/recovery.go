@@ -172,16 +172,16 @@ func (c *cluster) writeAt(choose func(leader *life) int) bool {
 		}
 		return false
 	}, func() {
-		problem = strings.ReplaceAll(problem, "%", "%%")
+		named := strings.ReplaceAll(problem, "%", "%%") // it is part of what identifies the finding
 		switch {
 		case leader == nil:
 			c.explainNoLeader()
 		case problem == raft.ErrLeadershipTransferInProgress.Error():
 			leader.diagnose(progress, "stuck transfer", "leads, but answers every call with: leadership transfer in progress")
 		case isWrite:
-			leader.report(progress, "leads, but takes no write: "+problem)
+			leader.report(progress, "leads term %d, but takes no write: "+named, leader.raft.CurrentTerm())
 		default:
-			leader.report(progress, "cannot transfer its leadership to server %d: "+problem, choose(leader))
+			leader.report(progress, "cannot transfer its leadership to server %d: "+named, choose(leader))
 		}
 	})
 }
@@ -229,7 +229,7 @@ func (c *cluster) returnAll() bool {
 		if _, index := busy.disk.members(); index != busy.calls[name] && *name == "VerifyLeader" {
 			busy.diagnose(progress, "call during a change", "never answers a call of VerifyLeader that precedes a membership change")
 		} else {
-			busy.report(progress, "never answers a call of "+*name)
+			busy.report(progress, "is %v, and never answers a call of "+*name, busy.raft.State())
 		}
 	})
 }
