@@ -119,6 +119,12 @@ def test_a_corrupted_run_has_one_cause_and_its_harm(checked):
     assert found == [("COMMIT-STABLE", "Progress"), ("READ-CONFIRMED", None)]
 
 
+def test_what_follows_a_further_unusual_condition_is_not_its_harm(checked):
+    race = "condition", {"name": RACE, "line": 7}
+    report = checked(1, given(finding("COMMIT-STABLE"), race, finding("MonotonicTerm", line=9)))
+    assert [each["consequence"] for each in report["causes"]] == [None]
+
+
 def test_a_stale_read_is_the_harm_of_its_broken_rule(checked):
     notes = finding("READ-CONFIRMED"), ("history", [WRITE]), ("unconfirmed", [STALE])
     (cause,) = checked(1, given(*notes))["causes"]

@@ -41,8 +41,8 @@ _LATENT = _STALE, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
 """A run goes on correctly after these, unless a further finding shows their harm."""
 _MISSTATES = "APPEND-TRUTHFUL", "APPEND-COMMIT"
 """From such a request on, the wire suggests harm that may not exist. Only the harness sees harm."""
-_SETTLED = "may have appended a change of the members"
-"""The wire has this doubt about a commit. The harness checks each commit on the disks."""
+_SETTLED = re.compile(r"change of the members|changed the members|which configurations")
+"""The wire cannot always tell the members. The harness checks all quorums by the disks."""
 _HISTORY_BUDGET = SearchBudget(max_states=200_000)
 _PANIC = re.compile(r"^(?:panic|fatal error): (.*)", re.MULTILINE)
 _FRAME = re.compile(r"^(\S+)\(.*\)\n\t(?!runtime/|harness/)\S*/(\w+\.go):(\d+)", re.MULTILINE)
@@ -117,7 +117,7 @@ def judged_run(harness: Path, seed: int, place: Path) -> HarnessRun:
     wire = judge_file(ended.wire)
     found = [*map(_of_wire, wire.findings), *_of_harness(ended), *_of_failure(ended, wire.lines)]
     has_requests = any(each.method for each in wire.reading)  # a sole member sends none
-    doubts = [each for each in wire.reasons if has_requests and _SETTLED not in each]
+    doubts = [each for each in wire.reasons if has_requests and not _SETTLED.search(each)]
     doubts += [*ended.notes.get("cut", ()), ended.stopped_by]
     reached = {name: n for name, n in wire.reached.items() if name != "servers"}
     if noted := ended.notes.get("history"):
@@ -131,7 +131,7 @@ def judged_run(harness: Path, seed: int, place: Path) -> HarnessRun:
     conditions = [msgspec.json.decode(each) for each in ended.notes.get("condition", ())]
     reached |= {f"runs with {each['name']}": 1 for each in conditions}
     reached["recoveries"] = int("recovered" in ended.notes)
-    findings = [_with_conditions(each, conditions) for each in _independent(found)]
+    findings = [*_independent([_with_conditions(each, conditions) for each in found])]
     doubt = "" if any(map(_corrupts, findings)) else next(filter(None, doubts), "")
     return HarnessRun(seed=seed, findings=findings, doubt=doubt, reached=reached, files=files)
 
@@ -146,11 +146,18 @@ def _moment(finding: RunFinding) -> tuple[int, ...]:
     return finding.line, finding.rule not in _MISSTATES, place
 
 
+def _may_be_harm(later: RunFinding, *, of: RunFinding) -> bool:
+    """A stall has no harm but itself, and a further unusual condition may be the real cause."""
+    further = later.signature.needs - of.signature.needs
+    is_seen = later.rule in CONSEQUENCES and later.judge != "wire"
+    return is_seen and of.rule != PROGRESS and further.isdisjoint(UNUSUAL_WITH_THREADS)
+
+
 def _independent(found: list[RunFinding]) -> Iterator[RunFinding]:
     """The findings up to the first that corrupts the run. After it, correct code breaks rules."""
     found = sorted(found, key=_moment)
     for at, each in enumerate(found):
-        later = [it for it in found[at:] if it.rule in CONSEQUENCES and it.judge != "wire"]
+        later = [it for it in found[at:] if _may_be_harm(it, of=each)]
         worst = min(later, key=lambda it: rank(it.rule), default=None)
         if worst and _corrupts(each) and rank(worst.rule) < rank(each.rule):
             yield replace(each, harm=(worst.rule, worst.line))

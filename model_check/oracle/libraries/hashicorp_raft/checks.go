@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -104,6 +103,9 @@ func (own *life) checkGranted(sent *exchange, before observation) {
 	} else if term, isStored := own.disk.numbers[termKey]; isStored && term < sent.term {
 		own.report("VOTE-DURABLE", "votes in term %d, but has stored term %d", sent.term, term)
 	}
+	if sent.method == requestVote {
+		own.grants[grant{sent.term, own.server, sent.from}] = true
+	}
 	// With an entry of that term, it only repeats its vote for the winner.
 	if end := own.disk.end(); end == before.end && end.isAhead(sent.last) && end.term < sent.term {
 		own.report(upToDate, "grants a "+vote+" to a log that ends at %v; its own ends at %v", sent.last, end)
@@ -164,11 +166,14 @@ func (own *life) checkStored(log *raft.Log) {
 // checkLeader is given an entry that the server has created.
 func (own *life) checkLeader(added *entry) {
 	leader, isKnown := own.creators[added.term]
+	hasVoted := func(each int) bool { return each == own.server || own.grants[grant{added.term, each, own.server}] }
 	switch last := own.committed[len(own.committed)-1]; {
 	case isKnown && leader != own.server:
 		own.report("ElectionSafety", "creates %v as leader, but server %d leads that term", added.position, leader)
 	case !isKnown && own.ownVote < added.term && own.isVoter():
 		own.report("VOTE-REQUEST-DURABLE", "leads term %d, but has not stored its own vote", added.term)
+	case !isKnown && !isMajority(added.previous.members, hasVoted):
+		own.report("ELECT-QUORUM", "leads term %d without the votes of a majority", added.term)
 	case !isKnown && added.term > last.committedBy && !added.follows(last.position):
 		own.report("LeaderCompleteness", "leads term %d without %v, which is committed", added.term, last.position)
 	}
@@ -287,12 +292,8 @@ func (own *life) checkQuorum(at position) {
 	for change.index > last.membersIndex {
 		change = change.previous
 	}
-	hasMajority := func(members raft.Configuration) bool {
-		voters := votersOf(members)
-		lacking := slices.DeleteFunc(slices.Clone(voters), func(each int) bool { return own.disks[each].holds(at) })
-		return 2*len(lacking) < len(voters)
-	}
-	if !hasMajority(last.members) && (change.previous == nil || !hasMajority(change.previous.members)) {
+	holds := func(each int) bool { return own.disks[each].holds(at) }
+	if !isMajority(last.members, holds) && (change.previous == nil || !isMajority(change.previous.members, holds)) {
 		own.report("COMMIT-QUORUM", "commits %v, which no majority has stored", at)
 	}
 }

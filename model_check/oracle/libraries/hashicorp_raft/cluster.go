@@ -58,7 +58,7 @@ func newCluster(f features) *cluster {
 	c := &cluster{features: f, lives: make([]*life, f.voters+f.spares)}
 	c.network = newNetwork(c, len(c.lives), unit)
 	c.created, c.committed = map[position]*entry{}, []*entry{{}}
-	c.creators, c.tips = map[uint64]int{}, map[uint64]*entry{}
+	c.creators, c.tips, c.grants = map[uint64]int{}, map[uint64]*entry{}, map[grant]bool{}
 	for range c.lives {
 		c.disks = append(c.disks, newDisk())
 	}

@@ -38,7 +38,14 @@ func (e *entry) follows(other position) bool {
 	return e.position == other
 }
 
+// A grant is a vote for another server.
+type grant struct {
+	term             uint64
+	voter, candidate int
+}
+
 type entries struct {
+	grants      map[grant]bool
 	tips        map[uint64]*entry // by term: the last that its leader has created
 	creators    map[uint64]int    // by term
 	created     map[position]*entry
@@ -102,6 +109,11 @@ func (e *entries) committedAt(at position) *entry {
 }
 
 func votersOf(members raft.Configuration) []int { return withSuffrage(members, true) }
+
+func isMajority(members raft.Configuration, counts func(server int) bool) bool {
+	others := slices.DeleteFunc(votersOf(members), counts)
+	return 2*len(others) < len(votersOf(members))
+}
 
 func learnersOf(members raft.Configuration) []int { return withSuffrage(members, false) }
 
