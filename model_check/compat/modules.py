@@ -453,4 +453,5 @@ MOVED: dict[str, Homes] = {
         "model_check.drive.failures: MOST_KINDS MOST_WASTE TOO_MANY is_failure is_known"
     ),
     "model_check.oracle.setup": "model_check.drive.configurations: voters_at_start",
+    "model_check.wiretap.lab.repeatable": "model_check.oracle.libraries.go_runtime",
 }

@@ -22,7 +22,6 @@ from model_check.present.text.answer import (
     rows_without,
 )
 from model_check.present.text.severity import risk_of, severity_of
-from model_check.present.text.summary import count
 from model_check.wiretap.report import QuotedRecord, WireFinding, WireReport, WireVerdict
 from model_check.wiretap.text import quoted_what, summary_rows, wire_headline, wire_tally
 
@@ -110,8 +109,9 @@ def recording_caveats(rows: Iterable[AnswerRow]) -> Iterable[Caveat]:
 
 def describe_reached(reached: Mapping[str, int]) -> str:
     """The two figures that show whether runs have done any work."""
-    commits = count(reached.get("committed entries", 0), "committed entry", "committed entries")
-    return f"{count(reached.get('leaders', 0), 'leader')}, {commits}"
+    leaders, commits = (reached.get(each, 0) for each in ("leaders", "committed entries"))
+    entries = "entry" if commits == 1 else "entries"
+    return f"{leaders:,} leader{'s' * (leaders != 1)}, {commits:,} committed {entries}"
 
 
 def wire_replay(file: str, fields: str | None) -> tuple[str, ...]:

@@ -29,7 +29,9 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
     causes = [_shown(*each, report) for each in zip(outcome.causes, report.causes, strict=True)]
     unnamed = [("more", each.name) for each in report.causes[1 + MOST_FURTHER :]]
     advice = "--depth deep makes more runs, and --seed N other ones"
-    if causes:
+    if causes and outcome.plan.baseline:
+        advice = "fix it, or accept it with --update-baseline"
+    elif causes:
         advice = "to fail only on new findings, add --baseline FILE --update-baseline once"
     elif report.runs < report.planned:
         advice = "raise --budget, or use --depth quick"
