@@ -19,7 +19,6 @@ from model_check.linearizability.judging import (
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
 from model_check.present.text.rows import as_rows
-from model_check.present.text.summary import count
 from raft_ref.files.errors import excerpt
 from raft_ref.files.text import listed, printable, shortened
 
@@ -88,9 +87,10 @@ def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
         "history",
         f"{judged.operations:,} operations, {judged.pending:,} of them of unknown outcome",
     )
+    failed, remarks = history.failed, history.remarks
     left_out = [
-        f"{count(history.failed, 'operation')} that failed" * bool(history.failed),
-        f"{count(history.remarks, 'event')} of the nemesis, or remarks" * bool(history.remarks),
+        f"{failed:,} operation{'s' * (failed > 1)} that failed" * bool(failed),
+        f"{remarks:,} event{'s' * (remarks > 1)} of the nemesis, or remarks" * bool(remarks),
     ]
     yield "left out", "; ".join(filter(None, left_out))
     keys = ", one for each independent key" * history.is_independent

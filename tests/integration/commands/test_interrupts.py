@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import pty
+import re
 import signal
 import subprocess
 import sys
@@ -22,7 +23,7 @@ def test_progress_is_shown_on_a_terminal_and_an_interrupt_leaves_a_report(tmp_pa
     )
     os.close(its_end)
     shown = b""
-    while b"depth 5:" not in shown:
+    while not re.search(rb"depth ([5-9]|\d\d+):", shown):  # a redraw may skip a depth
         shown += os.read(terminal, 4096)
     assert b"to expand" in shown
     process.send_signal(signal.SIGINT)
