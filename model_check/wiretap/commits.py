@@ -121,7 +121,7 @@ class CommitChecks:
             own.led = request.term
         if request.commit is not None:
             index = request.commit + origins.commit.least
-            self._commits(request.sender, request.term, index, request.line, "announces")
+            self._commits(request.sender, request.term, index, request.line, "announces commit")
         if request.kind == "snapshot":
             index = request.index + origins.snapshot.least
             self._commits(request.sender, request.term, index, request.line, "sends a snapshot to")
@@ -370,9 +370,9 @@ class CommitChecks:
         states = "an acknowledgement of" if self._is_one_way else "a request that ends at"
         for each in shown[:2]:
             stated, returned = progress.lines[each]
-            whose = f"server {each}{', which is no voter,' * (each not in voters)}"
+            whose = f"server {each}{', which is no voter' * (each not in voters)}"
             citations.append((stated, f"{states} {progress.matches[each]}"))
-            citations.append((returned, f"the best acknowledgement of {whose} arrives"))
+            citations.append((returned, f"the highest acknowledgement of {whose}"))
         if not citations[1:]:
             leads = (
                 f"it leads, and no acknowledgement{' of a voter' * bool(best)} has arrived since"

@@ -184,10 +184,10 @@ class ExplainedRun:
         found = "nothing worse" if self.harm else "no harm"
         return f"{found} found in {cost.steps:,} steps" if cost.steps else ""
 
-    def _stuck(self) -> str:
+    def _stuck(self, stall: Stall) -> str:
         last = self.run.moments[-1] if self.run.moments else None
         outcome = last.outcome if last and isinstance(last.action, Deliver) else None
-        if outcome and not (outcome.messages or outcome.outputs):
+        if outcome and " read" in stall.goal and not (outcome.messages or outcome.outputs):
             return "it does not answer, and there is still no progress"
         return "still no progress"
 
@@ -195,8 +195,9 @@ class ExplainedRun:
         violation, breach, last = self._violation, self.breach, len(self.run.moments)
         if isinstance(violation, Stall):
             marks = {
-                violation.begins + 1: "from here on there are no faults, only requests of clients",
-                last: self._stuck(),
+                violation.begins
+                + 1: "from here on there are no new faults, only requests of clients",
+                last: self._stuck(violation),
             }
         elif violation.property == TOTALITY:
             marks = {last: "the server fails here"}

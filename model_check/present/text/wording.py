@@ -103,6 +103,7 @@ def plain(text: str) -> str:
     >>> plain("3 of the 9 rungs are left")
     '3 of the 9 searches are left'
     """
+    text = text.replace(" not counted: no vote)", " must not count: not among the voters)")
     return _TERM.sub(lambda found: _TERMS[found[0]], _CONDITION.sub(_broken_condition, text))
 
 

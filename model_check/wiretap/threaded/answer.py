@@ -30,7 +30,7 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
     unnamed = [("more", each.name) for each in report.causes[1 + MOST_FURTHER :]]
     advice = "--depth deep makes more runs, and --seed N other ones"
     if causes and outcome.plan.baseline:
-        advice = "fix it, or accept it with --update-baseline"
+        advice = "this finding is new: fix it, or accept it with --update-baseline"
     elif causes:
         advice = "to fail only on new findings, add --baseline FILE --update-baseline once"
     elif report.runs < report.planned:
