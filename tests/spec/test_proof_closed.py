@@ -81,6 +81,9 @@ def test_the_step_of_figure_2_is_proved_too(monkeypatch):
 def test_a_restart_with_a_synchronous_disk_may_keep_nothing_volatile(monkeypatch):
     proof = proof_of(VOTE, monkeypatch, ProofSubject("commit-index-stored-before-entries"))
     assert proof.verdict == "unknown"
+
+
+def test_a_crash_is_one_case_of_the_proof(monkeypatch):
     assert [each.name for each in proof_of(VOTE, monkeypatch).cases].count("a crash") == 1
 
 
@@ -144,8 +147,11 @@ def test_a_global_that_may_vary_is_named(source, reason, tmp_path, monkeypatch):
     assert found is None if reason is None else found.endswith(reason)
 
 
-def test_a_new_program_must_get_the_code_that_was_read(monkeypatch):
+def test_a_new_program_gets_the_code_that_was_read():
     assert other_than_imported() is None
+
+
+def test_code_that_a_new_program_does_not_get_is_named(monkeypatch):
     monkeypatch.setattr(raft_ref.Log, "last_term", property(lambda _: 0))
     assert other_than_imported().startswith("in a new program, raft_ref.types.Log is not")
 
