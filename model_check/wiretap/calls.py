@@ -52,7 +52,7 @@ class TappedRequest(_Tapped, tag=6):
     """The index of its last entry; ``index`` if it has none."""
     end_term: int
     hint: int | None = None
-    """Of a one-way rejection: the log of its sender differs from the leader's after this index."""
+    """In a one-way rejection, the highest index at which the two logs may match."""
 
 
 class TappedCall(_Tapped, tag=0):

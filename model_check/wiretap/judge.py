@@ -25,7 +25,7 @@ _DESPITE_GAPS = SELF_CONTAINED | {
     "APPEND-TRUTHFUL",
     "RESTART-TERM",
 }
-"""The rules whose breach no missing message could excuse."""
+"""The rules whose breaches are proved even if messages are missing."""
 
 
 def judge_wire(

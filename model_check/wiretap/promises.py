@@ -48,7 +48,7 @@ class LogClaim(NamedTuple):
     before_start: dict[int, list[PromisedEntry]]
     newest_term: int
     lacks: int = NO_TERM
-    """Of a rejection: the lowest index at which it lacks the leader's entry."""
+    """For a rejection, the lowest index at which the server lacks the leader's entry."""
 
 
 @dataclass(slots=True)
@@ -93,7 +93,7 @@ class ServerPledges:
     before_start: dict[int, list[PromisedEntry]] = field(default_factory=dict)
     """By term, the last promises of its earlier lives."""
     newest_term: int = NO_TERM
-    """Of the leaders that it has met."""
+    """The highest term of a leader whose request has reached the server."""
     promised_term: int = NO_TERM
 
     def claim(self, request: TappedRequest, line: int) -> LogClaim:

@@ -145,7 +145,7 @@ class ExplainedRun:
         return plain(violation.explanation)
 
     def _goal(self, goal: str) -> str:
-        """What a run without progress lacks, in the words of its steps."""
+        """The goal that a stalled run misses, with reads named as in its steps."""
         if (found := re.match(r"S(\d+) ", goal)) is None:
             return goal
         goal = re.sub(r"does not end (a read|read \d+)", r"never answers or refuses \1", goal)
