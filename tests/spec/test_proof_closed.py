@@ -210,6 +210,8 @@ def test_a_feature_that_is_not_proved_is_still_run(monkeypatch):
     for name in ("cases_of", "cases_with_changes", "crash_cases", "lease_obligations"):
         monkeypatch.setattr(prove, name, lambda *_, **__: [])
     monkeypatch.setattr(prove, "proved_contracts", lambda *_: {})
+    for name in ("without_effect", "other_than_imported"):
+        monkeypatch.setattr(prove, name, lambda *_: None)
     monkeypatch.setattr(membership, "recover_commit_index", lambda _, it: raft_ref.Transition(it))
     breach = prove_core(CORE, EVERY_FEATURE, jobs=1).breach
     assert (breach.rule, breach.config.members_on_apply) == ("MEMBERS-KNOWN-COMMITTED", True)
