@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+from collections.abc import Iterable
 from dataclasses import is_dataclass
 from importlib import import_module
 from pathlib import Path
@@ -24,9 +25,11 @@ def other_than_imported() -> str | None:
     ended = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
     if ended.returncode:
         return f"a new program cannot import the core: {ended.stderr.strip().splitlines()[-1:]}"
-    for place, described in json.loads(ended.stdout).items():
-        module, _, name = place.rpartition(".")
-        if _described(getattr(import_module(module), name, None)) != described:
+    theirs = json.loads(ended.stdout)
+    places = (each.rpartition(".") for each in theirs)
+    ours = _each_described(getattr(import_module(it), name, None) for it, _, name in places)
+    for (place, described), own in zip(theirs.items(), ours, strict=True):
+        if own != described:
             return f"in a new program, {place} is not what the proof has read"
     return None
 
@@ -42,8 +45,8 @@ def _new_program() -> dict[str, Any]:
 
 
 def _loaded() -> dict[str, Any]:
-    return {
-        f"{name}.{own}": _described(value)
+    values = {
+        f"{name}.{own}": value
         for name, module in [*sys.modules.items()]
         if name.startswith("raft_ref.")
         and ".compat" not in name
@@ -51,6 +54,14 @@ def _loaded() -> dict[str, Any]:
         for own, value in vars(module).items()
         if not own.startswith("__")
     }
+    return dict(zip(values, _each_described(values.values()), strict=True))
+
+
+def _each_described(values: Iterable[object]) -> list[Any]:
+    """Many modules import the same class, which is described once."""
+    listed = [*values]
+    described = {key: _described(it) for key, it in {id(it): it for it in listed}.items()}
+    return [described[id(each)] for each in listed]
 
 
 def _described(value: Any, outer: tuple[int, ...] = ()) -> Any:
@@ -83,4 +94,4 @@ def _described(value: Any, outer: tuple[int, ...] = ()) -> Any:
 
 if __name__ == "__main__":
     sys.path.insert(0, sys.argv[1])
-    json.dump(_new_program(), sys.stdout)
+    sys.stdout.write(json.dumps(_new_program()))
