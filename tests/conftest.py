@@ -9,6 +9,7 @@ import os
 import signal
 import subprocess
 import sys
+from collections.abc import Iterator
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -70,6 +71,14 @@ def pytest_sessionstart(session: pytest.Session) -> None:
         compiler = subprocess.Popen([sys.executable, "-c", _COMPILE], stderr=subprocess.DEVNULL)  # noqa: S603
         config.add_cleanup(compiler.wait)
         config.add_cleanup(lambda: compiler.send_signal(signal.SIGINT))
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _own_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Or a pytest that a test starts would spend seconds on deleting the files of earlier runs."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path_factory.mktemp("pytest")))
+        yield
 
 
 def pytest_collection_finish() -> None:
