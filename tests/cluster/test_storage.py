@@ -184,10 +184,11 @@ def flip(path: Path, place: int) -> None:
     path.write_bytes(content)
 
 
-def test_a_flipped_bit_is_detected_or_harmless(path: Path, tmp_path: Path) -> None:
+@pytest.mark.parametrize("part", range(3))
+def test_a_flipped_bit_is_detected_or_harmless(path: Path, tmp_path: Path, part: int) -> None:
     kept = save(path, *CHANGES, Change(4, 1, 3, tuple(Entry(4, f"{n}" * 50) for n in range(99))))
     original, noticed = path.read_bytes(), 0
-    places = range(0, len(original), 97)
+    places = range(0, len(original), 97)[part::3]
     for place in places:
         copy = tmp_path / "copy.db"
         copy.write_bytes(original)
@@ -197,7 +198,8 @@ def test_a_flipped_bit_is_detected_or_harmless(path: Path, tmp_path: Path) -> No
             assert reopened(copy) == kept
         except StorageError:
             noticed += 1
-    assert noticed > (len(places) - 4096 // 97) // 3  # the rest, and the page of `run`, are unused
+    # The rest, and the page of `run`, are unused.
+    assert noticed > (len(places) - 4096 // places.step) // 3
 
 
 @pytest.mark.parametrize("length", [0, 1, 100, 4096, 8192])

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import re
 import shlex
+import signal
 import socket
 import sys
 from collections.abc import Callable
@@ -16,6 +18,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 import pytest
+import uvicorn
 
 from model_check.cli import explore
 from model_check.cli.main import run
@@ -23,7 +26,7 @@ from model_check.explorer.address import RunAddress
 from model_check.explorer.answers import ExplorerPages
 from model_check.oracle.adapter.core import COMMAND
 from tests.oracle.small import small_oracle
-from tests.support.explorer import PAGES, explorer
+from tests.support.explorer import PAGES
 from tests.support.paths import PEERS, ROOT
 from tests.support.wire_scripts import led
 
@@ -168,13 +171,25 @@ def test_a_port_that_is_taken() -> None:
         assert run(["explore", "--no-browser", f"--port={taken.getsockname()[1]}"]) == 2
 
 
-def test_nothing_is_served_without_the_secret() -> None:
-    with explorer("--open=figure-8") as url:
+def test_nothing_is_served_without_the_secret(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The server runs in this process, since a new one takes a second to import it."""
+    statuses = []
+
+    def visit(url: str) -> None:
         assert len(url) <= 100
         start = urlsplit(url).path
-        own = (start, 307), (start.removesuffix("start"), 200)
         assert urlsplit(url).hostname == "127.0.0.1"
-        for path, status in (*own, ("/start", 404), ("/", 404), ("/guess/", 404)):
+        for path in (start, start.removesuffix("start"), "/start", "/", "/guess/"):
             with closing(HTTPConnection(urlsplit(url).netloc)) as connection:
                 connection.request("GET", path)
-                assert connection.getresponse().status == status
+                statuses.append(connection.getresponse().status)
+
+    async def until_interrupted(_: uvicorn.Server) -> None:
+        await asyncio.to_thread(visit, capsys.readouterr().out.split()[0])
+        signal.raise_signal(signal.SIGINT)
+
+    monkeypatch.setattr(uvicorn.Server, "main_loop", until_interrupted)
+    assert run(["explore", "--no-browser", "--open=figure-8"]) == 0
+    assert statuses == [307, 200, 404, 404, 404]
