@@ -11,6 +11,7 @@ it. `judge.judge_wire` takes records and returns the verdict.
 - `storage`: keeps the memory level.
 - `logs`: the tree of all entries that leaders have shown, and which were `carried`.
   `membership` has their `voters`.
+- `knowledge`: the most that each server can know of commits.
 - `all_checks`: the second pass, through `elections`, `pre_votes`, `commits`, `completeness`,
   `promises` and `losses`. `checks` has the names and reasons of the rules, and `late_start` what
   may precede the wire.

@@ -40,12 +40,13 @@ class AllChecks:
         self.tree = tree = EntryTree(wire, findings)
         self.members = members = Membership(wire, tree, findings)
         self.past = past = LateStart(wire, tree, findings) if wire.begins_late else None
-        self.commits = commits = CommitChecks(wire, tree, members, past, findings)
-        self.signs = StallSigns(tree, commits)
+        self._commits = commits = CommitChecks(wire, tree, members, past, findings)
+        self.knowledge = knowledge = commits.knowledge
+        self.signs = StallSigns(tree, knowledge)
         self._elections = ElectionChecks(members, past, findings, is_one_way=one_way)
         transfers = wire.messages.transfers
         self._pre_votes = PreVoteChecks(members, past, transfers, findings, is_one_way=one_way)
-        self._promises = PromiseChecks(origins, tree, commits, past, findings, is_one_way=one_way)
+        self._promises = PromiseChecks(origins, tree, knowledge, past, findings, is_one_way=one_way)
         self._losses = LossChecks(origins, tree, self._promises, findings)
         self._last_terms: dict[tuple[ServerLabel, ServerLabel], int] = {}
         """After a late start, by sender and receiver: the term of the last request to arrive."""
@@ -63,7 +64,7 @@ class AllChecks:
                 commits.apply(event, self._elections.terms[event.server])
             elif type(event) is TappedStart:
                 self._started(event)
-        check_completeness(wire, tree, commits, findings)
+        check_completeness(wire, tree, knowledge, findings)
         self._losses.finish()
 
     def hints(self) -> Iterator[WireHint]:
@@ -103,7 +104,7 @@ class AllChecks:
             self._elections.send(request)
             if past:
                 past.request(request)
-            self.commits.send(request)
+            self._commits.send(request)
         elif kind == "vote":
             if (request.sender, request.term) not in self._elections.campaigns:
                 self._pre_votes.campaign(request, self._elections.terms[request.sender].shown[0])
@@ -127,14 +128,14 @@ class AllChecks:
     def _responded(self, response: TappedRequest) -> None:
         kind = response.kind
         acknowledges = kind == "ack" and response.index > self._wire.origins.empty
-        known = self.commits.known[response.sender]
+        known = self.knowledge.known[response.sender]
         self._elections.respond(
             response, max(known.told, known.justified), acknowledges=acknowledges
         )
         if acknowledges:
             if self.past:
                 self.past.acknowledges(response.term, response.index)
-            if self._promises.is_founded(response) and self.commits.acknowledges(response):
+            if self._promises.is_founded(response) and self._commits.acknowledges(response):
                 self._promises.acknowledges(response)
         elif kind == "rejection":
             self._promises.rejects(response)
@@ -148,7 +149,7 @@ class AllChecks:
         kind, sender, receiver = request.kind, request.sender, request.receiver
         if kind in OF_LEADERS or kind == "vote":
             is_stale = self._elections.deliver(call)
-            self.commits.deliver(call)
+            self.knowledge.deliver(call)
             if kind != "vote":
                 self._promises.deliver(call, is_stale=is_stale)
             if self.past:
@@ -158,7 +159,7 @@ class AllChecks:
         elif kind == "transfer":
             self._pre_votes.wake(receiver)
         elif kind in RESPONSES:
-            self.commits.arrives(request, call.line)
+            self.knowledge.arrives(request, call.line)
             if kind == "grant":
                 self._elections.granted(receiver, request.term, sender, call.line)
             elif kind == "pre-vote grant":
@@ -177,7 +178,7 @@ class AllChecks:
                 self.signs.handled(reply)
             elif reply.success:
                 self._promises.vote(request.receiver, request, reply.line)
-        self.commits.handled(reply)
+        self.knowledge.handled(reply)
 
     def _returned(self, reply: TappedReply, line: int) -> None:
         request = reply.call.request
@@ -185,6 +186,6 @@ class AllChecks:
             note = self._pre_votes.granted if reply.success else self._pre_votes.refused
             note(request.sender, request.term, request.receiver, line)
             return
-        self.commits.returned(reply, line)
+        self.knowledge.returned(reply, line)
         if request.kind == "vote" and reply.success:
             self._elections.granted(request.sender, request.term, request.receiver, line)

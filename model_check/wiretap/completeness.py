@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from model_check.wiretap.checks import Citation, WireFindings
-from model_check.wiretap.commits import CommitChecks
+from model_check.wiretap.knowledge import ClusterKnowledge
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.recording import WireRecording
 
@@ -19,7 +19,7 @@ class _Commit(NamedTuple):
 
 
 def check_completeness(
-    wire: WireRecording, tree: EntryTree, commits: CommitChecks, findings: WireFindings
+    wire: WireRecording, tree: EntryTree, knowledge: ClusterKnowledge, findings: WireFindings
 ) -> None:
     """Compare each leader's log with the highest and with the latest earlier commit."""
     earlier: list[_Commit] = []
@@ -39,7 +39,7 @@ def check_completeness(
                     evidence,
                     (leads, f"server {leader} leads term {term}"),
                 )
-        latest = _Commit(*commits.progress[leader, term].announced, term)
+        latest = _Commit(*knowledge.progress[leader, term].announced, term)
         if latest.line:
             earlier = [max([*earlier, latest], key=lambda each: each.highest), latest]
 

@@ -6,8 +6,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 
 from model_check.wiretap.calls import NO_TERM, TappedReply, TappedRequest
-from model_check.wiretap.commits import CommitChecks
 from model_check.wiretap.format import ServerLabel
+from model_check.wiretap.knowledge import ClusterKnowledge
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.report import WireHint
 
@@ -28,8 +28,8 @@ OF_STALLS = (
 class StallSigns:
     """Counts what hints are made of."""
 
-    def __init__(self, tree: EntryTree, commits: CommitChecks) -> None:
-        self._tree, self._commits = tree, commits
+    def __init__(self, tree: EntryTree, knowledge: ClusterKnowledge) -> None:
+        self._tree, self._knowledge = tree, knowledge
         self.terms: dict[int, int] = {}
         """The terms that had a candidate, each with the first line."""
         self._contact: dict[ServerLabel, TappedReply] = {}
@@ -65,17 +65,17 @@ class StallSigns:
 
     def hints(self) -> Iterator[WireHint]:
         """The hints, if nothing was committed, or an entry waits through the last quarter."""
-        commits, leaders = self._commits, self._tree.leaders
+        knowledge, leaders = self._knowledge, self._tree.leaders
         ends = [run.high for log in leaders.values() for run in log.runs.values()]
-        is_waiting = max(ends, default=NO_TERM) > commits.highest
-        if not commits.highest_line or (
-            is_waiting and 4 * commits.highest_line < 3 * self._last_line
+        is_waiting = max(ends, default=NO_TERM) > knowledge.highest
+        if not knowledge.highest_line or (
+            is_waiting and 4 * knowledge.highest_line < 3 * self._last_line
         ):
             yield from self._of_elections()
             yield from self._of_replication()
 
     def _of_elections(self) -> Iterator[WireHint]:
-        since = self._commits.highest_line
+        since = self._knowledge.highest_line
         terms = {term: line for term, line in self.terms.items() if line > since}
         vacant = [line for term, line in terms.items() if term not in self._tree.leaders]
         if len(vacant) >= 3 and 2 * len(vacant) > len(terms):
@@ -108,7 +108,7 @@ class StallSigns:
         log = self._tree.leaders.get(term)
         if log is None or not log.runs:
             return
-        last, progress = log.runs[log.last_term], self._commits.progress[log.first.sender, term]
+        last, progress = log.runs[log.last_term], self._knowledge.progress[log.first.sender, term]
         for (server, each), count in self._replies.items():
             if each == term and count >= MANY and progress.matches.get(server, NO_TERM) < last.high:
                 yield WireHint(
@@ -117,7 +117,7 @@ class StallSigns:
                     f"caught up to index {last.high}. Look at nextIndex and snapshots (§5.3, §7)",
                     lines=[last.high_line, self._contact[server].line],
                 )
-        if log.last_term < term and last.high > self._commits.highest:
+        if log.last_term < term and last.high > self._knowledge.highest:
             yield WireHint(
                 kind="only-old-entries",
                 text=f"the last leader has no entry of its term {term}, so it may not commit the "

@@ -74,7 +74,7 @@ def judge_recording(wire: WireRecording) -> WireVerdict:
             "servers": len(wire.servers),
             "terms": len(checks.signs.terms),
             "leaders": len(checks.tree.leaders),
-            "committed entries": checks.commits.highest - wire.start_index,
+            "committed entries": checks.knowledge.highest - wire.start_index,
             "applied commands": wire.counts["applied"],
             "restarts": wire.counts["restarts"],
             "snapshots": wire.counts["snapshot"],

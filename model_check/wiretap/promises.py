@@ -18,9 +18,9 @@ from model_check.wiretap.calls import (
     TappedStart,
 )
 from model_check.wiretap.checks import Citation, WireFindings
-from model_check.wiretap.commits import CommitChecks
 from model_check.wiretap.elections import MOST_OPEN_CALLS
 from model_check.wiretap.format import ServerLabel
+from model_check.wiretap.knowledge import ClusterKnowledge
 from model_check.wiretap.late_start import LateStart
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.origins import WireOrigins
@@ -109,14 +109,14 @@ class PromiseChecks:
         self,
         origins: WireOrigins,
         tree: EntryTree,
-        commits: CommitChecks,
+        knowledge: ClusterKnowledge,
         past: LateStart | None,
         findings: WireFindings,
         *,
         is_one_way: bool,
     ) -> None:
-        self._origins, self._tree, self._commits, self._findings = origins, tree, commits, findings
-        self._past, self._is_one_way = past, is_one_way
+        self._origins, self._tree, self._knowledge = origins, tree, knowledge
+        self._past, self._findings, self._is_one_way = past, findings, is_one_way
         self.servers: dict[ServerLabel, ServerPledges] = defaultdict(ServerPledges)
         self._checks_heartbeats = False
         self.unchecked_heartbeat: tuple[TappedRequest, int] | None = None
@@ -129,7 +129,7 @@ class PromiseChecks:
         server, own = start.server, self.servers[start.server]
         own.started, own.furthest = start.line, None
         own.asked.clear()
-        terms = {own.promised_term, self._commits.known[server].led} - {NO_TERM}
+        terms = {own.promised_term, self._knowledge.known[server].led} - {NO_TERM}
         own.before_start = {it: self.promised(server, it, is_final=False) for it in terms}
 
     def forget(self, server: ServerLabel) -> None:
@@ -137,7 +137,7 @@ class PromiseChecks:
         own = self.servers[server]
         own.terms.clear()
         own.snapshot, own.promised_term = None, NO_TERM
-        self._commits.known[server].led = NO_TERM
+        self._knowledge.known[server].led = NO_TERM
 
     def vote(self, server: ServerLabel, request: TappedRequest, line: int) -> None:
         """A server votes for the sender of ``request``, which may be itself."""
@@ -166,7 +166,7 @@ class PromiseChecks:
             own.asked.append(request)
             own.last_call = call
         if request.snapshot_index is not None or not is_known:
-            own.covered = max(own.covered, self._commits.reach(request))
+            own.covered = max(own.covered, self._knowledge.reach(request))
         elif request.runs:
             if request.end > own.offered.get(request.end_term, NO_TERM):
                 own.offered[request.end_term] = request.end
@@ -238,7 +238,7 @@ class PromiseChecks:
             ack = line, f"it acknowledges entry {index}"
             if has_entries or counts_heartbeats:
                 found.append(PromisedEntry((index, last), (request, ack), pledges.met_stranger))
-        progress = self._commits.progress.get((server, term))
+        progress = self._knowledge.progress.get((server, term))
         if progress and progress.own_copy:
             position, line = progress.own_copy
             commits = line, "it commits, counting its own copy"
@@ -281,7 +281,7 @@ class PromiseChecks:
             return True
         if author is None or author.first.sender == server:
             return True
-        if index <= self._commits.known[server].confirmed:
+        if index <= self._knowledge.known[server].confirmed:
             return True
         may_be_older = past and not past.was_below(server, term)
         if past and may_be_older and past.excuses(request.term, index, line):
@@ -304,6 +304,6 @@ class PromiseChecks:
         self._checks_heartbeats |= not request.runs
         best = self.servers[request.receiver].terms[request.term].acknowledged.get(True)
         # Requests below a snapshot may be refused, and a snapshot has only committed entries.
-        is_uncommitted = request.index > self._commits.known[request.receiver].told
+        is_uncommitted = request.index > self._knowledge.known[request.receiver].told
         if best and is_uncommitted and request.index <= best[0] and best[3] < reply.call.line:
             self.refused_again = self.refused_again or (best[3], request.line, reply.line)
