@@ -121,7 +121,7 @@ class Membership:
         if any(each.include(votes) for each in self._usable(request, term)):
             return True
         # An entry that has never been sent may be the next configuration.
-        may_hide = self._may_hide and self._has_unsent_entry(request)
+        may_hide = self._may_hide and self._has_unsent_tail(request)
         return may_hide and Voters(self.of_candidate(request, term).incoming).include(votes, HALF)
 
     def held(self, term: int, matches: Matches, share: int) -> int:
@@ -261,8 +261,9 @@ class Membership:
         found = self._configurations(request.index_term)
         return [each for each in found if each.since <= request.index + shift] or found[:1]
 
-    def _has_unsent_entry(self, request: TappedRequest | None) -> bool:
-        """Whether a candidate's log may have an entry that no request has carried."""
+    def _has_unsent_tail(self, request: TappedRequest | None) -> bool:
+        """Whether RequestVotes show that a candidate's log goes on after the last entry of a term
+        that was sent. A gap before that entry is only a reason for `doubt_in`."""
         is_unknown, start = request is None, self._wire.start_index
         while request and request.index > start:
             if request.index > self._tree.carried[request.index_term].highest:

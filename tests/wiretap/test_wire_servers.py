@@ -94,6 +94,21 @@ def test_a_joint_configuration_needs_both_majorities(others, result):
     assert outcome(script) == result
 
 
+@pytest.mark.parametrize(
+    ("sent", "result"),
+    [((1, 2, 3), "ELECT-QUORUM"), ((1, 2), "conforms"), ((1, 3), "inconclusive")],
+)
+def test_half_of_the_votes_suffice_only_after_an_unsent_tail(sent, result):
+    script = Script(4, voters=[0, 1, 2, 3], changes="on_append")
+    for each in (1, 2):
+        script.vote(0, each, 1)
+    for index in sent:
+        script.offer(0, 1, 1, (index - 1, int(index > 1)), [1])
+    script.vote(0, 1, 2, (3, 1))
+    script.offer(0, 1, 2, (3, 1), [2])
+    assert outcome(script) == result
+
+
 @pytest.mark.parametrize(("has_learner", "result"), [(False, "conforms"), (True, "COMMIT-QUORUM")])
 def test_half_of_the_voters_may_commit_only_in_a_cluster_without_changes(has_learner, result):
     script = Script(4)
