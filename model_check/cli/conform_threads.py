@@ -115,15 +115,14 @@ def _accepted(outcome: ThreadedOutcome, options: BaselineOptions) -> ThreadedOut
     """The outcome after the update. A baseline changes no run, so none is made again."""
     assert options.baseline_path is not None
     entries: list[NewEntry] = []
-    for cause in outcome.causes:
-        if not any(accepts(each.signature, cause.signature) for each in entries):
-            entries.append(
-                NewEntry(cause.signature, (f"For example: {cause.finding.cause.title}.",))
-            )
+    for cause, entry in zip(outcome.causes, outcome.entries, strict=True):
+        if cause.exceeded or not any(accepts(each.signature, entry) for each in entries):
+            entries.append(NewEntry(entry, (f"For example: {cause.finding.cause.title}.",)))
     with usable(options.baseline_path):
         extend_baseline(options.baseline_path, entries)
     if entries:
         click.echo(f"added {len(entries)} to {options.baseline_path}", err=True)
     before, after = outcome.plan.baseline, options.read()
     seen = outcome.seen | {at for at, each in enumerate(after) if each not in before}
-    return replace(outcome, plan=replace(outcome.plan, baseline=after), causes=(), seen=seen)
+    plan = replace(outcome.plan, baseline=after)
+    return replace(outcome, plan=plan, causes=(), entries=(), seen=seen)

@@ -24,7 +24,7 @@ from model_check.drive.baseline.conditions import (
     STORE_ERROR,
     UNUSUAL_WITH_THREADS,
 )
-from model_check.drive.baseline.signature import Baseline, Signature, covering
+from model_check.drive.baseline.signature import Baseline, Signature
 from model_check.drive.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.wire.messages import MESSAGE_TYPES
@@ -60,11 +60,12 @@ class NewEntry(NamedTuple):
 
 
 class _Entry(msgspec.Struct, forbid_unknown_fields=True):
-    # An entry that has lost a line must not accept more than before, so none has a default.
+    # An entry that has lost a line must not fit more than before, so these four have no default.
     violates: str
     detail: str
     step: dict[str, Annotated[list[str], msgspec.Meta(min_length=1)]]
     needs: list[str]
+    max_rate: Annotated[float, msgspec.Meta(gt=0, le=1)] = 1
     comment: str = ""
 
 
@@ -102,7 +103,7 @@ def _signature(entry: _Entry) -> Signature:
     _require_known("condition", entry.needs, _NEEDS)
     _require_known("field of a step", entry.step, OF_STEPS)
     step = frozenset((name, each) for name, values in entry.step.items() for each in values)
-    return Signature(entry.violates, entry.detail, frozenset(entry.needs), step)
+    return Signature(entry.violates, entry.detail, frozenset(entry.needs), step, entry.max_rate)
 
 
 def _require_known(what: str, names: Iterable[str], known: tuple[str, ...]) -> None:
@@ -123,7 +124,7 @@ def extend_baseline(path: Path, entries: Iterable[NewEntry]) -> None:
     with _locked(path.parent):  # checks with several seeds may end at the same time
         exists = path.exists()
         known = read_baseline(path) if exists else ()
-        new = [_text(each) for each in entries if not covering(known, each.signature)]
+        new = [_text(each) for each in entries if not _is_listed(each.signature, known)]
         if exists and not new:
             return
         old = read_text(path).rstrip("\n") + "\n" if exists else _HEADER
@@ -137,6 +138,10 @@ def extend_baseline(path: Path, entries: Iterable[NewEntry]) -> None:
             draft.replace(path)
         finally:
             draft.unlink(missing_ok=True)
+
+
+def _is_listed(entry: Signature, known: Baseline) -> bool:
+    return any(each.covers(entry) and each.max_rate >= entry.max_rate for each in known)
 
 
 def _require_extended(draft: Path, path: Path) -> None:
@@ -169,6 +174,7 @@ def _text(entry: NewEntry) -> str:
         f"detail = {_value(signature.detail)}",
         f"step = {{{fields}}}",
         f"needs = {_value(sorted(signature.needs))}",
+        *[f"max_rate = {signature.max_rate}"] * (signature.max_rate < 1),
     )
     return "\n".join(lines) + "\n"
 

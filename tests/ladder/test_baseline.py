@@ -133,6 +133,7 @@ def test_an_unfinished_check_is_not_green(conform, monkeypatch):
         (KNOWN.replace("ONCE", "ONE"), "did you mean 'VOTE-ONCE'"),
         (KNOWN.replace("[]", '["restarts"]'), "did you mean 'restart'"),
         (KNOWN.replace('["RequestVote"]', "[]"), "number 1 is damaged"),
+        (f"{KNOWN}\nmax_rate = 0", "max_rate"),
     ],
 )
 def test_a_damaged_file_is_refused_and_kept(conform, known, text, complaint):

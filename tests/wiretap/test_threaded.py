@@ -11,7 +11,9 @@ import pytest
 
 from model_check.cli import conform_threads
 from model_check.cli.main import run
+from model_check.oracle.baseline_file import read_baseline
 from model_check.wiretap.threaded import plan
+from model_check.wiretap.threaded.rates import max_rate
 from spec import formats
 from tests.support.answers import flat, replay_in
 from tests.support.recorded_programs import GivenRun, recorded_program, two_leaders
@@ -168,6 +170,29 @@ def test_a_known_finding_hides_no_new_cause(checked):
         (given(finding("COMMIT-STABLE"), after=[SNAPSHOT]), f"COMMIT-STABLE ({SNAPSHOT})"),
     ]:
         assert names(checked(1, *known, new, options=options)) == [name]
+
+
+@pytest.mark.parametrize("after", [[], [RACE]])
+def test_a_known_finding_that_has_become_frequent_is_new(after, checked, answer):
+    stuck, options = given(finding("Progress"), after=after), "--baseline known.toml"
+    checked(0, stuck, options=f"{options} --update-baseline")
+    known = Path("known.toml")
+    known.write_text(f"{known.read_text()}max_rate = 0.02\n")
+    assert not checked(0, stuck, stuck, options=options)["causes"]
+    assert checked(1, *[stuck] * 5, options=f"{options} --stop-at-first")["runs"] == 3
+    (cause,) = checked(1, *[stuck] * 5, options=options)["causes"]
+    assert (cause["runs"], cause["max_rate"]) == (5, 0.02)
+    assert Path(cause["recording"]).exists()
+    assert "at most 2% of the runs" in flat(answer(1, f"{CONFORM} {options}"))
+    checked(0, *[stuck] * 5, options=f"{options} --update-baseline")
+    checked(0, *[stuck] * 5, options=options)
+
+
+def test_an_entry_has_the_rate_of_all_the_runs_that_it_fits(checked, monkeypatch):
+    monkeypatch.setitem(plan.RUNS, "standard", 20)
+    runs = (given(finding(each), after=[RACE]) for each in ("MonotonicTerm", "Progress"))
+    checked(0, *runs, options="--baseline known.toml --update-baseline")
+    assert [each.max_rate for each in read_baseline(Path("known.toml"))] == [max_rate(2, 20)]
 
 
 def test_an_entry_that_is_not_seen_is_named(checked, answer, harness):

@@ -43,6 +43,8 @@ class Signature:
     """The conditions of its run."""
     step: frozenset[tuple[str, str]] = frozenset()
     """The conditions of its step, by name. Several values of one name are alternatives."""
+    max_rate: float = 1
+    """As an entry for a library with threads: the share of the runs in which it is known."""
 
     def covers(self, other: Signature) -> bool:
         """Whether ``other`` is the same violation, and has all of these conditions."""

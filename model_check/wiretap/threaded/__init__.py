@@ -4,6 +4,6 @@ The library's harness, in `model_check.oracle.libraries`, makes one run in virtu
 the wire, the clients' history, and the findings that need a view of the servers' disks.
 
 - `runs`: makes one run, and judges it.
-- `causes`: groups the findings of all runs, and compares them with a baseline.
+- `causes`: groups the findings of all runs, and compares them with a baseline and its `rates`.
 - `plan`: all runs, and the verdict. `report` and `answer` show it.
 """

@@ -91,6 +91,10 @@ def _shown(found: FoundCause, part: ThreadedCause, report: ThreadedReport) -> An
         effect = f"the same run then {words} (line {harm[1]})"
         cause = replace(cause, severity=severity_of([part.violates, harm[0]]))
     is_repeated = part.judge != "harness" or part.replay[1] == "conform"
+    known = part.max_rate and (
+        f"in at most {100 * part.max_rate:g}% of the runs, by the baseline. So there is probably "
+        "a second cause; this run may show either"
+    )
     rows: list[AnswerRow] = [
         ("harm", effect),
         *cause.rows,
@@ -98,6 +102,7 @@ def _shown(found: FoundCause, part: ThreadedCause, report: ThreadedReport) -> An
             "seen",
             f"in {part.runs:,} of {report.runs:,} runs" + f", all with: {needs}" * bool(needs),
         ),
+        ("known", known or ""),
         ("also as", ", ".join(part.also)),
         ("recording", part.recording),
         ("note", "its seed did not repeat the run" * (not is_repeated)),

@@ -3,21 +3,27 @@
 A race shows as almost any violation, so its symptom does not identify it. A finding that shows only
 after one of the `UNUSUAL_WITH_THREADS` conditions is therefore identified by that condition and by
 its `gravity`. Any other is identified by its rule and its detail. Most runs cannot meet a given
-unusual condition, so these runs show the bugs that an entry for it would hide.
+unusual condition, so these runs show the bugs that an entry for it would hide. Any entry
+also stops accepting a finding that has become much more frequent; see `rates`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping
+from collections import Counter
+from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import chain
+from typing import TypeVar
 
 from model_check.drive.baseline.conditions import UNUSUAL_WITH_THREADS
 from model_check.drive.baseline.signature import ENOUGH, Baseline, Signature
 from model_check.drive.cost import SAFETY, rank, risks_no_data
 from model_check.drive.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
+from model_check.wiretap.threaded.rates import exceeds, max_rate
 from model_check.wiretap.threaded.runs import HarnessRun, RunFinding
+
+_K = TypeVar("_K")
 
 
 def gravity(rule: str) -> int:
@@ -47,6 +53,8 @@ class FoundCause:
     """The conditions that all of them have."""
     also: frozenset[str] = frozenset()
     """What the others violate, if they have no further unusual condition."""
+    exceeded: Signature | None = None
+    """The entry of the baseline that fits them, but not in so many runs."""
 
     @property
     def order(self) -> tuple[int, ...]:
@@ -64,6 +72,8 @@ class FoundCause:
     @property
     def signature(self) -> Signature:
         """Its entry in a baseline. Few runs share conditions by chance."""
+        if self.exceeded:
+            return self.exceeded
         own = replace(self.finding.signature, needs=self.needs)
         usual = self.needs.difference(UNUSUAL_WITH_THREADS) if self.runs >= ENOUGH else frozenset()
         return replace(own, needs=_unusual(own) or usual)
@@ -78,37 +88,55 @@ def _clarity(cause: FoundCause) -> tuple[int, ...]:
     return cause.severity, cause.finding.judge == "harness", cause.finding.line
 
 
+def _count(causes: dict[_K, FoundCause], key: _K, cause: FoundCause) -> None:
+    if earlier := causes.get(key):
+        cause = FoundCause.merged(*sorted([earlier, cause], key=_clarity))
+    causes[key] = cause
+
+
 class FindingTally:
     """The findings so far. It deletes the files of the runs that are no example."""
 
     def __init__(self, baseline: Baseline) -> None:
         self._baseline = baseline
         self._kinds: dict[Signature, FoundCause] = {}
-        self.seen: set[int] = set()
-        """The places of the entries that have accepted a finding."""
+        self._known: dict[int, FoundCause] = {}
+        """By the place of the entry that accepts them."""
+        self._runs = Counter[frozenset[Signature]]()
+        """By their findings."""
 
     def __bool__(self) -> bool:
         """Whether there is a new finding."""
-        return bool(self._kinds)
+        return bool(self._kinds) or any(self._too_frequent())
+
+    @property
+    def seen(self) -> frozenset[int]:
+        """The places of the entries that have accepted a finding."""
+        return frozenset(self._known)
 
     def add(self, run: HarnessRun) -> None:
         """Count the findings of a run."""
-        spare = [run]
+        self._runs[frozenset(each.signature for each in run.findings)] += 1
+        earlier, known = self._examples(), dict[int, FoundCause]()
         for finding in run.findings:
             found = finding.signature
-            if known := {at for at, it in enumerate(self._baseline) if accepts(it, found)}:
-                self.seen |= known
-                continue
             cause = FoundCause(run=run, finding=finding, runs=1, needs=found.needs)
-            kind = replace(found, needs=_unusual(found))
-            if earlier := self._kinds.get(kind):
-                spare.append(earlier.run)
-                cause = FoundCause.merged(*sorted([earlier, cause], key=_clarity))
-            self._kinds[kind] = cause
-        examples = {each.run.seed for each in self._kinds.values()}
-        for each in spare:
-            if each.seed not in examples:
+            if places := [at for at, it in enumerate(self._baseline) if accepts(it, found)]:
+                known = dict.fromkeys(places, cause) | known
+            else:
+                _count(self._kinds, replace(found, needs=_unusual(found)), cause)
+        for place, cause in known.items():
+            _count(self._known, place, cause)
+        examples = self._examples()
+        for seed, each in (earlier | {run.seed: run}).items():
+            if seed not in examples:
                 each.discard()
+
+    def entry(self, cause: FoundCause) -> Signature:
+        """The entry of a baseline that accepts a cause in runs like these."""
+        own = cause.signature
+        seen = sum(n for found, n in self._runs.items() if any(accepts(own, it) for it in found))
+        return replace(own, max_rate=max_rate(seen, self._runs.total()))
 
     def causes(self) -> list[FoundCause]:
         """The new findings, the worst first."""
@@ -120,7 +148,21 @@ class FindingTally:
                 also = groups[key].also.union([kind.violates] * (key == kind.needs))
                 cause = replace(groups[key].merged(cause), also=also)
             groups[key] = cause
-        return sorted(groups.values(), key=lambda each: (each.severity, each.order))
+        found = [*groups.values(), *self._too_frequent()]
+        return sorted(found, key=lambda each: (each.severity, each.order))
+
+    def _examples(self) -> dict[int, HarnessRun]:
+        return {it.run.seed: it.run for it in chain(self._kinds.values(), self._known.values())}
+
+    def _too_frequent(self) -> Iterator[FoundCause]:
+        """An update accepts a higher rate by a further entry."""
+        runs = self._runs.total()
+        for place, cause in self._known.items():
+            entry = self._baseline[place]
+            if exceeds(cause.runs, runs, entry.max_rate) and not any(
+                each.covers(entry) and each.max_rate > entry.max_rate for each in self._baseline
+            ):
+                yield replace(cause, exceeded=entry)
 
     def _group_of(self, kind: Signature, groups: Mapping[Hashable, FoundCause]) -> Hashable:
         """A run may have met an unusual condition by chance, so fewer of them are preferred."""

@@ -47,6 +47,8 @@ class ThreadedOutcome:
     runs: int
     causes: Sequence[FoundCause]
     """The new ones, the worst first."""
+    entries: Baseline
+    """For each of them, the entry that would accept it."""
     seen: frozenset[int]
     """The places of the baseline's entries that have accepted a finding."""
     reached: Mapping[str, int]
@@ -98,7 +100,8 @@ def carry_out(
         plan=plan,
         runs=done,
         causes=causes,
-        seen=frozenset(tally.seen),
+        entries=tuple(map(tally.entry, causes)),
+        seen=tally.seen,
         reached=dict(reached),
         doubts=doubts,
         unrepeated=frozenset(unrepeated),

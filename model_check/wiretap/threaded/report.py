@@ -26,6 +26,8 @@ class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     """As in a baseline."""
     runs: Count
     """How many have it."""
+    max_rate: float | None
+    """If the baseline has it, the share of the runs that it allows, and that they exceed."""
     also: Sequence[str]
     """The other rules and properties that those runs violate first."""
     summary: str
@@ -109,6 +111,7 @@ def _cause(cause: FoundCause, outcome: ThreadedOutcome, library: LibraryChoice) 
         detail=finding.signature.detail,
         needs=sorted(cause.signature.needs),
         runs=cause.runs,
+        max_rate=cause.exceeded.max_rate if cause.exceeded else None,
         also=sorted(cause.also - {finding.rule}),
         summary=finding.cause.title,
         consequence=finding.harm[0] if finding.harm else None,
