@@ -11,10 +11,11 @@ from tests.support.paths import ROOT
 
 SLOW = runpy.run_path(str(ROOT / ".ci/slow"))
 PARTS = SLOW["read_parts"]()
+CHECKS = {name: part for name, part in PARTS.items() if not part.benchmark}
 
 
 def touched_by(file):
-    return {name for name, part in PARTS.items() if part.depends_on([file])}
+    return {name for name, part in CHECKS.items() if part.depends_on([file])}
 
 
 def test_every_folder_of_slow_tests_is_a_part_and_every_part_does_something():
@@ -30,7 +31,7 @@ def test_every_source_of_a_part_exists():
 
 def test_every_module_is_a_source_of_some_part():
     """Except the code for earlier releases, all of whose tests run on each commit."""
-    sources = [source for part in PARTS.values() for source in part.sources]
+    sources = [source for part in CHECKS.values() for source in part.sources]
     paths = (path for package in OURS for path in (ROOT / package).rglob("[!_]*.py"))
     files = [path.relative_to(ROOT).as_posix() for path in paths]
     left = (file for file in files if not any(SLOW["_is_below"](file, each) for each in sources))
@@ -70,6 +71,15 @@ def test_a_change_of_a_test_touches_the_parts_that_use_it():
     assert touched_by("tests/slow/ladder/test_new.py") == {"ladder"}
     assert "rules" in touched_by("tests/support/machines.py")
     assert "tlc" in touched_by("tests/spec/test_tla.py")
+    assert "kernel" in touched_by("tests/conftest.py")
+
+
+def test_a_change_of_a_script_touches_the_parts_that_run_it():
+    assert touched_by("tests/install-toolchains") == {"etcd", "hashicorp", "libraries"}
+
+
+def test_the_committed_record_names_only_parts():
+    assert SLOW["read_record"]().keys() <= PARTS.keys()
 
 
 def test_the_nights_run_every_part_but_the_benchmarks_once_and_take_about_an_hour():
@@ -79,6 +89,7 @@ def test_the_nights_run_every_part_but_the_benchmarks_once_and_take_about_an_hou
 
 
 def listed(monkeypatch, capsys, *words):
+    monkeypatch.setitem(SLOW["main"].__globals__, "read_record", dict)
     monkeypatch.setattr(sys, "argv", [".ci/slow", "--list", *words])
     assert SLOW["main"]() == 0
     return [line.split()[0] for line in capsys.readouterr().out.splitlines()[:-1]]
