@@ -80,7 +80,26 @@ class Project:
         for fault in faults_in(place.file, self._alone(place)):
             if replace(fault.change, function=place.function) == moved:
                 return dataclasses.replace(fault, change=moved)
-        return None
+        return self._as_written(moved, place)
+
+    def _as_written(self, change: Change, place: Place) -> Fault | None:
+        """A fault that no operator makes, such as an entry that was edited to follow its code.
+
+        It must replace exactly one line, and leave valid Python: any test kills a syntax error.
+        """
+        source = self.sources[place.file]
+        lines = source.splitlines()
+        found = [number for number in place.lines if one_line(lines[number - 1]) == change.before]
+        if len(found) != 1 or change.occurrence != 1:
+            return None
+        line = lines[found[0] - 1]
+        text = f"{line.removesuffix(line.lstrip())}{change.after}\n"
+        fault = Fault(change, weakens=False, lines=range(found[0], found[0] + 1), text=text)
+        try:
+            ast.parse(fault.applied_to(source))
+        except SyntaxError:
+            return None
+        return fault
 
     def test(self, test: str) -> str | None:
         """The present id of a test whose file may have moved; None if it is gone."""

@@ -276,3 +276,23 @@ def test_the_bounds_of_the_interval_are_1_96_deviations_from_the_share(killed, f
     for bound in (low, high):
         variance = bound * (1 - bound) / faults
         assert (killed / faults - bound) ** 2 == pytest.approx(1.96**2 * variance, 1e-4, 1e-9)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_planted"),
+    [
+        ("if a:", "if a is ...:", True),
+        ("if a:", "if a is:", False),
+        ("if a", "if a is ...:", False),
+        ("g(a)", "h(a)", False),
+    ],
+)
+def test_a_fault_of_no_operator_must_replace_one_line_by_valid_code(
+    before: str, after: str, tmp_path: Path, *, is_planted: bool
+) -> None:
+    source = "def f(a):\n    if a:\n        g(a)\n    g(a)\n"
+    (tmp_path / "spec").mkdir()
+    (tmp_path / "spec/f.py").write_text(source)
+    fault = Project(tmp_path).fault(Change("spec/f.py", "f", before, after))
+    planted = fault.applied_to(source) if fault else None
+    assert planted == (source.replace(before, after) if is_planted else None)
