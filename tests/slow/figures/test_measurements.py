@@ -13,14 +13,6 @@ from model_check.cli.main import run
 from tests.support.recorded_searches import SEARCHES
 
 BY_COMMAND = {f"check {each.options}": each for table in SEARCHES.values() for each in table}
-PROOFS = [
-    "prove",
-    "prove --solver both",
-    "prove satisfiable",
-    "prove --without TERM-ADOPT",
-    "prove --without COMMIT-MONOTONIC",
-    "prove --without COMMIT-STABLE",
-]
 START = 20_000
 """States."""
 
@@ -43,6 +35,7 @@ def test_the_start_of_a_long_search_violates_nothing(command, capsys):
     assert report["states"] >= START
 
 
-@pytest.mark.parametrize("command", PROOFS)
+@pytest.mark.parametrize("command", ["prove satisfiable", "prove --without COMMIT-STABLE"])
 def test_a_proof_succeeds(command):
+    """The part `proofs` runs the other commands of the proof."""
     assert run(shlex.split(command)) == 0
