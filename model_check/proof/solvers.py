@@ -73,7 +73,14 @@ class SolverSession:
     """A solver for integers and functions without quantifiers. It is given commands in SMT-LIB, and
     remembers them."""
 
-    def __init__(self, solver: SolverName, attempt: Attempt, *, for_models: bool = False) -> None:
+    def __init__(
+        self,
+        solver: SolverName,
+        attempt: Attempt,
+        *,
+        for_models: bool = False,
+        is_incremental: bool = False,
+    ) -> None:
         self._ask = _z3_commands() if solver == "z3" else _cvc5_commands()
         self._check = "(check-sat-using smt)" if solver == "z3" else "(check-sat)"
         limit = attempt.milliseconds * UNITS_PER_MILLISECOND[solver]
@@ -83,7 +90,7 @@ class SolverSession:
             options = {"rlimit": limit, "timeout": patience, "random-seed": seed}
             options["smt.arith.solver"] = 2
         else:
-            options["incremental"] = "false"
+            options["incremental"] = str(is_incremental).lower()
         if for_models:
             options |= {"produce-models": "true", "produce-unsat-cores": "true"}
         self.ask("".join(f"(set-option :{name} {value})" for name, value in options.items()))

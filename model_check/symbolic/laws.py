@@ -300,7 +300,7 @@ class Laws:
 
     def _match(self, universal: Universal, matcher: Matcher, argument: Sym, age: Age) -> None:
         generation = max(universal.age.generation, age.generation) + 1
-        value = (argument - matcher.offset) * matcher.sign
+        value = argument - matcher.offset if matcher.sign == 1 else matcher.offset - argument
         self._use(universal, value, Age(generation, max(universal.age.depth, age.depth)))
 
     def _use(self, universal: Universal, value: Sym, age: Age) -> None:

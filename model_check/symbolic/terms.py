@@ -112,7 +112,7 @@ class Sym:
         return term_of(other) < self
 
     def __and__(self, other: Sym) -> Sym:
-        return conjunction((self, other))
+        return _both(self, other)
 
     def __or__(self, other: Sym) -> Sym:
         return ~(~self & ~other)
@@ -231,6 +231,7 @@ def weighted_sum(constant: int, parts: Iterable[tuple[Sym, int]]) -> Sym:
     return summed(constant, factors)
 
 
+@cache
 def _combined(one: Sym, other: Sym, factor: int) -> Sym:
     return one if other is ZERO else weighted_sum(0, ((one, 1), (other, factor)))
 
@@ -249,6 +250,7 @@ def as_two_numbers(term: Sym) -> tuple[Sym, Sym, Sym] | None:
     return choice.args[0], then, otherwise
 
 
+@cache
 def is_at_most_zero(term: Sym) -> Sym:
     """Whether ``term <= 0``. A comparison and its opposite share one atom."""
     if term.op == "number":
@@ -305,6 +307,11 @@ def conjunction(parts: Iterable[Sym]) -> Sym:
             rest = [each for each in denied if each not in known]
             return conjunction((*known, ~_conjoined(rest)))
     return _conjoined(known)
+
+
+@cache
+def _both(one: Sym, other: Sym) -> Sym:
+    return conjunction((one, other))
 
 
 def _conjoined(parts: Iterable[Sym]) -> Sym:

@@ -3,15 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from functools import cache
-from typing import NamedTuple
+from functools import cache, cached_property
+from typing import NamedTuple, TypeVar
 
 from model_check.proof.core.goals import CoreGoal
 from model_check.proof.solvers import Attempt, SolverName, SolverSession
 from model_check.symbolic.binders import subterms
 from model_check.symbolic.laws import Laws
 from model_check.symbolic.smtlib import ScriptWriter
-from model_check.symbolic.terms import BINDERS, FALSE, Sym, conjunction
+from model_check.symbolic.terms import (
+    BINDERS,
+    FALSE,
+    TRUE,
+    Sym,
+    SymFunction,
+    conjunction,
+    conjuncts,
+    domain_of,
+)
+
+_T = TypeVar("_T")
 
 
 class Effort(NamedTuple):
@@ -25,6 +36,8 @@ class Effort(NamedTuple):
 
 FIRST_EFFORT = Effort(0, 20_000)
 FURTHER_EFFORTS = (Effort(1, 20_000), Effort(2, 10_000))
+WITHOUT_LAWS = 100
+"""The milliseconds for a query in which binders are mere constants."""
 FEW_FACTS = 120
 """With no more facts than these, more instances cost less than a search for a counterexample."""
 LARGEST_BATCH = 3
@@ -40,26 +53,56 @@ class GoalQueries:
     ) -> None:
         """If it ``persists``, it gives each single goal more instances before it calls it open."""
         self.solver, self._seed, self._pivot, self._persists = solver, seed, pivot, persists
+        self._unsettled: dict[CoreGoal, Sym] = {}
+        self._flags: dict[Sym, str] = {}
         self.count = 0
 
     def hold(self, goals: list[CoreGoal], effort: Effort = FIRST_EFFORT) -> bool:
         """Whether the solver proves some goals that have the same assumptions."""
-        denial = goals[0].assumed & ~conjunction(each.formula for each in goals)
-        facts, writer = Laws([denial], effort.instances, self._pivot).facts, ScriptWriter()
-        writer.assert_all(facts)
-        self.count += 1
-        session = SolverSession(self.solver, Attempt(self._seed, effort.milliseconds))
-        if session.check(writer.taken()) == "unsat":
-            return True
-        if effort is not FIRST_EFFORT or len(goals) > 1:
+        assumed, claim = goals[0].assumed, conjunction(map(self._rest_of, goals))
+        parts = _batches((each, assumed, each) for each in conjuncts(claim))
+        retries = effort is FIRST_EFFORT and len(goals) == 1
+        return all(self._follows(assumed, conjunction(it), effort, retries=retries) for it in parts)
+
+    def _follows(self, assumed: Sym, claim: Sym, effort: Effort, *, retries: bool = False) -> bool:
+        facts: dict[Sym, None] = {}
+        for given in dict.fromkeys((_relevant(assumed, claim), assumed)):
+            facts = Laws([given & ~claim], effort.instances, self._pivot).facts
+            writer = ScriptWriter()
+            writer.assert_all(facts)
+            self.count += 1
+            session = SolverSession(self.solver, Attempt(self._seed, effort.milliseconds))
+            if session.check(writer.taken()) == "unsat":
+                return True
+        if not retries or not (self._persists or len(facts) <= FEW_FACTS):
             return False
-        if self._persists:
-            return self.hold(goals, Effort(1, 5_000))
-        return len(facts) <= FEW_FACTS and self.hold(goals, Effort(1, 1_000))
+        return self._follows(assumed, claim, Effort(1, 5_000 if self._persists else 1_000))
+
+    def _rest_of(self, goal: CoreGoal) -> Sym:
+        """The conjuncts of a goal that need laws. Many others are about a branch that is not taken,
+        and their binders would only add instances."""
+        if goal not in self._unsettled:
+            parts = conjuncts(goal.formula)
+            rest = (it for it in parts if not self._is_contradiction(goal.assumed, ~it))
+            self._unsettled[goal] = conjunction(rest)
+        return self._unsettled[goal]
+
+    def _is_contradiction(self, *facts: Sym) -> bool:
+        session, writer = self._without_laws
+        self._flags |= {each: writer.flag(each) for each in facts if each not in self._flags}
+        flags = " ".join(self._flags[each] for each in facts)
+        self.count += 1
+        return session.ask(f"{writer.taken()}(check-sat-assuming ({flags}))") == "unsat"
+
+    @cached_property
+    def _without_laws(self) -> tuple[SolverSession, ScriptWriter]:
+        attempt = Attempt(self._seed, WITHOUT_LAWS)
+        return SolverSession(self.solver, attempt, is_incremental=True), ScriptWriter()
 
     def open_batches(self, goals: Iterable[CoreGoal]) -> Iterator[list[CoreGoal]]:
         """Groups of the goals that are not all proved with the first effort."""
-        batches = _batches(each for each in goals if not is_trivial(each))
+        asked = (it for it in goals if not is_trivial(it) and self._rest_of(it) is not TRUE)
+        batches = _batches((it, it.assumed, self._rest_of(it)) for it in asked)
         return (each for each in batches if not self.hold(each))
 
     def open_goals(self, batches: Iterable[list[CoreGoal]]) -> Iterator[CoreGoal]:
@@ -78,16 +121,47 @@ def _binders(formula: Sym) -> frozenset[Sym]:
     return frozenset(each for each in closed if each.op in BINDERS)
 
 
-def _batches(goals: Iterable[CoreGoal]) -> list[list[CoreGoal]]:
-    batches: list[tuple[set[Sym], list[CoreGoal]]] = []
-    for goal in goals:
-        own = set(_binders(goal.formula) - _binders(goal.assumed))
-        for binders, batch in batches:
+def _relevant(assumed: Sym, claim: Sym) -> Sym:
+    """The assumptions that a proof probably needs: those about the collections and the evidence
+    of the claim. One about all pairs has many instances, and mostly serves only such a claim."""
+    named = _collections(claim)
+
+    def is_relevant(fact: Sym) -> bool:
+        own = _collections(fact)
+        is_apart = own.isdisjoint(named) or any(each.is_ghost for each in own - named)
+        return not is_apart and (_is_about_pairs(claim) or not _is_about_pairs(fact))
+
+    return conjunction(
+        each for each in conjuncts(assumed) if not _binders(each) or is_relevant(each)
+    )
+
+
+@cache
+def _collections(formula: Sym) -> frozenset[SymFunction]:
+    parts = subterms([formula], lambda each: each.args)
+    return frozenset(each.data for each in parts if each.op == "apply")
+
+
+@cache
+def _is_about_pairs(formula: Sym) -> bool:
+    def is_nested(key: Sym, body: Sym) -> bool:
+        inner = subterms([body], lambda each: key in each.free)
+        return any(it.op == "exists" and domain_of(it.args[0]) == domain_of(key) for it in inner)
+
+    return any(each.op == "exists" and is_nested(*each.args) for each in _binders(formula))
+
+
+def _batches(items: Iterable[tuple[_T, Sym, Sym]]) -> list[list[_T]]:
+    """Groups of some items, each of which is given with its assumptions and its claim."""
+    batches: list[tuple[Sym, set[Sym], list[_T]]] = []
+    for item, assumed, claim in items:
+        own = set(_binders(claim) - _binders(assumed))
+        for given, binders, batch in batches:
             most = max(LARGEST_BATCH, len(binders), len(own))
-            if batch[0].assumed is goal.assumed and len(binders | own) <= most:
+            if given is assumed and len(binders | own) <= most:
                 binders |= own
-                batch.append(goal)
+                batch.append(item)
                 break
         else:
-            batches.append((own, [goal]))
-    return [batch for _, batch in batches]
+            batches.append((assumed, own, [item]))
+    return [batch for _, _, batch in batches]
