@@ -125,21 +125,22 @@ def members_candidate(step: ObservedStep) -> Mismatch | None:
     cites="dissertation §4.1; etcd, HardState.Commit",
     features="members_on_apply",
     observes="current_term role log commit_index",
-    concerns="candidate role current_term",
+    concerns="candidate role current_term Restart",
     exercised_by="second_configuration",
     implemented_by=membership.recover_commit_index,
 )
 def members_known_committed(step: ObservedStep) -> Mismatch | None:
     """A candidate knows that all changes of the voters in its log but the last are committed, even
-    after a restart."""
-    if not _stands(step):
+    after a restart; so does a server that restarts as leader."""
+    if not (_stands(step) or (step.is_restart and step.leads)):
         return None
     state, log = step.after.state, step.after.state.log
     previous = _last_change(step.after, _last_change(step.after, log.last_index) - 1)
     if previous <= max(state.commit_index, log.snapshot_index):
         return None
+    role = "leader" if step.leads else "candidate"
     least = f"at least {previous}, its second to last configuration"
-    return Mismatch("the candidate's commit index", least, str(state.commit_index))
+    return Mismatch(f"the {role}'s commit index", least, str(state.commit_index))
 
 
 @rule(
