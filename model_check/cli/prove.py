@@ -55,8 +55,9 @@ from spec.proof.extended.guards import ADDED_GUARDS
 from spec.proof.extended.invariants import EXTENDED_INVARIANTS
 from spec.proof.extended.obligations import PREFIX, ExtendedTheory
 from spec.proof.guards import DERIVED, GUARDS, WITHOUT_GUARD
+from spec.proof.induction import PROPERTY_LAYERS
 from spec.proof.invariants import INVARIANTS
-from spec.proof.obligations import PROPERTY_LAYERS, Theory
+from spec.proof.obligations import Theory
 from spec.rules import RULES_BY_ID
 
 LONGEST_SEARCH = 60.0
@@ -150,7 +151,7 @@ def prove_command(
     For any number of servers and terms, and any log length. First, every step of the core obeys the
     rules (raft-ref prove core). Second, invariants hold initially, every step that obeys the rules
     preserves them, and they imply the properties. Both parts hold for asynchronous disks, too,
-    and for changes of members that take effect on append. Needs raft-ref[proof].
+    and for changes of members that take effect on append or on apply. Needs raft-ref[proof].
 
     Exit codes: 0 proved: every obligation is; 1 violated: a run of the core breaks a rule; 2 usage;
     4 unknown: some obligation was not proved, which does not mean that it is wrong.

@@ -16,10 +16,10 @@ from model_check.proof.prove import UNSAT_CORES
 from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import ProofAction
 from spec.proof.guards import GUARDS
+from spec.proof.induction import PROPERTY_LAYERS
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import CONSEQUENCES
 from spec.proof.invariants.invariant import Invariant, Layer
-from spec.proof.obligations import PROPERTY_LAYERS
 from spec.proof.state import ClusterState
 
 

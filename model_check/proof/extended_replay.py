@@ -22,6 +22,7 @@ from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.proof.extended.actions import EXTENDED_ACTIONS
 from spec.proof.extended.interpretation import (
+    effective_index,
     leaving_messages,
     release_symbols,
     rigid_symbols,
@@ -74,6 +75,7 @@ class ExtendedReplay:
             **initial_parts(PRE, {"Quorum": frozenset(), "Members": initial}),
             **rigid_symbols(UNDEFINED, self.servers, initial),
             "changes_members": self.changes_members,
+            "members_on_apply": first.evidence.effective_index is not None,
             "has_asynchronous_disks": any(each.after.disk for each in self.steps),
         }
 
@@ -132,7 +134,7 @@ class ExtendedReplay:
     def run(self) -> Iterator[ObservedStep]:
         """Take the actions of each step, evaluate the invariants, and then yield the step."""
         for step in self.steps:
-            given = {**DEFAULTS, "server": step.after.id}
+            given = {**DEFAULTS, "server": step.after.id, "effective_index": 0}
             if step.is_restart:
                 self._crash(step.before, given)
             for part in atomic_steps(step):
@@ -144,6 +146,7 @@ class ExtendedReplay:
 
     def _atomic_step(self, step: ObservedStep, given: dict[str, Any]) -> None:
         after, quorums = step.after.state, self.domains["Quorum"]
+        given = given | {"effective_index": _effective_within(step)}
         if step.is_restart:
             self._take("forget", given)
         if isinstance(step.event, ReadRequest):
@@ -163,6 +166,9 @@ class ExtendedReplay:
             self._take("commit", given | {"new_commit_index": after.commit_index}, *choices)
         if isinstance(after.role, Leader):
             self._check_reads(step.after.id, given)
+            self._check_reads(
+                step.after.id, given | {"effective_index": effective_index(step.after)}
+            )
         for name, constants in filter(None, map(_output_action, step.outputs)):
             self._take(name, given | constants)
 
@@ -289,6 +295,14 @@ def _event_constants(step: ObservedStep) -> dict[str, object]:
         "received": symbols["is_receipt"],
         "message": symbols["received_message"],
     }
+
+
+def _effective_within(step: ObservedStep) -> Index:
+    """As `spec.proof.extended.step_lemmas.WITHIN_STEP`."""
+    base = step.after.state.log.snapshot_index
+    if step.leads:
+        return max(effective_index(step.before), base)
+    return min(effective_index(step.after), max(step.before.state.commit_index, base))
 
 
 def _log_action(step: ObservedStep) -> str:

@@ -36,7 +36,12 @@ class ObservedCluster:
     """Servers with snapshots, reads and both kinds of changes; and the steps they have taken."""
 
     def __init__(
-        self, members: Members, asynchronous: Iterable[NodeId], others: Iterable[NodeId] = ()
+        self,
+        members: Members,
+        asynchronous: Iterable[NodeId],
+        others: Iterable[NodeId] = (),
+        *,
+        on_apply: bool = False,
     ) -> None:
         """``asynchronous`` have such a disk; ``others`` are no members at first."""
         ids, slow = members.servers.union(others), frozenset(asynchronous)
@@ -47,9 +52,11 @@ class ObservedCluster:
             read_index=True,
             single_server_changes=True,
             joint_consensus=True,
+            members_on_apply=on_apply,
         )
         state = NodeState().with_log(raft_ref.Log(snapshot_members=members))
-        evidence, disk = Evidence(reads=ReadEvidence()), AsyncDisk(state.persistent)
+        evidence = Evidence(reads=ReadEvidence(), effective_index=0 if on_apply else None)
+        disk = AsyncDisk(state.persistent)
         self._configs = {each: replace(config, id=each) for each in ids}
         self.servers = {
             each: MonitorState(each, members, state, evidence, disk if each in slow else None)
@@ -114,7 +121,7 @@ class ObservedCluster:
             self.exchange(node, each)
 
 
-def sample_run() -> list[ObservedStep]:
+def sample_run(*, on_apply: bool = False) -> list[ObservedStep]:
     """Three servers with asynchronous disks.
 
     S1 is elected and appends an entry, which S2 loses in a crash. S2 is elected in term 2, commits
@@ -123,7 +130,7 @@ def sample_run() -> list[ObservedStep]:
     loses a term in a crash. S2 gives up a read when S1 stands again, which a restart ends.
     """
     one, two, three = frozenset({1, 2}), frozenset({2, 3}), frozenset({3})
-    cluster = ObservedCluster(Members.all_voting((1, 2, 3)), asynchronous=(1, 2, 3))
+    cluster = ObservedCluster(Members.all_voting((1, 2, 3)), (1, 2, 3), on_apply=on_apply)
     cluster.lead(1, ElectionTimeout(), 2)
     cluster.happen(1, ClientRequest("a"))
     cluster.flush(1)

@@ -23,9 +23,10 @@ from raft_ref import RoleName
 from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import SERVER, ProofAction
 from spec.proof.finite_domains import FiniteDomains
+from spec.proof.induction import Obligation
 from spec.proof.invariants import INVARIANTS
 from spec.proof.logic.formulas import Expr, Not, expr_of
-from spec.proof.obligations import Obligation, Theory
+from spec.proof.obligations import Theory
 from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP, SymbolicServer
 from spec.proof.vocabulary import ASSUMPTIONS, entry_term

@@ -13,8 +13,8 @@ from typing import Literal, TypeAlias
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.proof.solvers import Attempt, SolverName, is_proved
+from spec.proof.induction import Obligation, ObligationKind
 from spec.proof.logic.smtlib import script
-from spec.proof.obligations import Obligation, ObligationKind
 
 ProofVerdict: TypeAlias = Literal["proved", "unknown"]
 

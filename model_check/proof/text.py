@@ -20,7 +20,8 @@ from spec.proof.extended.guards import ADDED_GUARDS
 from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_ASSUMPTIONS, EXTENDED_CLUSTERS
 from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
-from spec.proof.obligations import PROPERTY_LAYERS, Theory
+from spec.proof.induction import PROPERTY_LAYERS
+from spec.proof.obligations import Theory
 from spec.rules import SAFETY_RULES
 
 
@@ -74,14 +75,13 @@ def proof_answer(
     is_pass, rules = proof.verdict == "proved", len(_assumed_rules(properties, theory, extended))
     is_all = {*properties} == {*PROPERTY_LAYERS}
     unasked = len({each.name for each in proof.unknown if each.attempts == 0})
-    further = ("changes of members take effect on append", *EXTENDED_ASSUMPTIONS)
     return ShortAnswer(
         headline=next(proof_lines(proof, properties, (), theory, extended)),
         is_pass=is_pass,
         checked=f"all {len(properties)} properties" if is_all else ", ".join(properties),
         caveats=[
             ("assumed", f"servers obey {rules} of the {len(SAFETY_RULES)} rules of safety"),
-            *(("assumed", each) for each in further if extended),
+            *(("assumed", each) for each in EXTENDED_ASSUMPTIONS if extended),
             *(("left out", each) for each in sorted(theory.without)),
             ("no time for", f"{unasked} of the obligations" * bool(unasked)),
             *(

@@ -56,6 +56,7 @@ MOVED: dict[str, Homes] = {
     "spec.proof.election": "spec.proof.invariants.election",
     "spec.proof.evaluation": "spec.proof.logic.evaluation",
     "spec.proof.expansion": "spec.proof.finite_domains",
+    "spec.proof.extended.lemma": "spec.proof.lemma",
     "spec.proof.guards.commits": ("spec.proof.guards.commit", "spec.proof.guards.apply"),
     "spec.proof.guards.elections": (
         "spec.proof.guards.election",

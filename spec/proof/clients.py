@@ -19,9 +19,9 @@ from collections.abc import Iterator, Mapping
 
 from spec.proof.actions.action import SERVER
 from spec.proof.established import established
+from spec.proof.induction import Obligation
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Not
 from spec.proof.logic.smtlib import is_alpha_equivalent
-from spec.proof.obligations import Obligation
 from spec.proof.state import ClusterState
 from spec.proof.vocabulary import LEADER, entry_term
 

@@ -48,10 +48,11 @@ class Substep:
     """When neither this action is taken nor another for the same substep."""
 
     @property
-    def side_conditions(self) -> Expr:
-        """Whether the substep satisfies the side conditions of its action."""
+    def goals(self) -> dict[str, Expr]:
+        """By name: that the substep satisfies the rules and side conditions of its action."""
         (action,) = (each for each in ACTIONS if each.name == self.action)
-        return And(*action.side_conditions(self.step).values())
+        conditions = And(*action.side_conditions(self.step).values())
+        return {**guards_of(self.step), "side-conditions": conditions}
 
     @property
     def changes_nothing(self) -> Expr:

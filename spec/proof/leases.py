@@ -21,11 +21,13 @@ from typing import Annotated, get_type_hints
 
 from spec.proof.actions import read
 from spec.proof.actions.action import SERVER, updated
-from spec.proof.established import EstablishedTheory, KnownAction, established
+from spec.proof.established import established
 from spec.proof.extended import state as extended_state
-from spec.proof.extended.actions.action import UNCHANGED
+from spec.proof.extended.in_force import leader_has_voters
 from spec.proof.extended.invariants.read import NO_INDEX
+from spec.proof.extended.own_step import UNCHANGED
 from spec.proof.extended.vocabulary import intersect
+from spec.proof.induction import Induction, InductionAction, Obligation
 from spec.proof.logic.formulas import (
     FALSE,
     TRUE,
@@ -43,7 +45,6 @@ from spec.proof.logic.formulas import (
     expr_of,
 )
 from spec.proof.logic.smtlib import is_alpha_equivalent
-from spec.proof.obligations import Obligation
 from spec.proof.state import PRE, ClusterState, StateSymbol
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import (
@@ -189,17 +190,17 @@ def _invariants(state: ClusterState, ghosts: LeaseGhosts) -> dict[str, Expr]:
 class _LeaseAction:
     """An action, with its effect on the ghosts, and the lemmas that are proved for it here."""
 
-    own: KnownAction
+    own: InductionAction
     ghosts: LeaseGhosts = GHOSTS
     lemmas: tuple[tuple[str, Expr], ...] = ()
 
 
-def _with_ghosts(action: KnownAction) -> _LeaseAction:
+def _with_ghosts(action: InductionAction) -> _LeaseAction:
     step, sent = action.step, action.step.output.message
     has_led = PRE.was_leader(SERVER, step.after.current_term)
     guards = lease_guards(step, GHOSTS.is_bound(SERVER), has_led)
     guards["earlier-delivery"] = Implies(HAS_RECEIVED, PRE.sent(EARLIER_MESSAGE))
-    action = action._replace(known={**action.known, **guards})
+    action = action._replace(hypotheses={**action.hypotheses, **guards})
 
     def set_if(part: StateSymbol, condition: Expr) -> StateSymbol:
         return updated(part, Or(part(SERVER), condition))
@@ -214,7 +215,7 @@ def _with_ghosts(action: KnownAction) -> _LeaseAction:
     return _elected(action) if action.name == "win-election" else _LeaseAction(action)
 
 
-def _elected(action: KnownAction) -> _LeaseAction:
+def _elected(action: InductionAction) -> _LeaseAction:
     voters = action.post.election_quorum(_TERM)
     ghosts = replace(
         GHOSTS,
@@ -242,34 +243,35 @@ def _timers(pre: ClusterState) -> Iterator[_LeaseAction]:
     """Each comes first in the step of its event."""
     step, later = UNCHANGED, Max(GHOSTS.expired_round(SERVER), constant("expiring_round", "Int"))
     yield _LeaseAction(
-        KnownAction("time-out", step, pre, {"timer-may-fire": _timer_may_fire(SERVER)}),
+        InductionAction("time-out", step, pre, {"timer-may-fire": _timer_may_fire(SERVER)}),
         replace(GHOSTS, is_bound=updated(GHOSTS.is_bound, FALSE)),
     )
     yield _LeaseAction(
-        KnownAction("expire-lease", step, pre, {}),
+        InductionAction("expire-lease", step, pre, {}),
         replace(GHOSTS, expired_round=updated(GHOSTS.expired_round, later)),
     )
 
 
-def _check_lease(theory: EstablishedTheory) -> _LeaseAction:
+def _check_lease(theory: Induction) -> _LeaseAction:
     """As ``check-read``, but any round counts that has not expired."""
-    is_quorum = UNCHANGED.is_quorum if theory.is_extended else lambda _: TRUE
+    is_extended = theory.pre is extended_state.PRE
+    is_quorum = UNCHANGED.is_quorum if is_extended else lambda _: TRUE
     basic = read.check_read(is_quorum, after=GHOSTS.expired_round(SERVER))
     known = {**basic.hypotheses(), "no-transfer": Not(GHOSTS.has_transferred(SERVER))}
-    post = extended_state.extended_post(basic.post) if theory.is_extended else basic.post
+    post = extended_state.extended_post(basic.post) if is_extended else basic.post
     confirmers, electors = basic.skolem_constants["confirmers"], GHOSTS.electors(_TERM)
     (quorum,) = confirmers.constants
     confirms, is_superseded = confirmers.condition(quorum), GHOSTS.is_superseded(_TERM)
-    voters = extended_state.PRE.leader_voters(_TERM, PRE.leader_length(_TERM))
-    has_voters = Equal(UNCHANGED.voters_at(PRE.log_length(SERVER)), voters)
+    known |= {"may-count": UNCHANGED.may_count} if is_extended else {}
+    has_voters = leader_has_voters.proof().shows
     lemmas = {
-        **({"has-voters": has_voters} if theory.is_extended else {}),
+        **({"has-voters": has_voters} if is_extended else {}),
         "quorums-meet": Implies(And(confirms, is_superseded), intersect(quorum, electors)),
         "is-not-superseded": Implies(confirms, Not(is_superseded)),
         **basic.lemmas,
     }
     return _LeaseAction(
-        KnownAction("check-lease", basic.step, post, known), GHOSTS, (*lemmas.items(),)
+        InductionAction("check-lease", basic.step, post, known), GHOSTS, (*lemmas.items(),)
     )
 
 
@@ -294,11 +296,9 @@ _NEEDED: Mapping[str, str] = {
     "no-round-was-answered expired-rounds-are-nonnegative electors-have-moved-on "
     "transfers-end-leases later-leaders-supersede append-entries-are-from-leaders "
     "leaders-have-reached-term sent-snapshots-match-leader-log",
-    "has-voters": f"{_LEADS} bases-are-known leader-commit-index-is-committed "
-    "leader-commit-index-is-recorded leader-logs-are-recorded leaders-have-quorum-of-their-log "
-    "logs-have-created-members",
+    "has-voters": "leader may-count leader-has-voters",
     "quorums-meet": f"{_LEADS} majorities-intersect has-voters electors-have-overruled "
-    "overruling-quorums-meet-leader",
+    "may-count overruling-quorums-meet-leader",
     "is-not-superseded": "leader no-transfer quorums-meet electors-have-moved-on "
     "leases-are-protected received-answers-were-given",
     "no-later-term-is-required": "unconfirmed-read is-not-superseded later-leaders-supersede "
@@ -323,9 +323,7 @@ def lease_obligations(*, with_changes: bool) -> Iterator[Obligation]:
             yield from _of_action(theory, action, is_added=action in added)
 
 
-def _of_action(
-    theory: EstablishedTheory, action: _LeaseAction, *, is_added: bool
-) -> Iterator[Obligation]:
+def _of_action(theory: Induction, action: _LeaseAction, *, is_added: bool) -> Iterator[Obligation]:
     name, before = action.own.name, _invariants(theory.pre, GHOSTS)
     given = {**before, **action.own.known}
     for about, goal in action.lemmas:

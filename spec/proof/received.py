@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from spec.proof.actions.action import DELIVERY, EVENT, SERVER
+from spec.proof.induction import Obligation
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import CONSEQUENCES
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, subgoals
-from spec.proof.obligations import Obligation
 from spec.proof.state import PRE
 from spec.proof.step import SymbolicEvent, SymbolicServer
 from spec.proof.vocabulary import (

@@ -28,10 +28,11 @@ from spec import formats
 from spec.proof.extended.invariants import EXTENDED_INVARIANTS
 from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
+from spec.proof.induction import PROPERTY_LAYERS, Obligation
 from spec.proof.invariants import INVARIANTS
 from spec.proof.logic.formulas import FALSE, Equal, Expr, ForAll, Implies, constant, subgoals
 from spec.proof.logic.smtlib import script
-from spec.proof.obligations import PROPERTY_LAYERS, Obligation, Theory
+from spec.proof.obligations import Theory
 from spec.properties import PROPERTY_NAMES
 from spec.rules import SAFETY_RULES
 from tests.support.deadlines import out_of_time_when
@@ -193,7 +194,6 @@ def test_the_verdict_names_the_fixed_membership() -> None:
 @pytest.mark.parametrize(
     ("rule", "reason"),
     [
-        ("CAMPAIGN-APPLIED", "the proof has configurations that take effect on append"),
         ("LEASE-KEPT", "the proof has no clocks"),
         ("REMOVED-LEADER", "it serves only liveness"),
     ],

@@ -22,6 +22,7 @@ from model_check.proof.core.scope import CHANGE_FEATURES, PROVED_FEATURES, cases
 from model_check.proof.core.side_cases import disk_cases
 from model_check.proof.core.stages import STAGES
 from model_check.proof.core.subject import ProofSubject
+from model_check.proof.prove import ProofQuestion, Strategy, discharge
 from raft_ref import (
     Apply,
     ClientRequest,
@@ -34,6 +35,7 @@ from raft_ref import (
     Send,
 )
 from raft_ref.disk import AsyncDisk, complete, submit
+from spec.proof import on_apply
 from spec.proof.extended.guards import STEP_CONDITIONS
 from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.logic.smtlib import is_alpha_equivalent
@@ -167,6 +169,40 @@ def test_a_contract_is_used_only_if_it_is_proved(tmp_path):
     source = "def members_as_of(config, log, index): return Members(config.servers)"
     subject = subject_of("members_as_of", source, tmp_path)
     assert list(proved_contracts(subject, CHANGES, ("z3",), 0)) == ["configuration_index"]
+
+
+# --- changes on apply ----------------------------------------------------------------------------
+
+KNOWS = "all configurations but the last are committed"
+RESTART = "Restart at a Follower, with changes"
+
+
+@pytest.mark.parametrize("name", [RESTART, "leave_joint at a Leader", "commit_again at a Leader"])
+def test_a_case_on_apply_is_proved(name):
+    assert open_goals(f"{name}, on apply", CORE) == set()
+
+
+@pytest.mark.parametrize(
+    ("index", "goal"), [("state.commit_index", KNOWS), ("state.log.last_index", "COMMIT-CLAIMED")]
+)
+def test_a_restart_on_apply_must_recover_just_what_is_committed(index, goal, tmp_path):
+    source = f"""
+    from raft_ref.commit import advance_commit
+
+    def recover_commit_index(config, state):
+        return advance_commit(state, {index}) if config.members_on_apply else Transition(state)
+    """
+    subject = subject_of("recover_commit_index", source, tmp_path)
+    assert open_goals(RESTART, subject) == set()
+    assert goal in open_goals(f"{RESTART}, on apply", subject)
+
+
+def test_requests_commit_earlier_configurations_only_by_their_guard():
+    every = {each.action: each for each in on_apply.on_apply_obligations()}
+    assert {discharge(ProofQuestion.of(it), "z3", 0).verdict for it in every.values()} == {"proved"}
+    del every["send"].hypotheses[on_apply.GUARD]
+    brief = (Strategy(from_core=False, milliseconds=100),)
+    assert discharge(ProofQuestion.of(every["send"]), "z3", 0, brief).verdict == "unknown"
 
 
 # --- asynchronous disks --------------------------------------------------------------------------

@@ -34,7 +34,7 @@ from raft_ref import (
     figure_2,
     node,
 )
-from raft_ref.extensions import contact, membership
+from raft_ref.extensions import contact
 from raft_ref.features import NEEDS
 from raft_ref.schema import EXTENSION
 from tests.spec.test_proof_core import CORE, case_named
@@ -195,7 +195,10 @@ def test_a_feature_that_is_not_proved_must_be_off_by_default(monkeypatch):
 def test_each_configuration_is_that_of_some_case(monkeypatch):
     monkeypatch.delitem(NEEDS, "auto_leave")
     _, with_changes = initial_cases(EVERY_FEATURE)
-    assert prove_case(with_changes, CORE).open_goals[0].name == "auto_leave needs changes"
+    assert (
+        prove_case(with_changes, CORE).open_goals[0].name
+        == "auto_leave and members_on_apply need changes"
+    )
 
 
 # --- features ------------------------------------------------------------------------------------
@@ -204,17 +207,6 @@ def test_each_configuration_is_that_of_some_case(monkeypatch):
 def test_a_feature_that_cannot_be_on_is_not_proved(monkeypatch):
     monkeypatch.setitem(NEEDS, "check_quorum", ("members_on_apply",))
     assert without_effect(CORE, EVERY_FEATURE).startswith("check_quorum cannot be turned on")
-
-
-def test_a_feature_that_is_not_proved_is_still_run(monkeypatch):
-    for name in ("cases_of", "cases_with_changes", "crash_cases", "lease_obligations"):
-        monkeypatch.setattr(prove, name, lambda *_, **__: [])
-    monkeypatch.setattr(prove, "proved_contracts", lambda *_: {})
-    for name in ("without_effect", "other_than_imported"):
-        monkeypatch.setattr(prove, name, lambda *_: None)
-    monkeypatch.setattr(membership, "recover_commit_index", lambda _, it: raft_ref.Transition(it))
-    breach = prove_core(CORE, EVERY_FEATURE, jobs=1).breach
-    assert (breach.rule, breach.config.members_on_apply) == ("MEMBERS-KNOWN-COMMITTED", True)
 
 
 def test_a_feature_without_an_effect_is_not_proved(monkeypatch):

@@ -165,7 +165,7 @@ def test_without_time_the_verdict_is_unknown():
     [
         ("vote-sent-before-it-is-durable --disk sync", "synchronous disk"),
         ("two-changes-at-once --fixed-members", "needs single_server_changes"),
-        ("campaign-with-unapplied-configuration", "needs members_on_apply"),
+        ("campaign-with-unapplied-configuration --figure-2", "needs members_on_apply"),
         ("lease-from-reply-time --feature read_index", "needs lease_reads"),
     ],
 )

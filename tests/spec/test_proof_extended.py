@@ -16,18 +16,21 @@ from model_check.cli.main import run
 from model_check.proof.prove import EXTENDED_UNSAT_CORES
 from spec.proof.extended.actions import EXTENDED_ACTIONS
 from spec.proof.extended.actions.disk import enabling_lemmas
-from spec.proof.extended.consequences import DEFINITIONS, EXTENDED_CONSEQUENCES
+from spec.proof.extended.consequences import DEFINITIONS
 from spec.proof.extended.decomposition import step_hypotheses, substeps
 from spec.proof.extended.guards import ADDED_GUARDS, STEP_ASSUMPTIONS
+from spec.proof.extended.in_force import EXTENDED_CONSEQUENCES
 from spec.proof.extended.invariants import EXTENDED_INVARIANTS
 from spec.proof.extended.invariants.invariant import ExtendedInvariant
-from spec.proof.extended.lemma import Lemma, LemmaProof
 from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.extended.scope import EXTENDED_ASSUMPTIONS
 from spec.proof.extended.state import PRE
 from spec.proof.extended.step import ANY_EXTENDED_STEP
+from spec.proof.extended.step_lemmas import STEP_LEMMAS
 from spec.proof.extended.vocabulary import AXIOMS
 from spec.proof.guards import GUARDS, READ_GUARDS
+from spec.proof.induction import PROPERTY_LAYERS, Obligation
+from spec.proof.lemma import Lemma, LemmaProof
 from spec.proof.logic.formulas import (
     FALSE,
     TRUE,
@@ -42,7 +45,7 @@ from spec.proof.logic.formulas import (
     expr_of,
 )
 from spec.proof.logic.smtlib import is_alpha_equivalent, script
-from spec.proof.obligations import PROPERTY_LAYERS, Obligation, Theory
+from spec.proof.obligations import Theory
 from spec.proof.step import SymbolicServer
 from spec.rules import SAFETY_RULES
 from tests.spec.test_proof import validated
@@ -101,7 +104,9 @@ def test_every_property_has_obligations() -> None:
 
 
 def test_a_hypothesis_is_known_of_the_pre_state_or_was_proved_before() -> None:
-    lemmas = {("", it.name): it for it in (*EXTENDED_CONSEQUENCES, *enabling_lemmas())}
+    lemmas = {
+        ("", it.name): it for it in (*EXTENDED_CONSEQUENCES, *enabling_lemmas(), *STEP_LEMMAS)
+    }
     lemmas |= {
         (it.name, each.name): each for it in EXTENDED_ACTIONS for each in it.lemmas + it.read_lemmas
     }
@@ -114,7 +119,8 @@ def test_a_hypothesis_is_known_of_the_pre_state_or_was_proved_before() -> None:
                 continue
             seen.add(id(formula))
             lemma = each.about.partition(":")[0]
-            if each.kind == "decomposition":
+            is_of_step = each.kind == "decomposition" or lemmas.get(("", lemma)) in STEP_LEMMAS
+            if is_of_step and name in (*of_step, "is-taken", "is-skipped"):
                 is_known = name in ("is-taken", "is-skipped") or is_alpha_equivalent(
                     formula, of_step[name]
                 )
@@ -127,6 +133,7 @@ def test_a_hypothesis_is_known_of_the_pre_state_or_was_proved_before() -> None:
                     formula, lemmas[min(place)].formula
                 )
             else:
+                assert not is_of_step
                 is_known = is_alpha_equivalent(formula, {**known, **own[each.action]}[name])
             assert is_known, (each.name, name)
         if each.kind == "lemma":
@@ -262,7 +269,7 @@ def test_the_report_names_exactly_the_clusters_whose_obligations_were_asked(
     assert run(["prove", *options.split(), "--jobs", "1", "--json", "-"]) == 4
     report = validated(capsys.readouterr().out)
     assert any(it["name"].startswith("extended/") for it in report["obligations"]) is is_extended
-    assert len({tuple(each.values()) for each in report["clusters"]}) == (4 if is_extended else 1)
+    assert len({tuple(each.values()) for each in report["clusters"]}) == (6 if is_extended else 1)
     assert report["assumptions"] == (EXTENDED_ASSUMPTIONS if is_extended else {})
     left_out = report["without"] + report["without_invariants"]
     assert left_out == options.split()[1:2] * options.startswith("--without")
@@ -274,6 +281,7 @@ def test_the_text_names_the_clusters_and_assumptions(capsys: pytest.CaptureFixtu
     out = " ".join(capsys.readouterr().out.split())
     assert f"rules {len(GUARDS) + len(ADDED_GUARDS)} of {len(SAFETY_RULES)} are assumed" in out
     assert "- asynchronous disks, single-server and joint changes on append" in out
+    assert "- asynchronous disks, single-server and joint changes on apply" in out
     assert all(each in out for each in EXTENDED_ASSUMPTIONS.values())
 
 

@@ -54,12 +54,20 @@ def may_be_weaker(rule: str, step: ObservedStep) -> bool:
     return has_other_members and (are_same or rule not in NEW)
 
 
+def breaks(rule: str, step: ObservedStep) -> bool:
+    features = {"single_server_changes", "joint_consensus", "snapshots", "read_index"}
+    if step.after.evidence.effective_index is not None:
+        features.add("members_on_apply")
+    own = RULES_BY_ID[rule]
+    return own.applies_with(frozenset(features)) and own.predicate(step) is not None
+
+
 def disagreement(rule: str, guard: ExtendedGuard, steps: Iterable[ObservedStep]) -> object:
     """A step that only one of a rule and a guard allows, if there is one."""
     for number, step in enumerate(steps):
         if rule == "VOTE-STORED-WITH-TERM" and repeats_a_write(step):
             continue
-        obeys = RULES_BY_ID[rule].predicate(step) is None
+        obeys = not breaks(rule, step)
         holds = finite(guard, number % len(UNDEFINED)).obeys(step)
         if obeys != holds and (obeys or not may_be_weaker(rule, step)):
             return step
@@ -72,13 +80,11 @@ def usual_steps() -> tuple[ObservedStep, ...]:
 
 
 def breaches(rule: str, steps: Sequence[ObservedStep], most: int) -> list[ObservedStep]:
-    return list(islice((it for it in steps if RULES_BY_ID[rule].predicate(it) is not None), most))
+    return list(islice((it for it in steps if breaks(rule, it)), most))
 
 
-def test_the_added_guards_are_those_of_disks_and_of_changes_on_append() -> None:
-    on_append = frozenset({"single_server_changes", "joint_consensus", "snapshots"})
-    rules = [it for it in SAFETY_RULES if it.group in ("disk", "membership")]
-    assert list(ADDED_GUARDS) == [each.id for each in rules if each.applies_with(on_append)]
+def test_the_added_guards_are_those_of_disks_and_of_changes() -> None:
+    assert [*ADDED_GUARDS] == [it.id for it in SAFETY_RULES if it.group in ("disk", "membership")]
     assert {*EXTENDED_GUARDS, "COMMIT-STABLE"} == {*GUARDS, *ADDED_GUARDS}
 
 
@@ -92,8 +98,11 @@ def test_a_guard_is_equivalent_to_its_rule_on_random_steps(rule: str) -> None:
 
 @pytest.mark.parametrize("rule", [*COUNTING_QUORUMS, "SNAPSHOT-TRUTHFUL"])
 def test_a_guard_that_ignores_the_members_of_the_log_is_found(rule: str) -> None:
+    def initial(_: Expr) -> Expr:
+        return INITIAL_MEMBERS
+
     def with_initial_members(step: ExtendedStep) -> Expr:
-        return EXTENDED_GUARDS[rule](replace(step, members_after=lambda _: INITIAL_MEMBERS))
+        return EXTENDED_GUARDS[rule](replace(step, members_before=initial, members_after=initial))
 
     steps = (*breaches(rule, usual_steps(), 40), *usual_steps())
     assert disagreement(rule, with_initial_members, steps) is not None
@@ -110,6 +119,7 @@ def test_the_rules_on_members_do_not_bind_servers_without_changes() -> None:
 def definitions(step: ExtendedStep) -> Expr:
     return And(
         step.definitions,
+        step.follows_commit_index,
         step.defines_first_unwritten,
         follow_entries(step.members_before, step.before.log),
         follow_entries(step.members_after, step.after.log),

@@ -26,10 +26,11 @@ from raft_ref import (
     Restart,
     Send,
 )
-from raft_ref.events import Compact
+from raft_ref.events import ChangeRequest, Compact
 from raft_ref.types import Members
 from spec.extensions.disk.evidence import disk_of
 from spec.monitor.checker import RuleChecker
+from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.proof.extended.actions import EXTENDED_ACTIONS
@@ -61,8 +62,9 @@ def kept_run(rule: str) -> ExtendedReplay:
     """The run of most general servers that ``raft-ref rules necessary`` finds without a rule."""
     run, (scope,) = run_without(RULES_BY_ID[rule]), NECESSITY[rule].searches
     default = Members.all_voting(range(1, scope.servers + 1))
+    evidence = Evidence(effective_index=0 if scope.on_apply else None)
     servers = {
-        node: MonitorState(node, default, state, disk=disk_of(state))
+        node: MonitorState(node, default, state, evidence, disk_of(state))
         for node, state in enumerate(run.initial, start=1)
     }
     steps, found = [], list(most_general_steps(run.moments))
@@ -76,15 +78,20 @@ def kept_run(rule: str) -> ExtendedReplay:
     return ExtendedReplay(steps, default.voters, bool(scope.configurations), completes_writes=False)
 
 
+SIDE_CONDITIONS = {
+    "MEMBERS-CANDIDATE": ("candidate", "decomposition/win-election/candidate"),
+    "MEMBERS-KNOWN-COMMITTED": ("may-count", "lemma/leaders-may-count"),
+    "CAMPAIGN-APPLIED": ("may-count", "lemma/leaders-may-count"),
+}
+"""By rule: the side condition of actions that follows from it, and where that is proved."""
+
+
 @pytest.mark.parametrize("rule", ADDED_GUARDS)
 def test_without_a_rule_the_actions_reach_a_violation(rule: str) -> None:
     refused, broken = outcome(kept_run(rule))
-    # Only a candidate wins an election. That is a side condition, which follows from this rule.
-    assert (
-        "MEMBERS-CANDIDATE"
-        in EXTENDED_UNSAT_CORES["extended/decomposition/win-election/candidate/0"]
-    )
-    assert refused == {"candidate" if rule == "MEMBERS-CANDIDATE" else rule}
+    condition, obligation = SIDE_CONDITIONS.get(rule, (rule, ""))
+    assert any(rule in core for name, core in EXTENDED_UNSAT_CORES.items() if obligation in name)
+    assert refused == {condition}
     assert NECESSITY[rule].breaks in broken
 
 
@@ -116,9 +123,9 @@ def test_every_invariant_is_used_for_something_else() -> None:
 # --- runs beyond the scopes of the most general server -------------------------------------------
 
 
-def judged(cluster: ObservedCluster) -> tuple[set[str], set[str], set[str]]:
+def judged(cluster: ObservedCluster, *features: str) -> tuple[set[str], set[str], set[str]]:
     """The rules that a monitor finds broken in a run, and the run's `outcome`."""
-    checker = RuleChecker(features=FEATURES)
+    checker = RuleChecker(features=FEATURES.union(features))
     rules = {rule.id for step in cluster.steps for rule, _ in checker.verdicts(step)}
     return rules, *outcome(ExtendedReplay(cluster.steps, frozenset(cluster.servers)))
 
@@ -144,6 +151,29 @@ def test_a_sole_voter_must_wait_for_its_vote() -> None:
     assert rules == {"VOTE-REQUEST-DURABLE"}
     assert refused == {"VOTE-REQUEST-DURABLE", "sole-voter-waits"}
     assert "LogMatching" in broken
+
+
+def test_a_server_that_restarts_as_leader_must_keep_its_members() -> None:
+    """On apply, S1 promotes two learners, forgets that with its commit index, and commits alone."""
+    one = frozenset({1})
+    cluster = ObservedCluster(Members(one, learners=ALL.voters - one), (), on_apply=True)
+    cluster.happen(1, ElectionTimeout())
+    cluster.lead(1, ChangeRequest(replace(ALL, outgoing=one)), 2, 3)
+    cluster.lead(1, ChangeRequest(ALL), 2, 3)
+    cluster.lead(1, HeartbeatTimeout(), 2, 3)
+    cluster.record(
+        1,
+        Restart(),
+        replace(cluster.servers[1].state, commit_index=0, last_applied=0),
+        (),
+        None,
+        (),
+    )
+    cluster.happen(1, ClientRequest("a"))
+    cluster.lead(2, ElectionTimeout(), 3)
+    rules, refused, broken = judged(cluster, "members_on_apply")
+    assert (rules, refused) == ({"MEMBERS-KNOWN-COMMITTED"}, {"may-count"})
+    assert "LeaderCompleteness" in broken
 
 
 def test_a_server_that_loses_its_term_must_forget_its_commits() -> None:

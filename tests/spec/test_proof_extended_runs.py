@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache
+from itertools import product
 from typing import Any
 
 import pytest
@@ -21,18 +22,19 @@ from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep
 from spec.proof.extended.actions import EXTENDED_ACTIONS
 from spec.proof.extended.actions.disk import enabling_lemmas
-from spec.proof.extended.consequences import DEFINITIONS, EXTENDED_CONSEQUENCES
+from spec.proof.extended.consequences import DEFINITIONS
 from spec.proof.extended.decomposition import step_hypotheses, substeps
+from spec.proof.extended.in_force import EXTENDED_CONSEQUENCES
 from spec.proof.extended.interpretation import interpretations
-from spec.proof.extended.lemma import Lemma
 from spec.proof.extended.state import PRE
 from spec.proof.extended.vocabulary import AXIOMS
+from spec.proof.lemma import Lemma
 from spec.proof.logic.formulas import And, Exists, constant
 from tests.support.extended_steps import ALL, SERVERS, core_run
 from tests.support.guards import UNDEFINED
 
-CLUSTERS = [(True, False), (False, True), (True, True)]
-"""Whether disks are asynchronous, and whether members change."""
+CLUSTERS = [(True, ""), *product((False, True), ("append", "apply"))]
+"""Whether disks are asynchronous, and when changes of members take effect."""
 
 
 def differences(state: dict[str, Any], server: MonitorState, *, is_exact: bool) -> Iterator[str]:
@@ -98,21 +100,23 @@ def faults(replay: ExtendedReplay) -> list[tuple[int, str]]:
 
 
 @cache
-def sample() -> ExtendedReplay:
-    replay = ExtendedReplay(sample_run(), SERVERS)
+def sample(*, on_apply: bool = False) -> ExtendedReplay:
+    replay = ExtendedReplay(sample_run(on_apply=on_apply), SERVERS)
     assert faults(replay) == []
     return replay
 
 
-def test_the_sample_run_takes_every_action_and_satisfies_everything() -> None:
-    assert {each.action for each in sample().taken} == {each.name for each in EXTENDED_ACTIONS}
+@pytest.mark.parametrize("on_apply", [False, True])
+def test_the_sample_run_takes_every_action_and_satisfies_everything(*, on_apply: bool) -> None:
+    taken = {each.action for each in sample(on_apply=on_apply).taken}
+    assert taken == {each.name for each in EXTENDED_ACTIONS}
 
 
 @pytest.mark.parametrize(("asynchronous", "changes"), CLUSTERS)
-def test_a_random_run_satisfies_everything(*, asynchronous: bool, changes: bool) -> None:
+def test_a_random_run_satisfies_everything(*, asynchronous: bool, changes: str) -> None:
     """tests/slow/proofs takes many more, and longer ones."""
     steps = core_run(0, 40, asynchronous=asynchronous, changes=changes)
-    assert faults(ExtendedReplay(steps, SERVERS, changes)) == []
+    assert faults(ExtendedReplay(steps, SERVERS, bool(changes))) == []
 
 
 @pytest.mark.parametrize("action", ["crash", "complete"])
@@ -192,15 +196,19 @@ def test_every_lemma_is_about_something_that_happens() -> None:
     lemmas = [("", each) for each in (*EXTENDED_CONSEQUENCES, *enabling_lemmas())]
     lemmas += [(it.name, each) for it in EXTENDED_ACTIONS for each in it.lemmas + it.read_lemmas]
     idle = [
-        it.name for action, it in lemmas if not is_exercised(it, action, sample(), stale_leader())
+        it.name
+        for action, it in lemmas
+        if not is_exercised(it, action, sample(), sample(on_apply=True), stale_leader())
     ]
     assert idle == []
 
 
-def test_every_substep_is_taken_in_a_step_that_satisfies_all_hypotheses() -> None:
+@pytest.mark.parametrize("on_apply", [False, True])
+def test_every_substep_is_taken_in_a_step_that_satisfies_all_hypotheses(*, on_apply: bool) -> None:
     """The hypotheses on discarded entries define ghosts, which a single step does not have."""
     known = {name: each for name, each in step_hypotheses().items() if "discarded-" not in name}
-    hypotheses, replay = And(*(it for name, it in known.items() if name not in AXIOMS)), sample()
+    hypotheses = And(*(it for name, it in known.items() if name not in AXIOMS))
+    replay = sample(on_apply=on_apply)
     waiting = {each.action: each.is_taken for each in substeps()}
     parts: list[ObservedStep] = [part for step in replay.steps for part in atomic_steps(step)]
     for step in parts:

@@ -41,9 +41,9 @@ from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.proof.extended.guards import ADDED_GUARDS
 from spec.proof.guards import GUARDS, WITHOUT_GUARD, Guard
+from spec.proof.induction import PROPERTY_LAYERS
 from spec.proof.interpretation import FiniteGuard, Undefined
 from spec.proof.logic.formulas import And, Equal, Implies, Or, subexpressions
-from spec.proof.obligations import PROPERTY_LAYERS
 from spec.proof.state import ClusterState
 from spec.proof.step import ANY_STEP
 from spec.proof.vocabulary import APPEND_ENTRIES, kind, leader_commit

@@ -16,8 +16,9 @@ from model_check.rules.necessity import NECESSITY
 from spec.proof.actions import ACTIONS
 from spec.proof.finite_domains import FiniteDomains
 from spec.proof.guards import DERIVED, GUARDS
+from spec.proof.induction import Obligation
 from spec.proof.invariants import INVARIANTS
-from spec.proof.obligations import Obligation, Theory
+from spec.proof.obligations import Theory
 
 ONE, TWO = FiniteDomains(1, 1, 1), FiniteDomains(2, 1, 1)
 TWO_ENTRIES, THREE = FiniteDomains(2, 2, 2), FiniteDomains(3, 2, 2)

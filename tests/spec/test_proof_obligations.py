@@ -23,6 +23,7 @@ from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import SERVER, ProofAction
 from spec.proof.decomposition import step_hypotheses
 from spec.proof.guards import READ_GUARDS
+from spec.proof.induction import PROPERTY_LAYERS, Obligation, ObligationKind
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import (
     CONSEQUENCES,
@@ -40,13 +41,7 @@ from spec.proof.logic.formulas import (
     subgoals,
 )
 from spec.proof.logic.smtlib import is_alpha_equivalent, script
-from spec.proof.obligations import (
-    PROPERTY_LAYERS,
-    USABLE_LAYERS,
-    Obligation,
-    ObligationKind,
-    Theory,
-)
+from spec.proof.obligations import USABLE_LAYERS, Theory
 from spec.proof.state import PRE, ClusterState
 from spec.proof.vocabulary import ASSUMPTIONS
 from tests.support.write_unsat_cores import unsat_core

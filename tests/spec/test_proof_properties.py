@@ -26,9 +26,9 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.events import ReadReady
+from spec.proof.induction import PROPERTY_LAYERS
 from spec.proof.logic.evaluation import Interpretation, compiled
 from spec.proof.logic.formulas import Expr, FunctionSymbol, Sort, is_number, subexpressions
-from spec.proof.obligations import PROPERTY_LAYERS
 from spec.proof.properties import ACTION_PROPERTIES, STATE_PROPERTIES
 from spec.proof.state import PRE
 from spec.properties import (

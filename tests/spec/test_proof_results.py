@@ -9,8 +9,8 @@ from model_check.proof.prove import ProofQuestion, ProofResult, prove
 from model_check.proof.solvers import model
 from spec.proof.actions.action import SERVER
 from spec.proof.finite_domains import FiniteDomains
+from spec.proof.induction import Obligation
 from spec.proof.logic.formulas import FALSE, And, Distinct, Equal, Expr, Not, Or, constant, expr_of
-from spec.proof.obligations import Obligation
 from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP, SymbolicServer
 from spec.proof.vocabulary import CANDIDATE, KINDS, entry_term, kind

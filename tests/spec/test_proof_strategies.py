@@ -15,10 +15,10 @@ from model_check.kernel.deadline import Deadline
 from model_check.proof import finite_models, prove, replay, solvers
 from model_check.proof.prove import STRATEGIES, ProofQuestion, ProofResult, discharge
 from model_check.proof.solvers import Attempt
+from spec.proof.induction import Obligation
 from spec.proof.logic import formulas as f
 from spec.proof.logic.formulas import FALSE, TRUE, constant, expr_of, subexpressions
 from spec.proof.logic.smtlib import script
-from spec.proof.obligations import Obligation
 
 P, Q = constant("p", "Bool"), constant("q", "Bool")
 X, Y = constant("x", "Int"), constant("y", "Int")

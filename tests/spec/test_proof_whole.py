@@ -13,9 +13,10 @@ import z3
 
 from model_check.proof.prove import UNSAT_CORES
 from spec.proof.actions import ACTIONS
+from spec.proof.induction import Obligation
 from spec.proof.logic.formulas import FALSE, Expr
 from spec.proof.logic.smtlib import script
-from spec.proof.obligations import Obligation, Theory
+from spec.proof.obligations import Theory
 
 ATTEMPTS = list(product((100_000, 1_000_000), range(4), (True, False)))
 """The limit, the seed, and whether quantifiers are also instantiated by models."""

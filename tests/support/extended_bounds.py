@@ -7,6 +7,7 @@ from itertools import combinations_with_replacement, product
 
 from raft_ref import (
     AppendEntriesReply,
+    Apply,
     ClientRequest,
     Entry,
     HeartbeatTimeout,
@@ -111,6 +112,25 @@ def _changes() -> Iterator[ObservedStep]:
         yield observe(MonitorState(1, ALL, before), ClientRequest("a"), after, ())
 
 
+def _candidacies() -> Iterator[ObservedStep]:
+    """On apply: a server with two entries stands, leads or follows, and may commit or apply."""
+    named = None, ALL, OTHERS
+    roles = product((BARE_ROLES[it] for it in ("follower", "candidate", "leader")), repeat=2)
+    for members, (old, new), (effective, known, later), base, event, applies in product(
+        product(named, repeat=2),
+        roles,
+        product(range(3), repeat=3),
+        (0, 1),
+        (HeartbeatTimeout(), Restart()),
+        (0, 1),
+    ):
+        log = Log(tuple(Entry(1, "a", each) for each in members))
+        before = NodeState(PersistentState(2, 1, log), old, known)
+        after = NodeState(PersistentState(2, 1, log.compacted(base)), new, later)
+        server = MonitorState(1, ALL, before, Evidence(effective_index=effective))
+        yield observe(server, event, after, (Apply(2, log.entry_at(2)),) * applies)
+
+
 def _snapshots() -> Iterator[ObservedStep]:
     for old, new, own, held in product(LOGS, LOGS, (ALL, OTHERS), (ALL, OTHERS)):
         before, after = (
@@ -142,6 +162,8 @@ ALL_STEPS: dict[str, Callable[[], Iterator[ObservedStep]]] = {
     "MEMBERS-ONE": _changes,
     "MEMBERS-OWN-TERM": _changes,
     "MEMBERS-CANDIDATE": _roles,
+    "MEMBERS-KNOWN-COMMITTED": _candidacies,
+    "CAMPAIGN-APPLIED": _candidacies,
     "SNAPSHOT-MEMBERS": _snapshots,
 }
 """By rule: steps with every value of what it observes."""

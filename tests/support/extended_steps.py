@@ -46,7 +46,7 @@ def extended_steps(seed: int, count: int) -> Iterator[ObservedStep]:
 
 
 class _DrawnWithDisk(DrawnWithFeatures):
-    """Likewise, with configurations; and half of the time with an asynchronous disk."""
+    """Likewise, with configurations, often on apply; and often with an asynchronous disk."""
 
     def step(self) -> ObservedStep:
         before = self.state(self.log())
@@ -58,7 +58,8 @@ class _DrawnWithDisk(DrawnWithFeatures):
             after = replace(before, commit_index=self.chance.randint(0, before.log.last_index))
         elif self.is_so(0.2):
             alone = Entry(1, "a", Members(frozenset({self.chance.choice((1, 1, 2))})))
-            before, after = (each.with_log(before.log.append(alone)) for each in (before, after))
+            log = before.log.append(*[Entry(1, "a", self.members())] * self.is_so(0.5), alone)
+            before, after = (each.with_log(log) for each in (before, after))
         outputs = tuple(self.outputs(after))
         disk, later, released = None, None, ()
         if self.is_so(0.5):
@@ -66,7 +67,9 @@ class _DrawnWithDisk(DrawnWithFeatures):
             made = [each.message for each in outputs if isinstance(each, Send)]
             made += [message for write in disk.writes for message in write.messages]
             released = (Released(frozenset(each for each in made if self.is_so(0.7))),)
-        server = MonitorState(1, ALL, before, self.evidence(), disk)
+        effective = self.or_any(before.commit_index) if self.is_so(0.4) else None
+        evidence = replace(self.evidence(), effective_index=effective)
+        server = MonitorState(1, ALL, before, evidence, disk)
         return observe(server, self.event(before, after), after, (*outputs, *released), later)
 
     # --- configurations --------------------------------------------------------------------------
@@ -169,10 +172,11 @@ def repeats_a_write(step: ObservedStep) -> bool:
 # --- runs ----------------------------------------------------------------------------------------
 
 
-def core_run(seed: int, length: int, *, asynchronous: bool, changes: bool) -> list[ObservedStep]:
-    """Steps of three servers of the core, in up to four terms, with logs of up to four entries."""
+def core_run(seed: int, length: int, *, asynchronous: bool, changes: str) -> list[ObservedStep]:
+    """Steps of three servers of the core, in up to four terms, with logs of up to four entries.
+    ``changes`` take effect on "append" or "apply"; there are none if it is empty."""
     chance = Random(seed)  # noqa: S311 - not for secrets
-    cluster = ObservedCluster(ALL, SERVERS if asynchronous else ())
+    cluster = ObservedCluster(ALL, SERVERS if asynchronous else (), on_apply=changes == "apply")
     cluster.lead(1, ElectionTimeout(), 2)
     while len(cluster.steps) < length:
         node = chance.randint(1, 3)
@@ -185,7 +189,7 @@ def core_run(seed: int, length: int, *, asynchronous: bool, changes: bool) -> li
             if chance.random() < 0.9:
                 cluster.in_transit.remove(message)
             cluster.happen(node, Receive(message))
-        elif event := _local_event(chance, server, changes=changes):
+        elif event := _local_event(chance, server, changes=bool(changes)):
             cluster.happen(node, event)
     return cluster.steps
 

@@ -230,13 +230,14 @@ class StepComparison:
         if stages:
             head = Transition(_state_for(stages[0]), head.outputs[: len(head.outputs) - len(later)])
             assert real.result == Transition(stages[-1].result.state, head.outputs + later), inputs
-        case = case_of(ALL_FEATURES, inputs.state, inputs.event)
+        features = ALL_FEATURES - (set() if config.members_on_apply else {"members_on_apply"})
+        case = case_of(features, inputs.state, inputs.event)
         self._compare(case._replace(stage=HEAD), inputs, head, real.path)
         for each in stages:
             given = dict(zip(STAGES[each.name].parameters, each.arguments, strict=True))
             further = (given[name] for name in ("earlier", "event") if name in given)
             own = (config, _state_for(each), ApplyTurn(), *further)
-            case = case_of(ALL_FEATURES, *own[1:3])._replace(stage=each.name)
+            case = case_of(features, *own[1:3])._replace(stage=each.name)
             self._compare(case, own, Transition(each.result.state, _own_outputs(each)), each.path)
         searches = (it for each in (real, *stages) for it in each.parts if it.name in CONTRACTS)
         for each in {

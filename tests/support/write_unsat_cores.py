@@ -27,8 +27,9 @@ from model_check.proof.solvers import (
     loaded_z3,
 )
 from spec.proof.extended.obligations import ExtendedTheory
+from spec.proof.induction import Obligation
 from spec.proof.logic.smtlib import LABEL, script
-from spec.proof.obligations import Obligation, Theory
+from spec.proof.obligations import Theory
 
 SEEDS = range(3)
 CHECK_MILLISECONDS, SEARCH_MILLISECONDS = 1_000, 5_000

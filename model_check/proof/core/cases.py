@@ -47,6 +47,7 @@ from raft_ref import (
 from raft_ref.messages import AppendEntries
 from raft_ref.schema import members_of
 from raft_ref.types import Leader, Log
+from spec.monitor.profiles import ON_APPLY
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,9 +114,10 @@ class AnyConfig(NamedTuple):
     checked, so there is no proof unless none is reached."""
 
 
-def any_config(arbitrary: ArbitraryValues) -> AnyConfig:
-    """Any configuration with the features of ``arbitrary``."""
-    config, machine = arbitrary.record(Config, "config"), new_machine(expected=(ValueError,))
+def any_config(arbitrary: ArbitraryValues, **given: SymValue) -> AnyConfig:
+    """Any configuration with the features of ``arbitrary``, and the ``given`` fields."""
+    config = arbitrary.record(Config, "config", **given)
+    machine = new_machine(expected=(ValueError,))
 
     def made(value: SymValue) -> SymValue:
         if isinstance(value, SymObject):
@@ -142,7 +144,7 @@ def interpreted(
     """Interpret a case. For ``aligns``, see `TypeCheck`. With ``traces``, the machine records its
     statements. The ``contracts`` must have been proved."""
     arbitrary = ArbitraryValues(case.features)
-    config, is_config, _ = any_config(arbitrary)
+    config, is_config, _ = any_config(arbitrary, **({ON_APPLY: TRUE} if case.is_on_apply else {}))
     before = ServerView(
         arbitrary.record(NodeState, "state", role=arbitrary.record(case.role, "role"))
     )

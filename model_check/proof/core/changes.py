@@ -30,11 +30,20 @@ from model_check.symbolic.values import SymObject, SymValue, lifted
 from raft_ref.types import Members
 from spec.extensions.membership import rules
 from spec.proof.extended import vocabulary
+from spec.proof.extended.own_step import EFFECTIVE
 from spec.proof.extended.step import ANY_EXTENDED_STEP, SymbolicWrite
+from spec.proof.extended.step_lemmas import WITHIN_STEP
 from spec.proof.logic import formulas
+from spec.proof.vocabulary import LEADER
 
 _STEP = ANY_EXTENDED_STEP
 _ANY_INDEX = formulas.constant("index", "Int")
+
+COUNTS_AS_BEFORE = formulas.Implies(
+    formulas.And(vocabulary.ON_APPLY, formulas.Equal(_STEP.after.role, LEADER)),
+    formulas.Equal(WITHIN_STEP, _STEP.effective_before),
+)
+"""The goal which lets the actions of a leader's step count by the effective index before it."""
 
 
 def step_translation(
@@ -53,8 +62,16 @@ def step_translation(
     def named_in(owner: SymObject) -> SymValue:
         return named_or(owner.fields.get("members"), all_voting(config))
 
+    values = {
+        vocabulary.HAS_ASYNCHRONOUS_DISKS: FALSE,
+        vocabulary.CHANGES_MEMBERS: TRUE,
+        vocabulary.ON_APPLY: config.on_apply,
+        _STEP.effective_before: before.applied,
+        _STEP.effective_after: after.applied,
+        EFFECTIVE: before.applied,  # see `COUNTS_AS_BEFORE`
+    }
     meanings: Meanings = {
-        **constants({vocabulary.HAS_ASYNCHRONOUS_DISKS: FALSE, vocabulary.CHANGES_MEMBERS: TRUE}),
+        **constants(values),
         vocabulary.is_configuration.name: is_configuration,
         vocabulary.entry_members.name: named_in,
         vocabulary.sent_members.name: named_in,

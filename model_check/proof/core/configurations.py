@@ -107,6 +107,11 @@ def members_in(config: ConfigView, log: SymValue, index: Sym) -> SymValue:
     return named_or(last_configuration(log, index)[1], all_voting(config))
 
 
+def members_in_force(config: ConfigView, server: ServerView) -> SymValue:
+    """The members by which a server counts."""
+    return members_in(config, server.log, ite(config.on_apply, server.applied, server.last))
+
+
 def is_quorum(voters: SymValue, holds: Callable[[Sym], Sym]) -> Sym:
     """Whether ``holds`` for more than half of the voters, and of the outgoing ones if there are
     any."""
@@ -122,14 +127,14 @@ def has_quorum(config: ConfigView, server: ServerView, holds: Callable[[Sym], Sy
     """Whether ``holds`` for a quorum of the members in force at a server."""
     if not config.may_change:
         return config.is_majority(holds)
-    return is_quorum(members_in(config, server.log, server.last), holds)
+    return is_quorum(members_in_force(config, server), holds)
 
 
 def have_same_voters(config: ConfigView, one: ServerView, other: ServerView) -> Sym:
     """Whether two servers count the same quorums."""
     if one is other or not config.may_change:
         return TRUE
-    first, second = (members_in(config, each.log, each.last) for each in (one, other))
+    first, second = (members_in_force(config, each) for each in (one, other))
     return conjunction(equal(part(first, it), part(second, it)) for it in ("voters", "outgoing"))
 
 

@@ -136,7 +136,7 @@ def at_end(step: StepView, evidence: OwnEvidence) -> OwnEvidence:
     is_pending = evidence["asked_is_pending"]() & step.leads
     old, acknowledged = evidence["asked_round"](), evidence["acknowledged_round"]
     confirms = has_quorum(
-        config, step.after, lambda it: it.equals(config.id) | (old < acknowledged(it))
+        config, step.counting, lambda it: it.equals(config.id) | (old < acknowledged(it))
     )
     is_confirmed = is_pending & (evidence["asked_is_confirmed"]() | confirms)
     return with_values(

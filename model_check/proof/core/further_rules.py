@@ -47,7 +47,9 @@ def applies_in_order(step: InterpretedCase) -> Sym:
     entry by entry, or by the log's snapshot. A read is answered only from what is applied by then.
     """
     before, after = step.before, step.after
-    starts_anew = term_of(step.event.kind is events.Restart) & ~after.applied.equals(before.applied)
+    starts_anew = term_of(step.event.kind is events.Restart) & (
+        step.config.on_apply | ~after.applied.equals(before.applied)
+    )
     last, checks = ite(starts_anew, before.base, before.applied), []
     for each in step.outputs.parts:
         alone = SymSequence((each,))

@@ -4,7 +4,7 @@ Three things are assumed of a step, besides the local invariant:
 
 - A message that arrives was sent to this server by another one, which runs the core. So it has all
   that is proved of messages that are sent (`_of_every_message`).
-- It has the properties of `spec.proof.received`, which the proof of the rules shows.
+- It has the properties of `spec.proof.received` and `spec.proof.on_apply`, which are proved there.
 - The id of a new read is not that of a pending one.
 
 None of them is assumed for the goal that nothing but `MalformedEvent` is raised.
@@ -21,7 +21,7 @@ from typing import Literal, NamedTuple, TypeAlias
 from model_check.proof.core import forwarding, leases
 from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.cases import InterpretedCase, any_config
-from model_check.proof.core.changes import step_translation
+from model_check.proof.core.changes import COUNTS_AS_BEFORE, step_translation
 from model_check.proof.core.clients import client_goals
 from model_check.proof.core.configurations import are_servers
 from model_check.proof.core.evidence import (
@@ -78,6 +78,7 @@ from raft_ref.messages import (
     TimeoutNow,
 )
 from raft_ref.types import Follower, Leader, Log, Members, NodeState
+from spec.proof import on_apply
 from spec.proof.actions.action import READ, SERVER
 from spec.proof.decomposition import step_hypotheses
 from spec.proof.extended import decomposition
@@ -94,6 +95,8 @@ GoalKind: TypeAlias = Literal["rule", "invariant", "contract", "exception", "sub
 
 _DEFINITIONS = ("discarded-are-kept", "definitions", "first-unwritten")
 """The hypotheses of a step that only define ghost variables, and constants like `first_removed`."""
+_OF_EARLIER_STEPS = ("members-followed-entries", "leader-might-count")
+"""The hypotheses that the step before has established."""
 _OF_LOG_AFTER = "members-follow-entries"
 """The hypothesis that shows `configurations.members_in` to be the members of the rules."""
 _OF_ANSWERS = "only-pending-reads-are-answered"
@@ -140,11 +143,14 @@ def _hypotheses(*, with_changes: bool = False) -> dict[str, tuple[Expr, bool]]:
     assumed = decomposition.step_hypotheses() if with_changes else step_hypotheses()
     formulas = {**assumed, DERIVED: GUARDS[DERIVED](ANY_STEP), **_OF_LEASES}
     formulas[_OF_ANSWERS] = Implies(ANY_STEP.output.is_answer, ANY_STEP.evidence.read.is_pending)
+    if with_changes:
+        formulas[on_apply.GUARD] = on_apply.of_sent_request(ANY_STEP)
+        formulas["a-leader-counts-as-before-its-step"] = COUNTS_AS_BEFORE
     on_output = of_output(None).keys()
     return {
         name: (formula, any(each.head in on_output for each in subexpressions(formula)))
         for name, formula in formulas.items()
-        if name not in (*ASSUMPTIONS, *AXIOMS, *_DEFINITIONS)
+        if name not in (*ASSUMPTIONS, *AXIOMS, *_DEFINITIONS, *_OF_EARLIER_STEPS)
     }
 
 
@@ -155,7 +161,9 @@ def initial_goals(features: frozenset[str]) -> list[CoreGoal]:
     config, is_config, refusals = any_config(arbitrary)
     of_config = [CoreGoal("subset", it.what, TRUE, ~it.when, it.line) for it in refusals]
     has_cases = config.has(*CHANGE_FEATURES).implies(config.changes)
-    of_config.append(CoreGoal("contract", "auto_leave needs changes", is_config, has_cases))
+    of_config.append(
+        CoreGoal("contract", "auto_leave and members_on_apply need changes", is_config, has_cases)
+    )
     if config.may_change:
         first = part(arbitrary.record(Log, "log"), "snapshot_members")
         log = with_fields(part(new, "persistent", "log"), snapshot_members=first)
@@ -220,12 +228,15 @@ class CaseGoals:
             **constants({ANY_STEP.server: source}),
             **of_output(SymObject(events.Send, {"message": message})),
         }
+        facts = [*of_received(ANY_STEP.before, ANY_STEP.event).values()]
+        if step.config.may_change:
+            facts.append(on_apply.of_received_request(ANY_STEP.before, ANY_STEP.event))
         return conjunction(
             (
                 step.config.is_server(source) & term(message, "destination").equals(step.config.id),
                 own.extended(sender).of(_hypotheses()["MESSAGE-WELL-FORMED"][0]),
                 self._of_every_message(message),
-                *map(own.of, of_received(ANY_STEP.before, ANY_STEP.event).values()),
+                *map(own.of, facts),
             )
         )
 
@@ -332,7 +343,9 @@ def _message(send: SymObject) -> SymObject:
 
 def _as_elected(before: ServerView, after: ServerView) -> SymValue:
     persistent = with_fields(part(after.value, "persistent"), log=before.log)
-    return with_fields(after.value, persistent=persistent, commit_index=before.commit)
+    return with_fields(
+        after.value, persistent=persistent, commit_index=before.commit, last_applied=before.applied
+    )
 
 
 def _guards(

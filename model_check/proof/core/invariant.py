@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import combinations
 
-from model_check.proof.core.configurations import are_servers, has_quorum
+from model_check.proof.core.configurations import are_servers, has_quorum, is_configuration
 from model_check.proof.core.evidence import OwnEvidence
 from model_check.proof.core.forwarding import forwarding_invariant
 from model_check.proof.core.leases import lease_invariant
@@ -30,7 +30,7 @@ from model_check.proof.core.views import (
 from model_check.symbolic.binders import exists, for_all
 from model_check.symbolic.comparison import equal
 from model_check.symbolic.sequences import for_each, for_some
-from model_check.symbolic.terms import INDEXES, SERVERS, TRUE, Sym, conjunction, indicator
+from model_check.symbolic.terms import FALSE, INDEXES, SERVERS, TRUE, Sym, conjunction, indicator
 from model_check.symbolic.values import (
     Stretch,
     SymObject,
@@ -96,6 +96,20 @@ class _LocalInvariant:
             )
             of_base = are_servers(config, part(server.log, "snapshot_members"))
             yield "all members are servers", of_base & of_entries
+        if config.on_apply is not FALSE:
+            are_committed = config.on_apply.implies(self._has_one_open_configuration())
+            yield "all configurations but the last are committed", are_committed
+
+    def _has_one_open_configuration(self) -> Sym:
+        server = self.server
+
+        def is_open(index: Sym) -> Sym:
+            is_uncommitted = server.covers(index) & (server.commit < index)
+            return is_uncommitted & is_configuration(server.entry(index))
+
+        return for_all(
+            INDEXES, lambda i: for_all(INDEXES, lambda j: ~((i < j) & is_open(i) & is_open(j)))
+        )
 
     def _terms_are_in_order(self) -> Sym:
         """A candidate has no entry of its own term: it gets one only from a leader, or as one."""

@@ -26,10 +26,9 @@ from model_check.proof.core.declarations import unmodelled
 from model_check.proof.core.effects import without_effect
 from model_check.proof.core.fresh_import import other_than_imported
 from model_check.proof.core.module_state import varying_global
-from model_check.proof.core.random_runs import breach_beyond_proof, breach_in_cluster
+from model_check.proof.core.random_runs import breach_in_cluster
 from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import (
-    PROVED_FEATURES,
     ProofCase,
     cases_of,
     cases_with_changes,
@@ -41,9 +40,11 @@ from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.prove import ObligationResult, ProofQuestion, discharge
 from model_check.proof.solvers import SolverName
 from model_check.symbolic.values import OutsideSubset
+from spec.monitor.profiles import ON_APPLY
 from spec.proof.clients import client_obligations
 from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_CLUSTERS, ProvedCluster
 from spec.proof.leases import lease_obligations
+from spec.proof.on_apply import on_apply_obligations
 from spec.proof.received import received_obligations
 
 _C = TypeVar("_C")
@@ -63,7 +64,7 @@ class CoreProof:
     left_out: int = 0
     """The cases that were not tried, since time ran out or a violation was found."""
     received: tuple[ObligationResult, ...] = ()
-    """The results for `spec.proof.received`, `spec.proof.clients` and `spec.proof.leases`."""
+    """The results for `received`, `clients`, `leases` and `on_apply` in `spec.proof`."""
     obstacle: str | None = None
     """Why the cases do not suffice for a proof, if they do not."""
     seconds: float = 0.0
@@ -85,6 +86,7 @@ class CoreProof:
             for each in (*BASIC_CLUSTERS, *EXTENDED_CLUSTERS)
             if (each.disks == "synchronous" or self.is_asynchronous)
             and (each.membership == "fixed" or has_changes(self.features))
+            and (each.membership != "changes_on_apply" or ON_APPLY in self.features)
         ]
 
     @property
@@ -158,7 +160,8 @@ def prove_core(
 
 
 class _ProofRun:
-    """A proof in progress. Its groups of cases: fixed members, changes, the disk, `FIGURE_2`."""
+    """A proof in progress. Its groups of cases: fixed members, changes on append and on apply,
+    the disk, `FIGURE_2`."""
 
     def __init__(
         self,
@@ -172,10 +175,16 @@ class _ProofRun:
         features, self._on_progress = proof.features, on_progress
         self._of_disk = [*(disk_cases if proof.is_asynchronous else crash_cases)(features)]
         self._with_changes = [*cases_with_changes(features)]
-        steps = [[*cases_of(without_changes(features))], self._with_changes]
-        steps = steps[:: -1 if has_changes(proof.subject.needed_features) else 1]
-        groups: list[Sequence[AnyCase]] = [*steps]
-        groups.insert(0 if proof.subject.is_of_disk else 2, self._of_disk)
+        self._on_apply = [each for each in self._with_changes if each.is_on_apply]
+        on_append = [each for each in self._with_changes if not each.is_on_apply]
+        groups: list[Sequence[AnyCase]] = [[*cases_of(without_changes(features))]]
+        needed = proof.subject.needed_features
+        for group, is_first in (
+            (on_append, has_changes(needed)),
+            (self._on_apply, ON_APPLY in needed),
+            (self._of_disk, proof.subject.is_of_disk),
+        ):
+            groups.insert(0 if is_first else len(groups), group)
         if proof.subject == ProofSubject():
             plain: list[ProofCase | SideCase] = [*cases_of(frozenset()), *crash_cases(frozenset())]
             groups.append([Figure2Case(each) for each in plain])
@@ -233,13 +242,18 @@ class _ProofRun:
         is_tested = proof.subject != ProofSubject() and failed not in self._with_changes
         is_tested &= all(it.kind == "subset" for it in self.results[failed].open_goals)
         if not self.results[failed].breach and (not is_tested or failed in self._of_disk):
-            self._test(is_asynchronous=proof.is_asynchronous and failed in self._of_disk)
+            self._test(
+                is_asynchronous=proof.is_asynchronous and failed in self._of_disk,
+                on_apply=failed in self._on_apply,
+            )
         return False
 
-    def _test(self, *, is_asynchronous: bool) -> None:
+    def _test(self, *, is_asynchronous: bool, on_apply: bool = False) -> None:
         subject, features = self.proof.subject, self.proof.features
         with enforced(self._deadline):
-            found = breach_in_cluster(subject, features, is_asynchronous=is_asynchronous)
+            found = breach_in_cluster(
+                subject, features, is_asynchronous=is_asynchronous, on_apply=on_apply
+            )
             found = found or (breach_in_backlog(subject) if is_asynchronous else None)
         self.proof = replace(self.proof, random_breach=found)
 
@@ -250,6 +264,8 @@ class _ProofRun:
         obligations += client_obligations(with_changes=has_changes(proof.features))
         if "lease_reads" in proof.features:
             obligations += lease_obligations(with_changes=has_changes(proof.features))
+        if ON_APPLY in proof.features:
+            obligations += on_apply_obligations()
         questions = map(ProofQuestion.of, obligations)
         received = tuple(
             discharge(it, solver, seed) for it in questions for solver in proof.solvers
@@ -261,8 +277,4 @@ class _ProofRun:
         cases = (*filter(None, initial), *self._contracts.values())
         with enforced(self._deadline):
             obstacle = without_effect(proof.subject, proof.features) or other_than_imported()
-            is_whole = proof.features == {*PROVED_FEATURES} and proof.subject.core is None
-            breach = breach_beyond_proof(proof.subject) if is_whole else None
-        self.proof = replace(
-            proof, cases=cases, received=received, obstacle=obstacle, random_breach=breach
-        )
+        self.proof = replace(proof, cases=cases, received=received, obstacle=obstacle)

@@ -22,43 +22,33 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.proof.core.effects import configs_with
 from model_check.proof.core.monitored_servers import MonitoredServers, history_of, last_breach
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, RunDisk, StepGivenUp
-from model_check.proof.core.scope import UNPROVED_FEATURES, has_changes
+from model_check.proof.core.scope import has_changes
 from model_check.proof.core.subject import ProofSubject
 from raft_ref import Leader, Members, Message, NodeId, events
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from raft_ref.features import EXCLUSIVE, FEATURES, MEMBERSHIP, supported
+from raft_ref.features import EXCLUSIVE, MEMBERSHIP, supported
 from raft_ref.messages import LeaderRequest
+from spec.monitor.profiles import ON_APPLY
 
 RUNS, STEPS = 250, 160
-RUNS_BEYOND_PROOF = 30
 LONGER = 3
 """After so many runs comes one of many terms, which is so many times as long."""
 _LONGEST_EXCHANGE = 40
 
 
 def breach_in_cluster(
-    subject: ProofSubject, features: frozenset[str], *, is_asynchronous: bool
+    subject: ProofSubject,
+    features: frozenset[str],
+    *,
+    is_asynchronous: bool,
+    on_apply: bool = False,
 ) -> RuleBreach | None:
     """A short run of one server that breaks a rule, from runs with some of these features."""
     disk: RunDisk = "async" if is_asynchronous else "sync"
-    return _breach(subject, features, subject.needed_features, disk, RUNS)
-
-
-def breach_beyond_proof(subject: ProofSubject) -> RuleBreach | None:
-    """The same, from a few runs with the features that are not proved. Finding none says little."""
-    needed = frozenset({*UNPROVED_FEATURES, *MEMBERSHIP, "noop"})
-    return _breach(subject, frozenset(FEATURES), needed, "sync", RUNS_BEYOND_PROOF)
-
-
-def _breach(
-    subject: ProofSubject,
-    features: frozenset[str],
-    needed: frozenset[str],
-    disk: RunDisk,
-    runs: int,
-) -> RuleBreach | None:
-    every = product(range(runs), (False, True))
+    needed = subject.needed_features.union((ON_APPLY, *MEMBERSHIP, "noop") if on_apply else ())
+    features -= {ON_APPLY} - needed
+    every = product(range(RUNS), (False, True))
     for seed, by_terms in (it for it in every if not it[1] or it[0] % LONGER == 0):
         chance = random.Random(seed)  # noqa: S311
         chosen = {each for each in sorted(features) if chance.random() < 0.3}

@@ -18,19 +18,19 @@ from raft_ref import events, messages, types
 from raft_ref.config import Config
 from raft_ref.features import FEATURES
 from raft_ref.schema import members_of
+from spec.monitor.profiles import ON_APPLY
 
-UNPROVED_FEATURES = ("members_on_apply",)
-PROVED_FEATURES = tuple(name for name in FEATURES if name not in UNPROVED_FEATURES)
+PROVED_FEATURES = tuple(FEATURES)
 
 _CHANGES = ("single_server_changes", "joint_consensus")
-CHANGE_FEATURES = (*_CHANGES, "auto_leave")
+CHANGE_FEATURES = (*_CHANGES, "auto_leave", ON_APPLY)
 FIXED_FEATURES = tuple(name for name in PROVED_FEATURES if name not in CHANGE_FEATURES)
 """Those with which the members stay the same."""
 
 READS = ("read_index", "lease_reads")
 FURTHER_READS = ("lease_reads", "follower_reads")
 """The features with evidence of their own: see `leases` and `forwarding`."""
-PATH_FEATURES = tuple(name for name in PROVED_FEATURES if name not in FURTHER_READS)
+PATH_FEATURES = tuple(name for name in PROVED_FEATURES if name not in (*FURTHER_READS, ON_APPLY))
 """Those whose paths are listed, and written as test vectors."""
 
 FIELD_FEATURES: dict[tuple[type, str], tuple[str, ...]] = {
@@ -92,7 +92,13 @@ def _assumptions(features: frozenset[str], *, is_asynchronous: bool) -> Iterator
         "all servers run this code and start empty and alike",
         "all servers run this code, and begin with an empty log and the same members",
     )
-    if has_changes(features):
+    if ON_APPLY in features:
+        yield (
+            "all or none can change members, all on append or all on apply",
+            "either all servers have a feature by which members change, or none has; the same "
+            f"goes for {ON_APPLY}",
+        )
+    elif has_changes(features):
         yield (
             "all or none can change members",
             "either all servers have a feature by which members change, or none has",
@@ -182,12 +188,18 @@ class ProofCase(NamedTuple):
     """Empty for the whole step; else `HEAD` or one of `STAGES`, and the members do change."""
 
     @property
+    def is_on_apply(self) -> bool:
+        """Whether ``members_on_apply`` is on, and no unknown. Solvers could hardly count voters
+        that depend on it, so the cases with changes come once without it and once with it."""
+        return bool(self.stage) and ON_APPLY in self.features
+
+    @property
     def name(self) -> str:
         """Such as ``RequestVote at a Follower``."""
         what = self.stage if self.stage in STAGES else self.event.__name__
         is_whole = not self.stage and has_changes(self.features)
         part = ", with changes" * (self.stage == HEAD) + ", with its stages" * is_whole
-        return f"{what} at a {self.role.__name__}{part}"
+        return f"{what} at a {self.role.__name__}{part}" + ", on apply" * self.is_on_apply
 
 
 def cases_of(features: frozenset[str]) -> Iterator[ProofCase]:
@@ -203,6 +215,8 @@ def cases_with_changes(features: frozenset[str]) -> Iterator[ProofCase]:
     """The cases for servers whose members change: those of each stage, and of the head."""
     if not has_changes(features):
         return
+    if ON_APPLY in features:
+        yield from cases_with_changes(features - {ON_APPLY})
     for name, stage in STAGES.items():
         for role in (types.Leader,) if stage.needs_leader else members_of(types.Role):
             is_called = hasattr(stage.module, name) and stage.feature in (None, *features)

@@ -16,6 +16,7 @@ from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import StepFunction
 from raft_ref import NodeState, disk, node, reconfiguration
 from raft_ref.extensions import follower_reads, leases, membership
+from spec.monitor.profiles import ON_APPLY
 from spec.rule_forms import CoreFunction
 
 _OF_READS = {"follower_reads": follower_reads.__name__, "lease_reads": leases.__name__}
@@ -88,9 +89,8 @@ class ProofSubject:
         modules = {module for name, module in _OF_READS.items() if name not in features}
         modules.update(() if has_changes(features) else _OF_CHANGES)
         originals = (each.original for each in (self.record.substitutions if self.record else ()))
-        return any(
-            it.__module__ in modules or it is membership.recover_commit_index for it in originals
-        )
+        idle = None if ON_APPLY in features else membership.recover_commit_index
+        return any(it.__module__ in modules or it is idle for it in originals)
 
     @contextmanager
     def in_force(self) -> Iterator[StepFunction]:

@@ -28,6 +28,7 @@ from model_check.proof.core.witnesses import ELEMENTS_OF_A_WITNESS, SERVERS_OF_A
 from model_check.proof.prove import ProofResult
 from model_check.symbolic.machine import SourceLine
 from raft_ref.features import FEATURES, features_of
+from spec.monitor.profiles import ON_APPLY
 from spec.properties import FIGURE_3
 
 MOST_ELEMENTS, MOST_EVENTS, MOST_OPEN_GOALS = 4, 12, 5
@@ -70,6 +71,7 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
     proved = [name for name in PROVED_FEATURES if name in proof.features]
     disks = "synchronous or asynchronous disks" if proof.is_asynchronous else "synchronous disks"
     changes = ", or changes of members that take effect on append" * has_changes(proof.features)
+    changes += " or on apply" * (ON_APPLY in proof.features)
     if proof.subject == ProofSubject():
         yield from _row(
             "code", "raft_ref.step as exported; raft_ref.figure_2.step without features"
@@ -82,10 +84,10 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
     )
     reads = "" if proof.features.isdisjoint(READS) else "; reads are linearizable"
     yield from _row("clients", _OF_CLIENTS + reads)
-    yield from _row(
-        "not proved", f"with {', '.join(name for name in FEATURES if name not in proved)}"
-    )
-    yield from _row("", "liveness, and the rules that only serve it: raft-ref check explores those")
+    off = ", ".join(name for name in FEATURES if name not in proved)
+    yield from _row("not proved", off and f"with {off}")
+    liveness = "liveness, and the rules that only serve it: raft-ref check explores those"
+    yield from _row("" if off else "not proved", liveness)
     assumptions = assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous)
     for number, each in enumerate(assumptions):
         yield from _row("" if number else "assumed", each)
@@ -169,7 +171,7 @@ def _unknown_lines(proof: CoreProof) -> Iterator[str]:
 def unknown_advice(proof: CoreProof) -> str:
     """A weaker claim that may be provable; empty if there is none."""
     goals = open_goals(proof)
-    if any(name.endswith("changes") or name.split()[0] in STAGES for name, _ in goals):
+    if any(", with changes" in name or name.split()[0] in STAGES for name, _ in goals):
         return "raft-ref prove core --fixed-members proves it without changes"
     if proof.features and any(goal.kind != "subset" for _, goal in goals):
         return "--figure-2 or --feature proves it with fewer features"

@@ -13,6 +13,7 @@ from model_check.symbolic.sequences import as_dict, at, described, for_each, len
 from model_check.symbolic.terms import (
     FALSE,
     SERVERS,
+    TRUE,
     Sym,
     conjunction,
     disjunction,
@@ -142,6 +143,11 @@ class ConfigView:
         """Whether the members can change."""
         return self.has("single_server_changes", "joint_consensus")
 
+    @cached_property
+    def on_apply(self) -> Sym:
+        """Whether configurations take effect when they are applied."""
+        return self.has("members_on_apply")
+
     @property
     def may_change(self) -> bool:
         """Whether the case has a feature with which they can."""
@@ -217,6 +223,12 @@ class StepView(NamedTuple):
     def keeps_term(self) -> Sym:
         """Whether the term is the same before and after."""
         return self.before.term.equals(self.after.term)
+
+    @property
+    def counting(self) -> ServerView:
+        """The state by whose members answers to rounds are counted. On apply, a reply may commit
+        other members than those whose round it answers."""
+        return self.before if self.config.on_apply is TRUE else self.after
 
     @property
     def leads(self) -> Sym:

@@ -4,18 +4,18 @@ A *position* is a term and an index: the log of that term's leader, up to the in
 one, by Log Matching. The *basis* of a position is the entry that was settled when its last change
 of the voters was appended.
 
-If each of two positions holds the basis of the other, their quorums intersect. Take the later
-basis, which both hold. After it, each has at most one change, so their voters are equal, adjacent,
-or two successors of the same voters. Only two direct changes would not do. But the basis of a
-direct change is of its own term, so both are of one term, and are the same entry.
+On append, if each of two positions holds the basis of the other, their quorums intersect. Take the
+later basis, which both hold. After it, each has at most one change, so their voters are equal,
+adjacent, or two successors of the same voters. Only two direct changes would not do. But the basis
+of a direct change is of its own term, so both are of one term, and are the same entry.
 """
 
 from __future__ import annotations
 
 from spec.proof.extended.invariants.members import is_orderly_change
-from spec.proof.extended.lemma import Lemma, LemmaProof, lemma, plain
 from spec.proof.extended.state import LOG_MEMBERS, PRE, log_members
 from spec.proof.extended.vocabulary import (
+    ON_APPLY,
     are_adjacent,
     holds,
     intersect,
@@ -23,6 +23,7 @@ from spec.proof.extended.vocabulary import (
     is_quorum_of,
 )
 from spec.proof.invariants.consequences import later_leaders_have_committed_entries
+from spec.proof.lemma import Lemma, LemmaProof, lemma, plain
 from spec.proof.logic.formulas import (
     And,
     Distinct,
@@ -49,7 +50,8 @@ basis = FunctionSymbol("basis", "Int", 2)
 """By position: the index of its basis; 0 if it has none."""
 
 
-def _defines_last_change(term: Expr, index: Expr) -> Expr:
+def defines_last_change(term: Expr, index: Expr) -> Expr:
+    """The definition of `last_change` for one position."""
     change = last_change(term, index)
     are_same = ForAll(
         ("Int",),
@@ -69,7 +71,7 @@ def _defines_basis(term: Expr, index: Expr) -> Expr:
 
 DEFINITIONS: dict[str, Expr] = {
     "log-members": LOG_MEMBERS,
-    "last-change": ForAll(("Int", "Int"), _defines_last_change),
+    "last-change": ForAll(("Int", "Int"), defines_last_change),
     "basis": ForAll(("Int", "Int"), _defines_basis),
 }
 """Functions of the state. Such functions exist in every state, so these restrict no behaviour."""
@@ -135,7 +137,8 @@ def logs_have_created_members(index: Expr, node: Expr) -> LemmaProof:
 # --- positions -----------------------------------------------------------------------------------
 
 
-def _has_basis(term: Expr, index: Expr) -> Expr:
+def has_basis(term: Expr, index: Expr) -> Expr:
+    """Whether the basis of a position was counted, and has adjacent voters."""
     at, change = basis(term, index), last_change(term, index)
     old, new = voters(term, at), voters(term, index)
     is_own = And(at > _ZERO, Equal(term_at(term, at), term_at(term, change)))
@@ -143,7 +146,7 @@ def _has_basis(term: Expr, index: Expr) -> Expr:
         at < change,
         Distinct(old, new),
         are_adjacent(old, new),
-        Implies(is_direct_change(old, new), is_own),
+        Implies(And(Not(ON_APPLY), is_direct_change(old, new)), is_own),
     )
     return And(
         at >= _ZERO,
@@ -167,7 +170,7 @@ def _copies_change(term: Expr, index: Expr) -> dict[str, Expr]:
 
     is_counted = Implies(at > _ZERO, PRE.is_counted(term_at(creator, at), at))
     return {
-        "is-last-change": _defines_last_change(term, index),
+        "is-last-change": defines_last_change(term, index),
         "is-basis": _defines_basis(term, index),
         "is-created": Implies(change > _ZERO, PRE.is_created(creator, change)),
         "is-creators": ForAll(("Int",), are_same),
@@ -187,11 +190,12 @@ def positions_have_basis(term: Expr, index: Expr) -> LemmaProof:
     return LemmaProof(
         given=is_position(term, index),
         steps=_copies_change(term, index),
-        shows=And(_has_basis(term, index), are_old),
+        shows=And(has_basis(term, index), are_old),
     )
 
 
-def _are_quorums(t: Expr, i: Expr, p: Expr, u: Expr, j: Expr, q: Expr) -> Expr:
+def are_quorums(t: Expr, i: Expr, p: Expr, u: Expr, j: Expr, q: Expr) -> Expr:
+    """Whether two sets are quorums of the voters of two positions."""
     return And(
         is_position(t, i),
         is_position(u, j),
@@ -204,7 +208,7 @@ def _are_quorums(t: Expr, i: Expr, p: Expr, u: Expr, j: Expr, q: Expr) -> Expr:
 def quorums_intersect_after_later_basis(
     t: Expr, i: Expr, p: Expr, u: Expr, j: Expr, q: Expr
 ) -> LemmaProof:
-    """If a position holds the basis of another, and its own is no later, their quorums
+    """On append, if a position holds the basis of another, and its own is no later, their quorums
     intersect."""
     fork, first, second = basis(u, j), last_change(t, i), last_change(u, j)
     parent, one, other = voters(u, fork), voters(t, i), voters(u, j)
@@ -219,10 +223,15 @@ def quorums_intersect_after_later_basis(
         Implies(second <= first, Equal(voters(t, second), voters(u, second))),
     )
     return LemmaProof(
-        given=And(_are_quorums(t, i, p, u, j, q), basis(t, i) <= fork, holds_basis(t, i, u, j)),
+        given=And(
+            Not(ON_APPLY),
+            are_quorums(t, i, p, u, j, q),
+            basis(t, i) <= fork,
+            holds_basis(t, i, u, j),
+        ),
         steps={
-            "first-has-basis": _has_basis(t, i),
-            "second-has-basis": _has_basis(u, j),
+            "first-has-basis": has_basis(t, i),
+            "second-has-basis": has_basis(u, j),
             "share-parent": Equal(voters(t, fork), parent),
             "first-is-parent": Implies(first <= fork, Equal(voters(t, fork), one)),
             "first-follows": Implies(fork < first, Equal(voters(t, fork), voters(t, basis(t, i)))),
@@ -239,9 +248,9 @@ def quorums_intersect_after_later_basis(
 
 
 def quorums_intersect_at(t: Expr, i: Expr, p: Expr, u: Expr, j: Expr, q: Expr) -> LemmaProof:
-    """If each of two positions holds the basis of the other, their quorums intersect."""
-    hold_bases = And(holds_basis(t, i, u, j), holds_basis(u, j, t, i))
-    return LemmaProof(given=And(_are_quorums(t, i, p, u, j, q), hold_bases), shows=intersect(p, q))
+    """On append, if each of two positions holds the basis of the other, their quorums intersect."""
+    hold_bases = And(Not(ON_APPLY), holds_basis(t, i, u, j), holds_basis(u, j, t, i))
+    return LemmaProof(given=And(are_quorums(t, i, p, u, j, q), hold_bases), shows=intersect(p, q))
 
 
 quorums_intersect = Lemma(
@@ -268,33 +277,7 @@ def leaders_inherit_counted_entries(term: Expr, index: Expr, later: Expr) -> Lem
     )
 
 
-@lemma("Int", "Int", "Quorum")
-def overruling_quorums_meet_leader(term: Expr, index: Expr, quorum: Expr) -> LemmaProof:
-    """Every quorum of a leader's members has a server that elected the first leader to overrule an
-    entry of its term. So that entry will never be counted."""
-    length, later = PRE.leader_length(term), PRE.overruled_in(term, index)
-    elected, electors = PRE.elected_length(later), PRE.election_quorum(later)
-    return LemmaProof(
-        given=And(
-            PRE.has_leader(term),
-            PRE.overruled(term, index),
-            is_quorum_of(quorum, voters(term, length)),
-        ),
-        steps={
-            "is-later": And(
-                PRE.has_leader(later),
-                term < later,
-                Or(Equal(elected, 0), term_at(later, elected) <= term),
-            ),
-            "are-quorums": _are_quorums(term, length, quorum, later, elected, electors),
-            "later-holds-basis": holds_basis(later, elected, term, length),
-            "earlier-holds-basis": holds_basis(term, length, later, elected),
-        },
-        shows=intersect(quorum, electors),
-    )
-
-
-EXTENDED_CONSEQUENCES: tuple[Lemma, ...] = (
+OF_POSITIONS: tuple[Lemma, ...] = (
     leader_terms_are_ordered,
     later_positions_hold_entries,
     leaders_inherit_counted_entries,
@@ -310,6 +293,5 @@ EXTENDED_CONSEQUENCES: tuple[Lemma, ...] = (
     bases_are_counted,
     quorums_intersect_after_later_basis,
     quorums_intersect,
-    overruling_quorums_meet_leader,
 )
 """Each is proved from the invariants and the consequences before it."""

@@ -14,8 +14,8 @@ from dataclasses import dataclass, replace
 from spec.proof import decomposition
 from spec.proof.decomposition import Substep
 from spec.proof.extended.actions import EXTENDED_ACTIONS
-from spec.proof.extended.actions.action import NO_WRITE, NOTHING_LEAVES
 from spec.proof.extended.guards import STEP_CONDITIONS
+from spec.proof.extended.own_step import NO_WRITE, NOTHING_LEAVES
 from spec.proof.extended.step import (
     ANY_EXTENDED_STEP,
     ExtendedStep,
@@ -23,6 +23,7 @@ from spec.proof.extended.step import (
     extended_step,
     follow_entries,
 )
+from spec.proof.extended.step_lemmas import LEADER_MIGHT_COUNT, WITHIN_STEP
 from spec.proof.extended.vocabulary import AXIOMS, is_active
 from spec.proof.guards import GUARDS
 from spec.proof.logic.formulas import FALSE, TRUE, And, Expr, If, Implies
@@ -39,10 +40,11 @@ class ExtendedSubstep(Substep):
     step: ExtendedStep
 
     @property
-    def side_conditions(self) -> Expr:
-        """Whether the substep satisfies the side conditions of its action."""
+    def goals(self) -> dict[str, Expr]:
+        """By name: that the substep satisfies the rules and side conditions of its action."""
         (action,) = (each for each in EXTENDED_ACTIONS if each.name == self.action)
-        return And(*action.side_conditions(self.step).values())
+        guards = {rule: STEP_CONDITIONS[rule](self.step) for rule in action.rules}
+        return guards | action.side_conditions(self.step)
 
     @property
     def changes_nothing(self) -> Expr:
@@ -61,6 +63,9 @@ def step_hypotheses() -> dict[str, Expr]:
         **{name: formula for name, formula in basic.items() if name not in replaced},
         "candidates-and-leaders-have-own-vote": Implies(is_active(_STEP.before.role), has_own_vote),
         "members-follow-entries": follow_entries(_STEP.members_after, _STEP.after.log),
+        "members-followed-entries": follow_entries(_STEP.members_before, _STEP.before.log),
+        "leader-might-count": LEADER_MIGHT_COUNT,
+        "effective-follows-commit": _STEP.follows_commit_index,
         "first-unwritten": _STEP.defines_first_unwritten,
     }
 
@@ -109,6 +114,8 @@ def _with_disk(step: SymbolicStep) -> ExtendedStep:
         step,
         members_before=members(step.before),
         members_after=members(step.after),
+        effective_before=WITHIN_STEP,
+        effective_after=WITHIN_STEP,
         durable=_STEP.durable,
         write=NO_WRITE,
         leaving=NOTHING_LEAVES,

@@ -83,7 +83,9 @@ class FiniteExtendedGuard:
     def obeys(self, step: ObservedStep, *, changes_members: bool = True) -> bool:
         """Whether a step satisfies the guard."""
         choices = interpretations(step, self.servers, self.undefined)
-        return all(self.holds({**each, "changes_members": changes_members}) for each in choices)
+        switches = {"changes_members": changes_members}
+        switches |= {} if changes_members else {"members_on_apply": False}
+        return all(self.holds(each | switches) for each in choices)
 
 
 def interpretations(
@@ -96,6 +98,9 @@ def interpretations(
         **rigid_symbols(undefined, servers, step.after.default_members),
         **persistent_symbols("durable", step.after.durable, undefined.server, undefined.entry),
         "has_asynchronous_disks": step.after.disk is not None,
+        "members_on_apply": step.after.evidence.effective_index is not None,
+        "before_effective_index": effective_index(step.before),
+        "after_effective_index": effective_index(step.after),
         "keeps_log": before.base == after.base and not any(differences(before, after)),
         "before_members": _members_at(step.before, undefined),
         "after_members": _members_at(step.after, undefined),
@@ -106,6 +111,11 @@ def interpretations(
     leaving = [_leaving_symbols(step, each, undefined) for each in messages or (None,)]
     for output, write, message in product(outputs, writes, leaving):
         yield {**symbols, **output, **write, **message}
+
+
+def effective_index(server: MonitorState) -> Index:
+    """The index of its log as of which members are in force, if that is on apply."""
+    return min(server.settled_index, server.state.log.last_index)
 
 
 def leaving_messages(step: ObservedStep) -> list[tuple[Message, PersistentState]]:

@@ -12,13 +12,13 @@ class ProvedCluster:
     """A kind of cluster of which the properties are proved."""
 
     disks: Literal["synchronous", "asynchronous"]
-    membership: Literal["fixed", "changes_on_append"]
+    membership: Literal["fixed", "changes_on_append", "changes_on_apply"]
     """`changes_on_append`: single-server and joint changes that take effect when they are appended,
-    with learners."""
+    with learners. `changes_on_apply`: the same, when they are applied."""
 
     def __str__(self) -> str:
-        is_fixed = self.membership == "fixed"
-        members = "a fixed membership" if is_fixed else "single-server and joint changes on append"
+        changes = f"single-server and joint {self.membership.replace('_', ' ')}"
+        members = "a fixed membership" if self.membership == "fixed" else changes
         return f"{self.disks} disks, {members}"
 
 
@@ -29,6 +29,8 @@ EXTENDED_CLUSTERS = (
     ProvedCluster("asynchronous", "fixed"),
     ProvedCluster("synchronous", "changes_on_append"),
     ProvedCluster("asynchronous", "changes_on_append"),
+    ProvedCluster("synchronous", "changes_on_apply"),
+    ProvedCluster("asynchronous", "changes_on_apply"),
 )
 
 EXTENDED_ASSUMPTIONS: Mapping[str, str] = {
@@ -43,8 +45,12 @@ EXTENDED_ASSUMPTIONS: Mapping[str, str] = {
     "commits that it has learnt of since it submitted its durable log",
     "members-are-named": "all servers begin with the same members, and an InstallSnapshot that "
     "names no members stands for these",
+    "changes-take-effect-alike": "configurations take effect on append at all servers, or on apply "
+    "at all",
+    "commits-are-separate-steps": "with changes on apply, a leader commits nothing in the step in "
+    "which it is elected or compacts its log; monitors split such a step",
 }
-"""By name: what the proof assumes although no rule demands it. All but the last are about
+"""By name: what the proof assumes although no rule demands it. The first four are about
 asynchronous disks. Without the fourth, servers can obey every rule and still break a property of
 Figure 3 (`tests/spec/test_proof_extended_needed.py`). The theorem about the core needs none of the
 four, since it reduces `raft_ref.disk` to a synchronous disk."""

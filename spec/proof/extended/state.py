@@ -74,6 +74,10 @@ class ExtendedClusterState(ClusterState):
     # --- ghost variables: leaders, by term -------------------------------------------------------
     elected_length: Annotated[StateSymbol, "Int", 1]
     """The length of the log with which its leader was elected."""
+    elected_as_of: Annotated[StateSymbol, "Int", 1]
+    """The index as of which the voters of that election were in force."""
+    elected_settled: Annotated[StateSymbol, "Int", 1]
+    """As `settled_index`, at the time of that election."""
 
     # --- ghost variables: entries, by term and index ---------------------------------------------
     overruled: Annotated[StateSymbol, "Bool", 2]
@@ -86,8 +90,10 @@ class ExtendedClusterState(ClusterState):
     settled_index: Annotated[StateSymbol, "Int", 2]
     """The index of an entry that was counted before this one was appended, and that covers all
     that the leader knew to be committed; 0 if it knew of none."""
-    counted_length: Annotated[StateSymbol, "Int", 2]
-    """The length of the leader's log when it counted the replicas of the entry."""
+    counted_as_of: Annotated[StateSymbol, "Int", 2]
+    """The index as of which voters were in force when the leader counted the entry's replicas."""
+    counted_settled: Annotated[StateSymbol, "Int", 2]
+    """As `settled_index`, at that time."""
     counted_quorum: Annotated[StateSymbol, "Quorum", 2]
     """The quorum that it counted."""
 

@@ -8,6 +8,7 @@ from typing import Any, TypeAlias
 
 from spec.proof.extended.vocabulary import (
     HAS_ASYNCHRONOUS_DISKS,
+    ON_APPLY,
     agree_up_to,
     entry_members,
     have_same_entries,
@@ -28,11 +29,12 @@ from spec.proof.logic.formulas import (
     If,
     Implies,
     Max,
+    Min,
     Not,
     Or,
     constant,
 )
-from spec.proof.step import ANY_STEP, SymbolicStep
+from spec.proof.step import ANY_STEP, SymbolicServer, SymbolicStep
 from spec.proof.vocabulary import (
     LEADER,
     SymbolicLog,
@@ -78,12 +80,16 @@ class SymbolicLeaving:
 class ExtendedStep(SymbolicStep):
     """A step, and one each of its outputs, its writes and the messages that leave in it.
 
-    All guards of `spec.proof.guards` apply to it. They then count quorums of the members after the
-    step, and a leader counts itself only for entries that are durable.
+    All guards of `spec.proof.guards` apply to it. They then count quorums of the members in force,
+    and a leader counts itself only for entries that are durable.
     """
 
     members_before: MembersAt
     members_after: MembersAt
+    effective_before: Expr
+    effective_after: Expr
+    """On apply, the *effective index*: configurations up to it are both known to be committed and
+    applied. See `MonitorState.settled_index`."""
     durable: SymbolicPersistent
     """The state that a crash after the step would keep."""
     write: SymbolicWrite
@@ -95,9 +101,44 @@ class ExtendedStep(SymbolicStep):
         """The voters as of an index of the log after the step."""
         return voters_of(self.members_after(index))
 
+    @property
+    def index_in_force(self) -> Expr:
+        """The index as of which members are in force after the step."""
+        return If(ON_APPLY, self.effective_after, self.after.log.length)
+
     def is_quorum(self, servers: Expr) -> Expr:
         """Whether a set of servers is a quorum of the members in force after the step."""
-        return is_quorum_of(servers, self.voters_at(self.after.log.length))
+        return is_quorum_of(servers, self.voters_at(self.index_in_force))
+
+    def changes_voters(self, index: Expr) -> Expr:
+        """Whether the entry at an index of the log after the step changes the voters."""
+        log, differ = self.after.log, Distinct(self.voters_at(index - 1), self.voters_at(index))
+        return And(log.covers(index), is_configuration(log.at(index)), differ)
+
+    def has_one_change_after(self, index: Expr) -> Expr:
+        """Whether that log has at most one change of the voters after an index."""
+        return is_at_most_one_after(index, self.changes_voters)
+
+    @property
+    def effective_is_committed(self) -> Expr:
+        """Whether, on apply, the effective index before the step is a committed one of the log."""
+        return Implies(ON_APPLY, _is_committed(self.before, self.effective_before))
+
+    @property
+    def may_count(self) -> Expr:
+        """For a step that keeps its log: whether, on apply, the voters in force are committed, and
+        at most one change behind the log."""
+        is_recent = Implies(ON_APPLY, self.has_one_change_after(self.effective_before))
+        return And(self.effective_is_committed, is_recent)
+
+    @property
+    def follows_commit_index(self) -> Expr:
+        """All that the proof uses of how a monitor updates the effective index: it is committed,
+        and decreases only with the commit index or the log."""
+        after, index = self.after, self.effective_after
+        least = Min(self.effective_before, Min(after.commit_index, after.log.length))
+        follows = Implies(ON_APPLY, And(_is_committed(after, index), least <= index))
+        return And(self.effective_is_committed, follows)
 
     @property
     def is_alone(self) -> Expr:
@@ -118,8 +159,11 @@ class ExtendedStep(SymbolicStep):
         return And(self.is_quorum(quorum), SymbolicStep.is_elected_by(self, quorum))
 
     def is_replicated_on(self, quorum: Expr, index: Expr) -> Expr:
-        """Whether these servers are a quorum, and are known to hold the log up to an index."""
-        return And(self.is_quorum(quorum), SymbolicStep.is_replicated_on(self, quorum, index))
+        """Whether these servers are a quorum of `ObservedStep.committing_members`, and are known
+        to hold the log up to an index."""
+        old = voters_of(self.members_before(self.effective_before))
+        voters = If(ON_APPLY, old, self.voters_at(self.after.log.length))
+        return And(is_quorum_of(quorum, voters), SymbolicStep.is_replicated_on(self, quorum, index))
 
     def misnames_members(self, request: Expr) -> Expr:
         """Whether an InstallSnapshot names other members than those as of its last entry."""
@@ -133,8 +177,8 @@ class ExtendedStep(SymbolicStep):
 
     @property
     def settled_index(self) -> Expr:
-        """The index up to which configurations were known to be committed before the step."""
-        return Max(self.before.commit_index, self.before.log.base)
+        """The index up to which configurations were committed and in effect before the step."""
+        return If(ON_APPLY, self.effective_before, last_committed(self.before))
 
     @property
     def keeps_base_members(self) -> Expr:
@@ -176,6 +220,21 @@ class ExtendedStep(SymbolicStep):
         return Implies(And(self.leaving.is_leaving, hold_bases(made, durable)), is_first)
 
 
+def last_committed(server: SymbolicServer) -> Expr:
+    """The last index that a server's commit index or snapshot covers."""
+    return Max(server.commit_index, server.log.base)
+
+
+def _is_committed(server: SymbolicServer, index: Expr) -> Expr:
+    log = server.log
+    return And(log.base <= index, index <= log.length, index <= last_committed(server))
+
+
+def is_at_most_one_after(index: Expr, holds: Callable[[Expr], Expr]) -> Expr:
+    """Whether ``holds`` for at most one index after this one."""
+    return ForAll(("Int", "Int"), lambda i, j: Not(And(index < i, i < j, holds(i), holds(j))))
+
+
 def follow_entries(members_at: MembersAt, log: SymbolicLog) -> Expr:
     """The definition of the members as of each entry of a log, from those of its base (§6)."""
 
@@ -196,6 +255,8 @@ ANY_EXTENDED_STEP = extended_step(
     ANY_STEP,
     members_before=FunctionSymbol("before_members", "Members", 1),
     members_after=FunctionSymbol("after_members", "Members", 1),
+    effective_before=constant("before_effective_index", "Int"),
+    effective_after=constant("after_effective_index", "Int"),
     durable=any_persistent("durable"),
     write=SymbolicWrite(
         is_submitted=constant("is_submitted", "Bool"),

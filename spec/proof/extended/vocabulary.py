@@ -1,4 +1,4 @@
-"""The symbols for configurations and their quorums, and the two switches of the proof."""
+"""The symbols for configurations and their quorums, and the switches of the proof."""
 
 from __future__ import annotations
 
@@ -24,8 +24,9 @@ from spec.proof.vocabulary import (
 
 HAS_ASYNCHRONOUS_DISKS = constant("has_asynchronous_disks", "Bool")
 CHANGES_MEMBERS = constant("changes_members", "Bool")
-"""The switches. They are constants of which nothing is known but that one of them is on, so one
-proof covers all three combinations."""
+ON_APPLY = constant("members_on_apply", "Bool")
+"""The switches. They are constants of which only `AXIOMS` are known, so one proof covers all five
+combinations."""
 
 # --- configurations ------------------------------------------------------------------------------
 
@@ -52,9 +53,14 @@ def intersect(one: Expr, other: Expr) -> Expr:
     return And(is_member(shared, one), is_member(shared, other))
 
 
+def are_close(one: Expr, other: Expr) -> Expr:
+    """Whether two sets of voters are equal, or adjacent in either order."""
+    return Or(Equal(one, other), are_adjacent(one, other), are_adjacent(other, one))
+
+
 def _adjacent_intersect(p: Expr, q: Expr, one: Expr, other: Expr) -> Expr:
-    are_close = Or(Equal(one, other), are_adjacent(one, other), are_adjacent(other, one))
-    return Implies(And(is_quorum_of(p, one), is_quorum_of(q, other), are_close), intersect(p, q))
+    are_quorums = And(is_quorum_of(p, one), is_quorum_of(q, other))
+    return Implies(And(are_quorums, are_close(one, other)), intersect(p, q))
 
 
 def _siblings_intersect(p: Expr, q: Expr, one: Expr, other: Expr, parent: Expr) -> Expr:
@@ -79,6 +85,7 @@ of one configuration, unless both are direct changes: one that is joint contains
 AXIOMS: dict[str, Expr] = {
     **COUNTING,
     "some-switch-is-on": Or(HAS_ASYNCHRONOUS_DISKS, CHANGES_MEMBERS),
+    "on-apply-has-changes": Implies(ON_APPLY, CHANGES_MEMBERS),
     "members-are-fixed": Or(
         CHANGES_MEMBERS, ForAll(("Members",), lambda members: Equal(members, INITIAL_MEMBERS))
     ),

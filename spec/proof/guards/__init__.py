@@ -100,11 +100,6 @@ _NO_CLOCKS = (
     "proved only of the core"
 )
 
-_ON_APPEND = (
-    "the proof has configurations that take effect on append. Those that take effect on apply are "
-    "only explored, within bounds"
-)
-
 WITHOUT_GUARD = {
     "APPLY-ORDER": "the proof has no state machines. It records which entries were applied at "
     "which index, but not in which order: StateMachineSafety is proved of servers that apply "
@@ -120,8 +115,6 @@ WITHOUT_GUARD = {
     "LEASE-GRANT": _NO_CLOCKS,
     "LEASE-KEPT": _NO_CLOCKS,
     "LEASE-TRANSFER": _NO_CLOCKS,
-    "MEMBERS-KNOWN-COMMITTED": _ON_APPEND,
-    "CAMPAIGN-APPLIED": _ON_APPEND,
 }
 """The rules that neither this proof nor the extended one assumes, each with the reason."""
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from spec.proof.invariants.invariant import invariant
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Or, expr_of
 from spec.proof.state import ClusterState
@@ -136,16 +138,20 @@ def sent_votes_were_given(state: ClusterState) -> Expr:
     )
 
 
-@invariant("election")
-def vote_requests_are_of_terms_reached(state: ClusterState) -> Expr:
-    """The sender of a RequestVote has reached the term of the message."""
+def of_vote_requests(state: ClusterState, claim: Callable[[Expr, Expr, Expr], Expr]) -> Expr:
+    """Whether ``claim`` holds of each RequestVote, its sender and its term."""
     return ForAll(
         ("Message",),
         lambda m: Implies(
-            And(state.sent(m), Equal(kind(m), REQUEST_VOTE)),
-            message_term(m) <= state.current_term(source(m)),
+            And(state.sent(m), Equal(kind(m), REQUEST_VOTE)), claim(m, source(m), message_term(m))
         ),
     )
+
+
+@invariant("election")
+def vote_requests_are_of_terms_reached(state: ClusterState) -> Expr:
+    """The sender of a RequestVote has reached the term of the message."""
+    return of_vote_requests(state, lambda _, n, term: term <= state.current_term(n))
 
 
 @invariant("log matching")
@@ -153,14 +159,9 @@ def vote_requests_do_not_overstate_log(state: ClusterState) -> Expr:
     """Unless its term has a leader, a RequestVote describes a log no more up-to-date than the one
     with which the sender entered the term."""
 
-    def is_not_overstated(m: Expr) -> Expr:
-        log = state.start_log(source(m), message_term(m))
-        return is_up_to_date(log.last_term, log.length, last_log_term(m), last_log_index(m))
+    def is_not_overstated(m: Expr, n: Expr, term: Expr) -> Expr:
+        log = state.start_log(n, term)
+        is_true = is_up_to_date(log.last_term, log.length, last_log_term(m), last_log_index(m))
+        return Or(state.has_leader(term), is_true)
 
-    return ForAll(
-        ("Message",),
-        lambda m: Implies(
-            And(state.sent(m), Equal(kind(m), REQUEST_VOTE)),
-            Or(state.has_leader(message_term(m)), is_not_overstated(m)),
-        ),
-    )
+    return of_vote_requests(state, is_not_overstated)

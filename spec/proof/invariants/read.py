@@ -153,7 +153,17 @@ def received_answers_were_given(state: ClusterState) -> Expr:
 # --- pending reads -------------------------------------------------------------------------------
 
 
-def _of_reads(state: ClusterState, claim: Callable[[Expr, Expr], Expr], *, confirmed: bool) -> Expr:
+def is_old_answer(state: ClusterState, node: Expr, read: Expr, other: Expr, term: Expr) -> Expr:
+    """Whether another server has answered no round of a term that would confirm a read, if the
+    read's server leads that term or may yet, and the read requires an entry of a later one."""
+    own = state.current_term(node)
+    may_lead = And(own <= term, Implies(state.has_leader(term), state.was_leader(node, term)))
+    last = If(Equal(term, own), state.read_round(node, read), 0)
+    is_deposed = And(may_lead, term < state.required_term(node, read))
+    return Implies(is_deposed, state.answered_round(other, term) <= last)
+
+
+def of_reads(state: ClusterState, claim: Callable[[Expr, Expr], Expr], *, confirmed: bool) -> Expr:
     """Whether ``claim`` holds of all pending reads that require an entry, by server and id."""
 
     def is_one(n: Expr, r: Expr) -> Expr:
@@ -179,7 +189,7 @@ def required_index_is_committed(state: ClusterState) -> Expr:
             Implies(_still_in_led_term(state, n, term), index <= state.read_commit_index(n, r)),
         )
 
-    return _of_reads(state, is_committed, confirmed=False)
+    return of_reads(state, is_committed, confirmed=False)
 
 
 @invariant("read")
@@ -188,22 +198,16 @@ def deposed_leaders_get_no_answers(state: ClusterState) -> Expr:
     committed. In an earlier term that the read's server leads, or may yet lead, no member has
     answered a round that would confirm the read."""
 
-    def is_silent(n: Expr, r: Expr, m: Expr, t: Expr) -> Expr:
-        own = state.current_term(n)
-        may_lead = And(own <= t, Implies(state.has_leader(t), state.was_leader(n, t)))
-        is_old = state.answered_round(m, t) <= If(Equal(t, own), state.read_round(n, r), 0)
-        return Implies(And(may_lead, t < state.required_term(n, r)), is_old)
-
     def has_moved_on(n: Expr, r: Expr, m: Expr) -> Expr:
         return Implies(
             is_member(m, state.required_quorum(n, r)),
             And(
                 state.required_term(n, r) <= state.current_term(m),
-                ForAll(("Int",), lambda t: is_silent(n, r, m, t)),
+                ForAll(("Int",), lambda t: is_old_answer(state, n, r, m, t)),
             ),
         )
 
-    return _of_reads(
+    return of_reads(
         state, lambda n, r: ForAll(("Node",), lambda m: has_moved_on(n, r, m)), confirmed=False
     )
 
@@ -217,4 +221,4 @@ def confirmed_reads_cover_required_index(state: ClusterState) -> Expr:
         index = state.required_index(n, r)
         return Or(index <= state.read_commit_index(n, r), index <= state.read_inherited_index(n, r))
 
-    return _of_reads(state, is_covered, confirmed=True)
+    return of_reads(state, is_covered, confirmed=True)

@@ -43,7 +43,7 @@ def bases_are_known(state: ClusterState) -> Expr:
     return ForAll(("Node",), lambda n: state.log_base(n) <= state.known_index(n))
 
 
-def _of_sent_snapshots(state: ClusterState, claim: Callable[[Expr, Expr], Expr]) -> Expr:
+def of_sent_snapshots(state: ClusterState, claim: Callable[[Expr, Expr], Expr]) -> Expr:
     """Whether ``claim`` holds of each InstallSnapshot sent, and its term."""
     return ForAll(
         ("Message",),
@@ -56,7 +56,7 @@ def _of_sent_snapshots(state: ClusterState, claim: Callable[[Expr, Expr], Expr])
 @invariant("log matching")
 def sent_snapshots_match_leader_log(state: ClusterState) -> Expr:
     """An InstallSnapshot ends with an entry in the log of the leader of its term."""
-    return _of_sent_snapshots(
+    return of_sent_snapshots(
         state,
         lambda m, t: And(
             state.has_leader(t),
@@ -68,7 +68,7 @@ def sent_snapshots_match_leader_log(state: ClusterState) -> Expr:
 @invariant("commit")
 def sent_snapshots_are_known(state: ClusterState) -> Expr:
     """The leader of its term has known the entries of an InstallSnapshot to be committed."""
-    return _of_sent_snapshots(
+    return of_sent_snapshots(
         state, lambda m, t: last_included_index(m) <= state.leader_commit_index(t)
     )
 

@@ -157,6 +157,11 @@ def Max(one: Expr, other: Expr) -> Expr:
     return If(one < other, other, one)
 
 
+def Min(one: Expr, other: Expr) -> Expr:
+    """The lesser of two numbers."""
+    return If(one < other, one, other)
+
+
 def _compare(head: str, one: Expr, other: Expr) -> Expr:
     if one == other:
         return TRUE if head == "<=" else FALSE

@@ -38,11 +38,11 @@ def test_a_guard_is_equivalent_to_its_rule_on_all_steps_within_bounds(rule: str)
 
 
 @pytest.mark.parametrize(("asynchronous", "changes"), CLUSTERS)
-def test_many_random_runs_satisfy_everything(*, asynchronous: bool, changes: bool) -> None:
+def test_many_random_runs_satisfy_everything(*, asynchronous: bool, changes: str) -> None:
     taken = set()
     for seed in range(1, 13):
         steps = core_run(seed, 120, asynchronous=asynchronous, changes=changes)
-        replay = ExtendedReplay(steps, SERVERS, changes)
+        replay = ExtendedReplay(steps, SERVERS, bool(changes))
         assert faults(replay) == [], seed
         taken |= {each.action for each in replay.taken}
     assert ACTIONS.keys() - taken <= {

@@ -7,7 +7,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.proof.finite_models import counterexample
 from model_check.proof.prove import ProofQuestion, Strategy, discharge
-from spec.proof.obligations import Obligation
+from spec.proof.induction import Obligation
 from tests.spec.test_proof_needed import (
     BY_INVARIANT,
     BY_RULE,

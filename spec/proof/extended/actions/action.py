@@ -5,19 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
-from spec.proof.actions.action import DELIVERY, MESSAGE, RECEIVED, SERVER, ProofAction, step_to
+from spec.proof.actions.action import DELIVERY, MESSAGE, RECEIVED, ProofAction
 from spec.proof.extended.guards import STEP_CONDITIONS
-from spec.proof.extended.lemma import Lemma, plain
-from spec.proof.extended.state import PRE, ExtendedClusterState, extended_post, log_members
-from spec.proof.extended.step import ANY_EXTENDED_STEP, ExtendedStep, MembersAt, extended_step
-from spec.proof.logic.formulas import FALSE, And, Expr, Implies
-from spec.proof.step import SymbolicStep
+from spec.proof.extended.own_step import with_disk
+from spec.proof.extended.state import PRE, ExtendedClusterState, extended_post
+from spec.proof.extended.step import ExtendedStep
+from spec.proof.lemma import Lemma, plain
+from spec.proof.logic.formulas import And, Expr, Implies
 
 RELEASED_DELIVERY = And(DELIVERY, Implies(RECEIVED, PRE.released(MESSAGE)))
 """The only assumption about the network: a message received has left its sender."""
-
-NO_WRITE = replace(ANY_EXTENDED_STEP.write, is_submitted=FALSE)
-NOTHING_LEAVES = replace(ANY_EXTENDED_STEP.leaving, is_leaving=FALSE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,26 +45,11 @@ class ExtendedAction:
         own = {**self.side_conditions(self.step), **self.conditions}
         return {"delivery": RELEASED_DELIVERY, **own, **guards}
 
-
-def own_members(index: Expr) -> Expr:
-    """The members that the log of `SERVER` defines as of an index, in `PRE`."""
-    return log_members(SERVER, index)
-
-
-def with_disk(step: SymbolicStep, members_after: MembersAt = own_members) -> ExtendedStep:
-    """A step of `SERVER`, in which its disk does nothing and no message leaves."""
-    return extended_step(
-        step,
-        members_before=own_members,
-        members_after=members_after,
-        durable=PRE.durable(SERVER),
-        write=NO_WRITE,
-        leaving=NOTHING_LEAVES,
-    )
-
-
-UNCHANGED = with_disk(step_to(PRE.server(SERVER)))
-"""The step in which nothing changes at `SERVER`."""
+    def requiring(self, name: str, holds: Callable[[ExtendedStep], Expr]) -> ExtendedAction:
+        """The action with a further side condition."""
+        return replace(
+            self, side_conditions=lambda step: {**self.side_conditions(step), name: holds(step)}
+        )
 
 
 def extended(action: ProofAction, *rules: str) -> ExtendedAction:

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 from spec.proof.actions import read
 from spec.proof.actions.action import SERVER, updated
-from spec.proof.extended.actions.action import UNCHANGED, ExtendedAction
-from spec.proof.extended.lemma import LemmaProof, lemma
+from spec.proof.extended.actions.action import ExtendedAction
+from spec.proof.extended.own_step import UNCHANGED
 from spec.proof.extended.state import (
     PRE,
     WRITTEN,
@@ -19,6 +19,7 @@ from spec.proof.extended.vocabulary import (
     hold_bases,
     holds,
 )
+from spec.proof.lemma import LemmaProof, lemma
 from spec.proof.logic.formulas import (
     And,
     Distinct,

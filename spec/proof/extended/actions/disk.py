@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from spec.proof.actions.action import SERVER, updated
-from spec.proof.extended.actions.action import UNCHANGED, ExtendedAction
+from spec.proof.extended.actions.action import ExtendedAction
 from spec.proof.extended.actions.crash import common_entries_may_be_kept
 from spec.proof.extended.actions.output import discarded_is_committed, disk_has_discarded
 from spec.proof.extended.guards.disk import first_promised, vote_stored_with_term
 from spec.proof.extended.invariants.disk import is_acknowledged_safely
-from spec.proof.extended.lemma import Lemma, LemmaProof, lemma, plain
+from spec.proof.extended.own_step import UNCHANGED
 from spec.proof.extended.state import PRE, WRITTEN_WITH_LOG
 from spec.proof.extended.step import ANY_EXTENDED_STEP
 from spec.proof.extended.vocabulary import (
@@ -18,6 +18,7 @@ from spec.proof.extended.vocabulary import (
     holds,
     holds_base,
 )
+from spec.proof.lemma import Lemma, LemmaProof, lemma, plain
 from spec.proof.logic.formulas import (
     TRUE,
     And,

@@ -7,12 +7,13 @@ from dataclasses import replace
 from spec.proof.actions import log, snapshot
 from spec.proof.actions.action import MESSAGE, SERVER, ProofAction, updated
 from spec.proof.actions.log import NEW_LOG
-from spec.proof.extended.actions.action import ExtendedAction, extended, with_disk
+from spec.proof.extended.actions.action import ExtendedAction, extended
 from spec.proof.extended.invariants.disk import keeps_entries
-from spec.proof.extended.lemma import Lemma, LemmaProof, lemma, plain
+from spec.proof.extended.own_step import with_disk
 from spec.proof.extended.state import PRE
 from spec.proof.extended.step import ExtendedStep, follow_entries
 from spec.proof.extended.vocabulary import holds
+from spec.proof.lemma import Lemma, LemmaProof, lemma, plain
 from spec.proof.logic.formulas import (
     And,
     Distinct,

@@ -6,20 +6,23 @@ from dataclasses import replace
 
 from spec.proof.actions import output, read
 from spec.proof.actions.action import READ, SERVER
-from spec.proof.extended.actions.action import UNCHANGED, ExtendedAction, extended
+from spec.proof.extended.actions.action import ExtendedAction, extended
+from spec.proof.extended.in_force import AS_OF, SETTLED, leader_has_voters
 from spec.proof.extended.invariants.disk import backs
 from spec.proof.extended.invariants.read import NO_INDEX
-from spec.proof.extended.lemma import Lemma, LemmaProof, lemma, plain
+from spec.proof.extended.own_step import UNCHANGED
 from spec.proof.extended.state import PRE
 from spec.proof.extended.step import ExtendedStep
-from spec.proof.extended.vocabulary import holds, intersect, is_quorum_of
+from spec.proof.extended.vocabulary import ON_APPLY, holds, intersect, is_quorum_of
+from spec.proof.lemma import Lemma, LemmaProof, lemma, plain
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, If, Implies, Not, expr_of
 from spec.proof.state import StateSymbol
 from spec.proof.vocabulary import common_member, is_member
 
 _TERM, _LOG = PRE.current_term(SERVER), PRE.log(SERVER)
-_VOTERS = PRE.leader_voters(_TERM, PRE.leader_length(_TERM))
-"""The voters of the leader of the server's term."""
+_VOTERS = PRE.leader_voters(_TERM, AS_OF)
+"""The voters in force, if the server leads."""
+_HAS_VOTERS = leader_has_voters.proof().shows
 
 
 def discarded_is_committed() -> tuple[Lemma, ...]:
@@ -57,10 +60,11 @@ def commit() -> ExtendedAction:
         Equal(_LOG.length, PRE.leader_length(_TERM)),
     )
     return replace(
-        action,
+        action.requiring("may-count", lambda it: Implies(it.commits_as_leader, it.may_count)),
         post=replace(
             action.post,
-            counted_length=lambda t, i: If(is_new(t, i), _LOG.length, PRE.counted_length(t, i)),
+            counted_as_of=lambda t, i: If(is_new(t, i), AS_OF, PRE.counted_as_of(t, i)),
+            counted_settled=lambda t, i: If(is_new(t, i), SETTLED, PRE.counted_settled(t, i)),
             counted_quorum=lambda t, i: If(is_new(t, i), quorum, PRE.counted_quorum(t, i)),
         ),
         conditions={"replicas": replicas.axiom},
@@ -68,6 +72,7 @@ def commit() -> ExtendedAction:
             *action.lemmas,
             *discarded_is_committed(),
             *disk_has_discarded(),
+            *plain({"has-voters": Implies(step.commits_as_leader, _HAS_VOTERS)}),
             *plain({"has-counted": Implies(step.commits_as_leader, has_counted)}),
             _counts_secured_entries(step, replicated, quorum),
         ),
@@ -102,6 +107,7 @@ def _counts_secured_entries(step: ExtendedStep, replicated: Expr, quorum: Expr) 
             },
             shows=And(
                 Not(is_overruled),
+                Implies(ON_APPLY, index > SETTLED),
                 ForAll(("Node",), lambda m: of_counted(PRE.is_secured(m, _TERM, index), m)),
             ),
         )
@@ -185,6 +191,8 @@ def check_read() -> ExtendedAction:
             shows=Not(confirmers.condition(quorum)),
         )
 
-    has_voters = plain({"has-voters": Equal(action.step.voters_at(_LOG.length), _VOTERS)})
+    has_voters = plain({"has-voters": _HAS_VOTERS})
     lemmas = (*has_voters, deposed_leader_is_not_confirmed, *action.read_lemmas)
-    return replace(action, read_lemmas=lemmas)
+    # Every leader satisfies this: see `spec.proof.extended.step_lemmas.leaders_may_count`.
+    conditions = {**action.conditions, "may-count": UNCHANGED.may_count}
+    return replace(action, conditions=conditions, read_lemmas=lemmas)

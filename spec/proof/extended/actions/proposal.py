@@ -7,12 +7,14 @@ from dataclasses import replace
 from spec.proof.actions import log
 from spec.proof.actions.action import SERVER
 from spec.proof.actions.log import NEW_LOG
-from spec.proof.extended.actions.action import ExtendedAction, own_members
+from spec.proof.extended.actions.action import ExtendedAction
 from spec.proof.extended.actions.log import changing_entries, new_members
+from spec.proof.extended.in_force import SETTLED
 from spec.proof.extended.invariants.members import is_orderly_change
-from spec.proof.extended.lemma import Lemma, LemmaProof, lemma, plain
+from spec.proof.extended.own_step import own_members
 from spec.proof.extended.state import PRE
 from spec.proof.extended.vocabulary import CHANGES_MEMBERS, holds
+from spec.proof.lemma import Lemma, LemmaProof, lemma, plain
 from spec.proof.logic.formulas import (
     And,
     Distinct,
@@ -38,8 +40,6 @@ _ACTION = changing_entries(
     "MEMBERS-OWN-TERM",
 )
 _STEP = _ACTION.step
-_SETTLED = If(expr_of(0) < PRE.known_index(SERVER), PRE.committed_index(PRE.commit_term(SERVER)), 0)
-"""The last entry of the term in which the leader knows its log to be committed."""
 
 
 def _is_new(term: Expr, index: Expr) -> Expr:
@@ -49,7 +49,7 @@ def _is_new(term: Expr, index: Expr) -> Expr:
 _POST = replace(
     _ACTION.post,
     created_members=lambda t, i: If(_is_new(t, i), new_members(i), PRE.created_members(t, i)),
-    settled_index=lambda t, i: If(_is_new(t, i), _SETTLED, PRE.settled_index(t, i)),
+    settled_index=lambda t, i: If(_is_new(t, i), SETTLED, PRE.settled_index(t, i)),
 )
 
 
@@ -64,7 +64,8 @@ def propose() -> ExtendedAction:
         _new_changes_are_orderly,
         _old_changes_stay_orderly,
     )
-    return replace(_ACTION, post=_POST, lemmas=lemmas)
+    action = _ACTION.requiring("effective-is-committed", lambda step: step.effective_is_committed)
+    return replace(action, post=_POST, lemmas=lemmas)
 
 
 def _entry_lemmas() -> tuple[Lemma, ...]:
@@ -118,12 +119,12 @@ def _settled_lemmas() -> tuple[Lemma, ...]:
     """The settled entry was counted, and covers the index by which the rules judge a change."""
     is_counted = And(
         expr_of(0) <= _BASE,
-        _STEP.settled_index <= _SETTLED,
-        _LOG.length >= _SETTLED,
-        Or(Equal(_SETTLED, 0), PRE.is_counted(entry_term(_LOG.at(_SETTLED)), _SETTLED)),
+        _STEP.settled_index <= SETTLED,
+        _LOG.length >= SETTLED,
+        Or(Equal(SETTLED, 0), PRE.is_counted(entry_term(_LOG.at(SETTLED)), SETTLED)),
     )
     has_committed = _STEP.before.log.has_term(_STEP.settled_index, _TERM)
-    is_own = Or(Not(has_committed), holds(_LOG, _TERM, _SETTLED))
+    is_own = Or(Not(has_committed), holds(_LOG, _TERM, SETTLED))
     return plain({"settled-is-counted": is_counted, "settled-is-own": is_own})
 
 

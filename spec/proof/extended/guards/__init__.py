@@ -32,6 +32,8 @@ ADDED_GUARDS: dict[str, ExtendedGuard] = {
     "MEMBERS-ONE": membership.members_one,
     "MEMBERS-OWN-TERM": membership.members_own_term,
     "MEMBERS-CANDIDATE": membership.members_candidate,
+    "MEMBERS-KNOWN-COMMITTED": membership.members_known_committed,
+    "CAMPAIGN-APPLIED": membership.campaign_applied,
     "SNAPSHOT-MEMBERS": membership.snapshot_members,
 }
 """By rule: the guards that only this proof has. Each holds trivially if its switch is off."""
@@ -47,6 +49,7 @@ STEP_ASSUMPTIONS: dict[str, ExtendedGuard] = {
     "synchronous-is-durable": disk.synchronous_is_durable,
     "log-is-stored-with-term": disk.log_is_stored_with_term,
     "sole-voter-waits": disk.sole_voter_waits,
+    "commits-are-separate-steps": membership.commits_are_separate_steps,
 }
 """By name: what the proof assumes of each step, although no rule demands it. For what it assumes
 of a crash, see `spec.proof.extended.actions.crash`."""

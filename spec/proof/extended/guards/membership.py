@@ -1,19 +1,21 @@
-"""Guards on membership changes that take effect on append (§6; dissertation §4)."""
+"""Guards on membership changes (§6; dissertation §4)."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
-from spec.proof.extended.step import ExtendedStep
+from spec.proof.extended.step import ExtendedStep, last_committed
 from spec.proof.extended.vocabulary import (
     CHANGES_MEMBERS,
+    ON_APPLY,
     are_adjacent,
+    is_configuration,
     is_direct_change,
     sent_members,
 )
 from spec.proof.guards import restart
-from spec.proof.logic.formulas import And, Distinct, Equal, Expr, ForAll, Implies, Not, Or
-from spec.proof.vocabulary import CANDIDATE
+from spec.proof.logic.formulas import And, Distinct, Equal, Expr, ForAll, Implies, Min, Not, Or
+from spec.proof.vocabulary import CANDIDATE, LEADER
 
 
 def members_adjacent(step: ExtendedStep) -> Expr:
@@ -39,14 +41,14 @@ def members_own_term(step: ExtendedStep) -> Expr:
     return _of_new(
         step,
         lambda i: Implies(
-            is_direct_change(step.voters_at(i - 1), step.voters_at(i)), has_committed
+            And(Not(ON_APPLY), is_direct_change(step.voters_at(i - 1), step.voters_at(i))),
+            has_committed,
         ),
     )
 
 
 def members_candidate(step: ExtendedStep) -> Expr:
     before, after = step.before, step.after
-    stands = Or(Equal(after.role, CANDIDATE), step.becomes_leader)
     has_own_vote = after.has_vote_for(step.server)
     is_allowed = And(
         Implies(step.keeps_term, Equal(before.role, CANDIDATE)),
@@ -54,7 +56,23 @@ def members_candidate(step: ExtendedStep) -> Expr:
         Equal(before.log.length, after.log.length),
         Equal(before.log.last_term, after.log.last_term),
     )
-    return Implies(And(CHANGES_MEMBERS, stands), is_allowed)
+    return Implies(And(CHANGES_MEMBERS, _stands(step)), is_allowed)
+
+
+def members_known_committed(step: ExtendedStep) -> Expr:
+    resumes = And(step.event.is_restart, Equal(step.after.role, LEADER))
+    is_bound = And(ON_APPLY, Or(_stands(step), resumes))
+    return Implies(is_bound, step.has_one_change_after(last_committed(step.after)))
+
+
+def campaign_applied(step: ExtendedStep) -> Expr:
+    log, known = step.after.log, Min(last_committed(step.before), step.effective_after)
+
+    def is_known(i: Expr) -> Expr:
+        is_new = And(known < i, i <= step.after.commit_index, log.covers(i))
+        return Implies(is_new, Not(is_configuration(log.at(i))))
+
+    return Implies(And(ON_APPLY, _stands(step)), And(log.base <= known, ForAll(("Int",), is_known)))
 
 
 def snapshot_members(step: ExtendedStep) -> Expr:
@@ -72,6 +90,16 @@ def snapshot_members(step: ExtendedStep) -> Expr:
 
 def restart_log(step: ExtendedStep) -> Expr:
     return And(restart.restart_log(step), Implies(step.event.is_restart, step.keeps_base_members))
+
+
+def commits_are_separate_steps(step: ExtendedStep) -> Expr:
+    """On apply, a leader commits nothing in the step in which it is elected or compacts its log.
+    This is no rule: monitors split such a step (`spec.monitor.checker.atomic_steps`)."""
+    return Implies(And(ON_APPLY, step.commits_as_leader), And(step.leads, step.keeps_base))
+
+
+def _stands(step: ExtendedStep) -> Expr:
+    return Or(Equal(step.after.role, CANDIDATE), step.becomes_leader)
 
 
 def _of_new(step: ExtendedStep, claim: Callable[[Expr], Expr]) -> Expr:

@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from spec.proof.extended.state import ExtendedClusterState
-from spec.proof.extended.vocabulary import holds, is_quorum_of
+from spec.proof.extended.vocabulary import ON_APPLY, holds, is_quorum_of
 from spec.proof.invariants.invariant import invariant
-from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Not, Or, expr_of
+from spec.proof.logic.formulas import And, Equal, Expr, ForAll, If, Implies, Not, Or, expr_of
 from spec.proof.vocabulary import is_member
 
 
@@ -106,12 +106,12 @@ def committed_index_is_counted(state: ExtendedClusterState) -> Expr:
 
 @invariant("commit")
 def counted_entries_have_quorum(state: ExtendedClusterState) -> Expr:
-    """A leader has counted an entry on a quorum of the members of the log that it had then."""
+    """A leader has counted an entry on a quorum of the members that were in force then."""
 
     def has_quorum(t: Expr, i: Expr) -> Expr:
-        length = state.counted_length(t, i)
+        length = state.counted_as_of(t, i)
         return And(
-            i <= length,
+            If(ON_APPLY, 0, i) <= length,
             length <= state.leader_length(t),
             is_quorum_of(state.counted_quorum(t, i), state.leader_voters(t, length)),
         )

@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from spec.proof.extended.state import ExtendedClusterState
-from spec.proof.extended.vocabulary import is_active, is_quorum_of
+from spec.proof.extended.vocabulary import ON_APPLY, is_active, is_quorum_of
+from spec.proof.invariants.election import of_vote_requests
 from spec.proof.invariants.invariant import invariant
-from spec.proof.logic.formulas import And, Distinct, Equal, Expr, ForAll, Implies, expr_of
+from spec.proof.logic.formulas import (
+    And,
+    Distinct,
+    Equal,
+    Expr,
+    ForAll,
+    If,
+    Implies,
+    expr_of,
+)
 from spec.proof.vocabulary import (
-    REQUEST_VOTE,
     destination,
     is_member,
     is_up_to_date,
     is_vote,
-    kind,
     last_log_index,
     last_log_term,
     message_term,
@@ -44,16 +50,6 @@ def candidates_have_earlier_entries(state: ExtendedClusterState) -> Expr:
 # --- requests for votes --------------------------------------------------------------------------
 
 
-def _of_requests(state: ExtendedClusterState, claim: Callable[[Expr, Expr, Expr], Expr]) -> Expr:
-    """Whether ``claim`` holds of each RequestVote, its sender and its term."""
-    return ForAll(
-        ("Message",),
-        lambda m: Implies(
-            And(state.sent(m), Equal(kind(m), REQUEST_VOTE)), claim(m, source(m), message_term(m))
-        ),
-    )
-
-
 def is_candidacy_durable(state: ExtendedClusterState, node: Expr, term: Expr) -> Expr:
     """Whether a server's disk has reached a term, and has its own vote if it may yet lead it."""
     durable = state.durable(node)
@@ -73,13 +69,13 @@ def vote_requests_do_not_overstate_candidate(state: ExtendedClusterState) -> Exp
             is_up_to_date(log.last_term, log.length, last_log_term(m), last_log_index(m)),
         )
 
-    return _of_requests(state, is_not_overstated)
+    return of_vote_requests(state, is_not_overstated)
 
 
 @invariant("election")
 def vote_requests_are_made_with_own_vote(state: ExtendedClusterState) -> Expr:
     """A candidate or leader had voted for itself when it made its requests of the term."""
-    return _of_requests(
+    return of_vote_requests(
         state, lambda m, n, t: Implies(state.is_active_in(n, t), state.made_in(m).has_vote_for(n))
     )
 
@@ -88,7 +84,7 @@ def vote_requests_are_made_with_own_vote(state: ExtendedClusterState) -> Expr:
 def released_vote_requests_are_durable(state: ExtendedClusterState) -> Expr:
     """If a RequestVote has left, the sender's disk has reached its term, and has the sender's own
     vote while that is a candidate or the leader in it."""
-    return _of_requests(
+    return of_vote_requests(
         state, lambda m, n, t: Implies(state.released(m), is_candidacy_durable(state, n, t))
     )
 
@@ -161,14 +157,15 @@ def leaders_have_durable_votes(state: ExtendedClusterState) -> Expr:
 
 @invariant("election")
 def leaders_have_quorum_of_their_log(state: ExtendedClusterState) -> Expr:
-    """A leader was elected by a quorum of the members of the log that it had then."""
+    """A leader was elected by a quorum of the members that were in force then."""
 
     def has_quorum(t: Expr) -> Expr:
-        length = state.elected_length(t)
+        length, as_of = state.elected_length(t), state.elected_as_of(t)
         return And(
-            expr_of(0) <= length,
+            expr_of(0) <= as_of,
+            If(ON_APPLY, as_of <= length, Equal(as_of, length)),
             length <= state.leader_length(t),
-            is_quorum_of(state.election_quorum(t), state.leader_voters(t, length)),
+            is_quorum_of(state.election_quorum(t), state.leader_voters(t, as_of)),
         )
 
     return ForAll(("Int",), lambda t: Implies(state.has_leader(t), has_quorum(t)))

@@ -7,7 +7,9 @@ from collections.abc import Callable
 from spec.proof.extended.invariants.shared import of_writes
 from spec.proof.extended.state import ExtendedClusterState
 from spec.proof.extended.vocabulary import (
+    ON_APPLY,
     are_adjacent,
+    are_close,
     entry_members,
     holds,
     is_configuration,
@@ -15,8 +17,20 @@ from spec.proof.extended.vocabulary import (
     sent_members,
 )
 from spec.proof.invariants.invariant import invariant
-from spec.proof.logic.formulas import And, Distinct, Equal, Expr, ForAll, If, Implies, expr_of
-from spec.proof.vocabulary import INSTALL_SNAPSHOT, kind, last_included_index, message_term
+from spec.proof.invariants.snapshot import of_sent_snapshots
+from spec.proof.logic.formulas import (
+    And,
+    Distinct,
+    Equal,
+    Expr,
+    ForAll,
+    If,
+    Implies,
+    Not,
+    Or,
+    expr_of,
+)
+from spec.proof.vocabulary import last_included_index
 
 
 def _of_created(state: ExtendedClusterState, claim: Callable[[Expr, Expr], Expr]) -> Expr:
@@ -52,12 +66,12 @@ written_bases_have_their_members = of_writes(bases_have_their_members)
 def sent_snapshots_have_their_members(state: ExtendedClusterState) -> Expr:
     """An InstallSnapshot names the members as of its last entry."""
 
-    def has_members(m: Expr) -> Expr:
-        members = state.members_in(state.leader_log(message_term(m)), last_included_index(m))
-        is_snapshot = And(state.sent(m), Equal(kind(m), INSTALL_SNAPSHOT))
-        return Implies(is_snapshot, Equal(sent_members(m), members))
+    def has_members(m: Expr, term: Expr) -> Expr:
+        return Equal(
+            sent_members(m), state.members_in(state.leader_log(term), last_included_index(m))
+        )
 
-    return ForAll(("Message",), has_members)
+    return of_sent_snapshots(state, has_members)
 
 
 @invariant("commit")
@@ -79,7 +93,7 @@ def settled_entries_were_counted_first(state: ExtendedClusterState) -> Expr:
     return ForAll(
         ("Int", "Int", "Int"),
         lambda t, i, j: Implies(
-            And(state.is_counted(t, i), state.is_created(t, j), j <= state.counted_length(t, i)),
+            And(state.is_counted(t, i), state.is_created(t, j), j <= state.counted_as_of(t, i)),
             state.settled_index(t, j) < i,
         ),
     )
@@ -93,12 +107,65 @@ def is_orderly_change(state: ExtendedClusterState, term: Expr, index: Expr) -> E
         ("Int",),
         lambda i: Implies(And(settled <= i, i < index), Equal(state.leader_voters(term, i), old)),
     )
-    has_own = Implies(is_direct_change(old, new), holds(state.leader_log(term), term, settled))
+    needs_own = And(Not(ON_APPLY), is_direct_change(old, new))
+    has_own = Implies(needs_own, holds(state.leader_log(term), term, settled))
     return Implies(Distinct(old, new), And(are_adjacent(old, new), is_only_change, has_own))
 
 
 @invariant("commit")
 def changes_are_orderly(state: ExtendedClusterState) -> Expr:
     """A change of the voters is adjacent to the voters before it, and is the only one after the
-    entry that was settled. If it is direct, that entry is of its own term."""
+    entry that was settled. If it is direct and on append, that entry is of its own term."""
     return _of_created(state, lambda t, i: is_orderly_change(state, t, i))
+
+
+# --- on apply ------------------------------------------------------------------------------------
+
+
+def is_settled(state: ExtendedClusterState, term: Expr, index: Expr, settled: Expr) -> Expr:
+    """Whether an index of a leader's log is committed, with the counted entry at ``settled``."""
+    is_counted = Or(Equal(settled, 0), state.is_counted(state.leader_term(term, settled), settled))
+    return And(index <= settled, settled <= state.leader_length(term), is_counted)
+
+
+def stay_close(state: ExtendedClusterState, term: Expr, first: Expr, last: Expr) -> Expr:
+    """Whether all voters of a leader's log between two indexes are equal or adjacent to the
+    first."""
+
+    def is_close(i: Expr) -> Expr:
+        old, new = state.leader_voters(term, first), state.leader_voters(term, i)
+        return Implies(And(first <= i, i <= last), are_close(old, new))
+
+    return ForAll(("Int",), is_close)
+
+
+@invariant("commit")
+def electing_voters_are_recent(state: ExtendedClusterState) -> Expr:
+    """On apply, the voters of an election were committed, and at most one change behind the
+    winner's log."""
+
+    def are_recent(t: Expr) -> Expr:
+        as_of, settled = state.elected_as_of(t), state.elected_settled(t)
+        last = state.elected_length(t)
+        return And(
+            settled <= last, is_settled(state, t, as_of, settled), stay_close(state, t, as_of, last)
+        )
+
+    return ForAll(("Int",), lambda t: Implies(And(ON_APPLY, state.has_leader(t)), are_recent(t)))
+
+
+@invariant("commit")
+def counting_voters_are_recent(state: ExtendedClusterState) -> Expr:
+    """On apply, the voters by which an entry was counted were committed with an earlier entry, and
+    at most one change behind it."""
+
+    def are_recent(t: Expr, i: Expr) -> Expr:
+        as_of, settled = state.counted_as_of(t, i), state.counted_settled(t, i)
+        return And(
+            settled < i, is_settled(state, t, as_of, settled), stay_close(state, t, as_of, i)
+        )
+
+    return ForAll(
+        ("Int", "Int"),
+        lambda t, i: Implies(And(ON_APPLY, state.is_counted(t, i)), are_recent(t, i)),
+    )

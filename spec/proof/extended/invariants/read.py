@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from spec.proof.extended.invariants.shared import without_followers
 from spec.proof.extended.state import ExtendedClusterState
 from spec.proof.invariants.invariant import invariant
-from spec.proof.logic.formulas import And, Equal, Expr, ForAll, If, Implies, Not, expr_of
+from spec.proof.invariants.read import is_old_answer, of_reads
+from spec.proof.logic.formulas import Expr, ForAll, Implies, expr_of
 
 NO_INDEX = expr_of(0)
 """No log has an entry here, so the first leader after a term overrules that term at this index."""
@@ -18,15 +21,9 @@ def overruling_voters_give_no_answers(state: ExtendedClusterState) -> Expr:
     later leader has answered a round that would confirm the read."""
 
     def is_silent(n: Expr, r: Expr, m: Expr, t: Expr) -> Expr:
-        own, has_led = state.current_term(n), without_followers(state).was_leader(n, t)
-        is_open = And(
-            state.read_is_pending(n, r),
-            Not(state.read_is_confirmed(n, r)),
-            expr_of(0) < state.required_index(n, r),
-        )
-        may_lead = And(own <= t, Implies(state.has_leader(t), has_led))
-        is_deposed = And(t < state.required_term(n, r), state.has_overruled(m, t, NO_INDEX))
-        is_old = state.answered_round(m, t) <= If(Equal(t, own), state.read_round(n, r), 0)
-        return Implies(And(is_open, may_lead, is_deposed), is_old)
+        is_old = is_old_answer(without_followers(state), n, r, m, t)
+        return Implies(state.has_overruled(m, t, NO_INDEX), is_old)
 
-    return ForAll(("Node", "Int", "Node", "Int"), is_silent)
+    return of_reads(
+        state, lambda n, r: ForAll(("Node", "Int"), partial(is_silent, n, r)), confirmed=False
+    )

@@ -23,6 +23,13 @@ class LemmaProof:
     given: Expr = TRUE
     steps: Mapping[str, Expr] = field(default_factory=dict)
     """Formulas, by name, that follow from `given` and lead to `shows`."""
+    supposing: Expr = TRUE
+    """A further premise, which a later lemma refutes. Unlike `given`, no run satisfies it."""
+
+    @property
+    def premise(self) -> Expr:
+        """All that the lemma assumes."""
+        return And(self.given, self.supposing)
 
 
 @dataclass(frozen=True)
@@ -51,7 +58,7 @@ class Lemma:
             constant(f"any_{name}", sort) for name, sort in zip(names, self.sorts, strict=True)
         ]
         proof = self.proof(*values)
-        known = {"given": proof.given}
+        known = {"given": proof.premise}
         if self.by_induction:
             known["induction-hypothesis"] = self._below(values[0])
         for name, formula in proof.steps.items():
@@ -61,7 +68,7 @@ class Lemma:
 
     def _instance(self, *values: Expr) -> Expr:
         proof = self.proof(*values)
-        return Implies(proof.given, proof.shows)
+        return Implies(proof.premise, proof.shows)
 
     def _below(self, bound: Expr) -> Expr:
         def holds(number: Expr, *others: Expr) -> Expr:
