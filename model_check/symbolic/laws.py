@@ -49,7 +49,7 @@ from model_check.symbolic.terms import (
 )
 
 MOST_FACTS = 3_000
-"""No more instances are made after these."""
+"""No more instances are made after these, and no more counts compared after twice as many."""
 
 
 class Age(NamedTuple):
@@ -172,7 +172,7 @@ class Laws:
         if self._universe:
             members = ((indicator(_instance(key, holds, each)), 1) for each in self._universe)
             self._add(term.equals(weighted_sum(0, members)), age)
-        elif self._is_young(age):
+        elif self._is_young(age) and len(self.facts) < 2 * MOST_FACTS:
             if self._effort > 0:
                 self._of_complement(term, age)
             for other, other_age in self._counts:

@@ -14,6 +14,7 @@ from model_check.proof.core.contracts import CONTRACTS
 from model_check.proof.core.goals import CaseGoals, CoreGoal, GoalKind
 from model_check.proof.core.models import StepInputs
 from model_check.proof.core.queries import FURTHER_EFFORTS, GoalQueries, is_trivial
+from model_check.proof.core.random_runs import breach_in_cluster
 from model_check.proof.core.refutation import refute, tested
 from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import (
@@ -29,6 +30,7 @@ from model_check.symbolic.terms import ZERO
 
 MOST_REFUTATIONS = 6
 """The goals of one case for which a run is looked for."""
+FEW_RUNS = 24
 _COSTLY = frozenset({"pipelining", "max_size_per_append", *FURTHER_READS})
 
 
@@ -99,8 +101,7 @@ def prove_case(
     breach = None
     for solver in solvers:
         if not open_goals:
-            is_large = bool(case.stage or case.features.intersection(FURTHER_READS))
-            queries = GoalQueries(solver, seed, step.config.id, persists=is_large)
+            queries = GoalQueries(solver, seed, step.config.id, persists=_is_large(case))
             open_goals, breach = _settled(subject, goals, queries, every)
             count += queries.count
     asked, seconds = sum(not is_trivial(each) for each in every), round(monotonic() - start, 3)
@@ -110,17 +111,38 @@ def prove_case(
     )
 
 
+def _is_large(case: ProofCase) -> bool:
+    return bool(case.stage or case.features.intersection(FURTHER_READS))
+
+
+def _settled_sooner(
+    subject: ProofSubject, case: ProofCase, goal: OpenGoal
+) -> tuple[list[OpenGoal], RuleBreach | None] | None:
+    """The search for a model of a large case takes minutes. Most bugs show within seconds, in a few
+    random runs or without the costly features."""
+    runs = FEW_RUNS if _is_large(case) else 0
+    if breach := breach_in_cluster(
+        subject, case.features, is_asynchronous=False, on_apply=case.is_on_apply, runs=runs
+    ):
+        return [goal], breach
+    if case.features & _COSTLY:
+        simpler = prove_case(case._replace(features=case.features - _COSTLY), subject)
+        if simpler is not None and simpler.open_goals:
+            return [*simpler.open_goals], simpler.breach
+    return None
+
+
 def _settled(
     subject: ProofSubject, goals: CaseGoals, queries: GoalQueries, asked: list[CoreGoal]
 ) -> tuple[list[OpenGoal], RuleBreach | None]:
     """The goals that stay open, and a run that breaks a rule if one is found."""
-    batches, case = queries.open_batches(asked), goals.step.case
-    if (first := next(batches, None)) is None:
+    unproved, case = queries.open_goals(queries.open_batches(asked)), goals.step.case
+    if (first := next(unproved, None)) is None:
         return [], None
-    if case.features & _COSTLY:  # a bug that does not need them is found much sooner without
-        simpler = prove_case(case._replace(features=case.features - _COSTLY), subject)
-        if simpler is not None and simpler.open_goals:
-            return [*simpler.open_goals], simpler.breach
+    if sooner := _settled_sooner(
+        subject, case, OpenGoal(first.kind, first.name, first.line, queries.solver)
+    ):
+        return sooner
 
     def exact(goal: CoreGoal) -> tuple[CaseGoals, CoreGoal]:
         if not case.stage:
@@ -129,7 +151,7 @@ def _settled(
         return own, own.all()[asked.index(goal)]
 
     doubted: list[tuple[CoreGoal, OpenGoal]] = []
-    for goal in queries.open_goals(chain([first], batches)):
+    for goal in chain([first], unproved):
         is_tried = len(doubted) < MOST_REFUTATIONS and not missing(("z3",))
         breach, example = refute(subject, *exact(goal)) if is_tried else (None, None)
         doubted.append((goal, OpenGoal(goal.kind, goal.name, goal.line, queries.solver, example)))

@@ -66,7 +66,8 @@ class GoalQueries:
 
     def _follows(self, assumed: Sym, claim: Sym, effort: Effort, *, retries: bool = False) -> bool:
         facts: dict[Sym, None] = {}
-        for given in dict.fromkeys((_relevant(assumed, claim), assumed)):
+        relevant = [_relevant(assumed, claim)] * (effort not in FURTHER_EFFORTS)
+        for given in dict.fromkeys((*relevant, assumed)):
             facts = Laws([given & ~claim], effort.instances, self._pivot).facts
             writer = ScriptWriter()
             writer.assert_all(facts)

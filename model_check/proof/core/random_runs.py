@@ -28,12 +28,12 @@ from raft_ref import Leader, Members, Message, NodeId, events
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.features import EXCLUSIVE, MEMBERSHIP, supported
-from raft_ref.messages import LeaderRequest
+from raft_ref.messages import LeaderRequest, TimeoutNow
 from spec.monitor.profiles import ON_APPLY
 
 RUNS, STEPS = 250, 160
 LONGER = 3
-"""After so many runs comes one of many terms, which is so many times as long."""
+"""Every third run is followed by two that are three times as long: of many terms, and of few."""
 _LONGEST_EXCHANGE = 40
 
 
@@ -43,24 +43,25 @@ def breach_in_cluster(
     *,
     is_asynchronous: bool,
     on_apply: bool = False,
+    runs: int = RUNS,
 ) -> RuleBreach | None:
     """A short run of one server that breaks a rule, from runs with some of these features."""
     disk: RunDisk = "async" if is_asynchronous else "sync"
     needed = subject.needed_features.union((ON_APPLY, *MEMBERSHIP, "noop") if on_apply else ())
     features -= {ON_APPLY} - needed
-    every = product(range(RUNS), (False, True))
-    for seed, by_terms in (it for it in every if not it[1] or it[0] % LONGER == 0):
+    every = product(range(runs), (_Outages, _ManyTerms, _FewTerms))
+    for seed, kind in (it for it in every if it[1] is _Outages or it[0] % LONGER == 0):
         chance = random.Random(seed)  # noqa: S311
         chosen = {each for each in sorted(features) if chance.random() < 0.3}
         own = _combinable(features & (chosen | needed), needed)
-        size = chance.choice([3, 5, 5, 5] if by_terms else [3, 4])
+        size = chance.choice([3, 5, 5, 5] if kind is _ManyTerms else [3, 4])
         try:
             servers = _new_servers(subject, own, size, chance, disk)
         except ValueError:  # the code under test refuses these features
             continue
         run = Run(servers, only=TOTALITY)
-        chooser = (_ManyTerms if by_terms else _Outages)(run, chance)
-        limit = STEPS * LONGER if by_terms else STEPS
+        chooser = kind(run, chance)
+        limit = STEPS if kind is _Outages else STEPS * LONGER
         with suppress(StepGivenUp):
             if take_moves(run, chooser.moves(), limit=limit) is Stabilized.VIOLATED:
                 return last_breach(shortened(run))
@@ -173,6 +174,23 @@ class _ManyTerms(_RandomChooser):
         return islice(stabilizing(self.run, ids, only), _LONGEST_EXCHANGE)
 
 
+class _FewTerms(_ManyTerms):
+    def moves(self) -> Iterator[RunMove[Message]]:
+        """A leader reaches all servers, and keeps its term as long as it can. So several changes,
+        leases and abandoned transfers follow each other."""
+        run, chance = self.run, self.chance
+        while True:
+            own = chance.choice(run.nodes)
+            yield from self._election(own, [it for it in run.nodes if it != own])
+            while self._leads(own):
+                event = _local_event(history_of(run, own), chance)
+                if not isinstance(event, events.Restart):
+                    yield RunMove(own, event)
+                transfers = [it for it in run.pending if isinstance(it.message, TimeoutNow)]
+                run.links.discard(it for it in transfers if chance.random() < 0.6)
+                yield from self._exchange(run.nodes)
+
+
 def _is_not_of_leader(sending: Sending[Message]) -> bool:
     return not isinstance(sending.message, LeaderRequest)
 
@@ -189,8 +207,9 @@ def _local_event(run: MonitoredServerRun, chance: random.Random) -> EnvironmentE
     if config.lease_reads:
         choices += [events.ReadRequest(len(run.events))] * 4
         choices += [events.LeaseExpired(state.role.reads.round)] * 3
+    if config.transfer:
         handing_over = events.TransferRequest(chance.choice(config.peers)), events.TransferTimeout()
-        choices += handing_over * (3 * config.transfer)
+        choices += handing_over * 3
     choices += [events.ChangeRequest(_changed(run, chance))] * (6 * config.changes_members)
     return chance.choice(choices)
 

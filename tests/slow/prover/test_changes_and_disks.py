@@ -13,7 +13,6 @@ from model_check.raft.mutants import MUTANTS
 from model_check.symbolic.laws import Laws
 from model_check.symbolic.smtlib import ScriptWriter
 from model_check.symbolic.terms import ZERO
-from tests.slow.prover.test_prover import WITHOUT_RUN
 from tests.spec.test_proof_changes import EVERY_FEATURE
 from tests.spec.test_proof_core import ALL, CORE
 
@@ -30,7 +29,7 @@ BUGS = [
 def test_every_bug_of_changes_and_disks_is_refuted(name):
     subject, features = ProofSubject(name), MUTANTS[name].bounds.features & EVERY_FEATURE
     proof = prove_core(subject, features, is_asynchronous=subject.is_of_disk, jobs=1)
-    assert proof.verdict == "violated" or (proof.verdict == "unknown" and name in WITHOUT_RUN)
+    assert proof.verdict == "violated"
 
 
 @pytest.mark.parametrize("case", [*initial_cases(EVERY_FEATURE)], ids=lambda it: it.name)

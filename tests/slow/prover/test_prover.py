@@ -21,8 +21,6 @@ from tests.spec.test_proof_paths import assert_has_legal_members, inputs_of
 from tests.support.step_comparison import CASES_WITH_CHANGES, FIXED_CASES, StepComparison
 
 WITHIN = {name: each for name, each in MUTANTS.items() if ProofSubject(name).obstacle(ALL) is None}
-WITHOUT_RUN = {"lease-resumed-after-transfer", "lease-outlasts-two-changes"}
-"""A goal stays open for these bugs, but no run is known to be found."""
 
 
 def compare_rare_cases(comparison, cases):
@@ -81,5 +79,4 @@ def test_the_paths_of_all_features_give_vectors(tmp_path, capsys):
 @pytest.mark.parametrize("name", [name for name, each in WITHIN.items() if each.kind == "bug"])
 def test_every_bug_within_the_theorem_is_refuted(name):
     features = WITHIN[name].bounds.features & ALL
-    verdict = prove_core(ProofSubject(name), features, jobs=1).verdict
-    assert verdict == "violated" or (verdict == "unknown" and name in WITHOUT_RUN)
+    assert prove_core(ProofSubject(name), features, jobs=1).verdict == "violated"
