@@ -306,13 +306,14 @@ def _show_satisfiable(deadline: Deadline, json_path: Path | None) -> bool:
                 actions[action.name] = is_possible(action)
                 found = "possible" if actions[action.name] else "not found to be possible"
                 say(f"  {action.name:<12} {found}")
-            say(
-                "\nthe extended proof, along a run of the core with asynchronous disks and changes:"
-            )
-            followed = ExtendedReplay(sample_run(), SERVERS, taken=extended)
-            for _ in followed.run():
-                deadline.check()
-            say("\n".join(extended_run_lines(extended)))
+            for when in ("append", "apply"):
+                say(
+                    f"\nthe extended proof, on a run with asynchronous disks and changes on {when}:"
+                )
+                steps, first = sample_run(on_apply=when == "apply"), len(extended)
+                for _ in ExtendedReplay(steps, SERVERS, taken=extended).run():
+                    deadline.check()
+                say("\n".join(extended_run_lines(extended[first:])))
             say("\na run with commits, a snapshot and a read, with every hypothesis evaluated")
             say("at each action, and every invariant after it:")
             for step in replay(EXECUTION):

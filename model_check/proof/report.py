@@ -83,8 +83,8 @@ class SatisfiableReport(Report, frozen=True, kw_only=True):
     extended_actions: Mapping[str, bool] = {}
     """By action of the extended proof: whether a run of the core takes it."""
     extended_run: Sequence[StepPart] = ()
-    """The run of the core, with asynchronous disks and changes. Invariants are evaluated after each
-    of its steps, and reported with its last action."""
+    """Two runs of the core with asynchronous disks: with changes on append, then on apply.
+    Invariants are evaluated after each step, and reported with its last action."""
 
 
 def prove_report(

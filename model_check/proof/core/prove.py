@@ -232,7 +232,7 @@ class _ProofRun:
                     self.results[case] = result
                     failed = case if result.open_goals else failed
                 self._on_progress(len(self.results), self.total)
-                if result and result.breach:
+                if result and (result.breach or self._is_unreadable(result)):
                     break
         if failed is None:
             return True
@@ -247,6 +247,12 @@ class _ProofRun:
                 on_apply=failed in self._on_apply,
             )
         return False
+
+    def _is_unreadable(self, result: CaseResult) -> bool:
+        """Whether the core itself is refused. Further cases would mostly refuse the same line; for
+        a mutant, they also test it on the core's paths."""
+        is_refused = any(each.kind == "subset" for each in result.open_goals)
+        return is_refused and self.proof.subject == ProofSubject()
 
     def _test(self, *, is_asynchronous: bool, on_apply: bool = False) -> None:
         subject, features = self.proof.subject, self.proof.features

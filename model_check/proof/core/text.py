@@ -80,7 +80,9 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
     yield from _row("settings", f"any {', '.join(free_settings())}")
     yield from _row(
         "features",
-        f"each on or off at each server: {', '.join(proved)}" if proved else "none: Figure 2",
+        f"each on or off at each server, except as assumed below: {', '.join(proved)}"
+        if proved
+        else "none: Figure 2",
     )
     reads = "" if proof.features.isdisjoint(READS) else "; reads are linearizable"
     yield from _row("clients", _OF_CLIENTS + reads)

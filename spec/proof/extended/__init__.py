@@ -30,6 +30,7 @@ its synchronous writes:
 - The facts about quorums in `vocabulary.COUNTING`. A test checks them for up to five servers.
 - `scope.EXTENDED_ASSUMPTIONS`: what servers and disks must do, although no rule says so.
 - `actions.crash` is what `MonitorState.after_crash` does. Tests compare them along runs.
+- The frame of the induction in `step_lemmas`; solvers prove its step.
 - Induction over natural numbers, as `spec.proof.lemma.Lemma.goals` states it.
 
 **Reading order.** `scope`; `vocabulary`, `step` and `guards`; `state`, `own_step`, `actions`,

@@ -45,8 +45,8 @@ EXTENDED_ASSUMPTIONS: Mapping[str, str] = {
     "commits that it has learnt of since it submitted its durable log",
     "members-are-named": "all servers begin with the same members, and an InstallSnapshot that "
     "names no members stands for these",
-    "changes-take-effect-alike": "configurations take effect on append at all servers, or on apply "
-    "at all",
+    "changes-take-effect-alike": "all servers agree on when a change takes effect: on append or "
+    "on apply",
     "commits-are-separate-steps": "with changes on apply, a leader commits nothing in the step in "
     "which it is elected or compacts its log; monitors split such a step",
 }

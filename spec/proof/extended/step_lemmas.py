@@ -2,7 +2,7 @@
 
 No rule says directly that a leader's voters are at most one change behind its log. That follows by
 an induction over the steps of one server. It is so when the server is elected, and MEMBERS-ONE
-keeps it so. A new server is no leader, nor is one that has crashed.
+keeps it so. A new server is no leader, and a crash either changes nothing or leaves a follower.
 """
 
 from __future__ import annotations

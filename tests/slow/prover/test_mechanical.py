@@ -15,13 +15,13 @@ from tests.detection.record import HELD_OUT, read
 from tests.spec.test_proof_changes import CHANGES
 from tests.spec.test_proof_core import ALL
 
-OTHER_FEATURES = re.compile(r"lease|follower_reads|recover_commit_index", re.IGNORECASE)
+OTHER_FEATURES = re.compile(r"lease|follower_reads", re.IGNORECASE)
 OF_CHANGES = re.compile(r"member|reconfiguration|outgoing|configuration_index", re.IGNORECASE)
 
 
 def features_for(line):
     """The features with which a mutant is proved. None unless plain ``check`` has seen it break a
-    rule of safety, and the change is not about leases, follower reads or changes on apply."""
+    rule of safety, and the change is not about leases or follower reads."""
     harm, change = line.harm.get("check"), line.change
     rule = harm and RULES_BY_ID.get(harm.violated)
     about = f"{change.file} {change.function} {change.before}".replace("members(config", "")
@@ -41,7 +41,6 @@ SAFE = {
     "0ab45447b38f": "a leader steps down as soon as it appends its removal; that is a stage",
     "0f69e126df59": "a change also waits for a snapshot; to leave is then a stage of Compact",
     "2c0f33aaeab7": "a sole voter may remove itself, and then nothing is ever committed",
-    "38f6858dde43": "it differs only if configurations take effect on apply",
 }
 """By function or key: why its mutants are proved, although they are recorded as harmful."""
 
