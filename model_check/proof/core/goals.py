@@ -73,6 +73,7 @@ from raft_ref import events, schema
 from raft_ref.messages import (
     AppendEntries,
     InstallSnapshot,
+    PreVoteReply,
     ReadIndexReply,
     ReadMessage,
     TimeoutNow,
@@ -103,6 +104,7 @@ _OF_ANSWERS = "only-pending-reads-are-answered"
 """The rules on reads say nothing of other answers."""
 _AT_LEADER = ("READ-LEADER", "READ-OWN-TERM", "READ-INDEX", "READ-CONFIRMED")
 """The rules that do not bind the answer to a read that `forwarding.is_forwarded`."""
+_OF_CAMPAIGNS = (events.ElectionTimeout, PreVoteReply, TimeoutNow)
 _IS_BOUND, _HAS_LED = constant("was_bound", "Bool"), constant("has_led_new_term", "Bool")
 _OF_LEASES = lease_guards(ANY_STEP, _IS_BOUND, _HAS_LED)
 
@@ -265,9 +267,17 @@ class CaseGoals:
             stays &= step.before.term.equals(step.after.term)
         is_elected = is_a(step.after.role, Leader) & ~stays
         elected = ServerView(_as_elected(step.before, step.after))
-        for when, servers in ((~is_elected, ()), (is_elected, (elected,))):
+        after = step.after
+        if step.case.is_on_apply and step.case.event in _OF_CAMPAIGNS:
+            # Solvers see that the members stay only if ``last_applied`` is the same term.
+            is_same = after.applied.equals(step.before.applied)
+            goals.append(
+                CoreGoal("contract", "a campaign applies nothing", assumed & ~is_elected, is_same)
+            )
+            after = ServerView(with_fields(after.value, last_applied=step.before.applied))
+        for when, servers in ((~is_elected, (after,)), (is_elected, (elected, step.after))):
             if assumed & when is not FALSE:
-                goals += self._of_steps(assumed & when, step.before, *servers, step.after)
+                goals += self._of_steps(assumed & when, step.before, *servers)
         return goals + [CoreGoal("contract", name, assumed, it) for name, it in client_goals(step)]
 
     def _of_steps(self, assumed: Sym, *servers: ServerView) -> Iterator[CoreGoal]:
@@ -300,7 +310,7 @@ class CaseGoals:
                 yield CoreGoal(
                     "rule", "READ-REPLY", assumed, forwarding.replies_as_it_reads(view, evidence)
                 )
-        invariant = self._invariant(step.after, evidence, is_after=True)
+        invariant = self._invariant(servers[-1], evidence, is_after=True)
         if leases.HAS_QUORUM in invariant:
             old = leases.LeaseGivers(
                 step.before, self.evidence, self._voters(step.before, is_after=False)
