@@ -36,7 +36,7 @@ from model_check.proof.core.further_rules import (
     has_well_formed_hint,
     redirects_to_leader,
 )
-from model_check.proof.core.invariant import local_invariant
+from model_check.proof.core.invariant import NO_QUORUM, keeps_pre_votes, local_invariant
 from model_check.proof.core.scope import CHANGE_FEATURES
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
 from model_check.proof.core.stages import has_old_lease
@@ -78,7 +78,7 @@ from raft_ref.messages import (
     ReadMessage,
     TimeoutNow,
 )
-from raft_ref.types import Follower, Leader, Log, Members, NodeState
+from raft_ref.types import Follower, Leader, Log, Members, NodeState, PreCandidate
 from spec.proof import on_apply
 from spec.proof.actions.action import READ, SERVER
 from spec.proof.decomposition import step_hypotheses
@@ -310,7 +310,14 @@ class CaseGoals:
                 yield CoreGoal(
                     "rule", "READ-REPLY", assumed, forwarding.replies_as_it_reads(view, evidence)
                 )
-        invariant = self._invariant(servers[-1], evidence, is_after=True)
+        for name, formula in self._invariant_after(servers[-1], evidence).items():
+            yield CoreGoal("invariant", name, assumed, formula)
+
+    def _invariant_after(self, after: ServerView, evidence: OwnEvidence) -> dict[str, Sym]:
+        """The local invariant after the step, with two laws on quorums that solvers miss."""
+        step, invariant = self.step, self._invariant(after, evidence, is_after=True)
+        if step.case.stage and step.case.role is PreCandidate:
+            invariant[NO_QUORUM] |= keeps_pre_votes(step.config, step.before, after)
         if leases.HAS_QUORUM in invariant:
             old = leases.LeaseGivers(
                 step.before, self.evidence, self._voters(step.before, is_after=False)
@@ -318,8 +325,7 @@ class CaseGoals:
             new = leases.LeaseGivers(step.after, evidence, self._voters(step.after, is_after=True))
             law = leases.more_are_a_quorum(step.config, old, new)
             invariant[leases.HAS_QUORUM] = law.implies(invariant[leases.HAS_QUORUM])
-        for name, formula in invariant.items():
-            yield CoreGoal("invariant", name, assumed, formula)
+        return invariant
 
     @cached_property
     def _of_log_before(self) -> Sym:

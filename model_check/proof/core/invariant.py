@@ -10,7 +10,12 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import combinations
 
-from model_check.proof.core.configurations import are_servers, has_quorum, is_configuration
+from model_check.proof.core.configurations import (
+    are_servers,
+    has_quorum,
+    have_same_voters,
+    is_configuration,
+)
 from model_check.proof.core.evidence import OwnEvidence
 from model_check.proof.core.forwarding import forwarding_invariant
 from model_check.proof.core.leases import lease_invariant
@@ -42,6 +47,9 @@ from model_check.symbolic.values import (
 from raft_ref.schema import fields_of
 from raft_ref.types import Candidate, Forwarding, Leader, PreCandidate
 
+NO_QUORUM = "a pre-candidate has no quorum"
+"""A part of the local invariant."""
+
 
 def local_invariant(
     config: ConfigView, server: ServerView, evidence: OwnEvidence, voters: ServerView | None = None
@@ -59,6 +67,14 @@ def local_invariant(
             lambda it: _are_distinct(items(it, "waiting")),
         )
     return parts
+
+
+def keeps_pre_votes(config: ConfigView, before: ServerView, after: ServerView) -> Sym:
+    """Whether a pre-candidate, if it stays one, has the same voters and pre-votes. It then keeps
+    `NO_QUORUM`; solvers could hardly show that by counting."""
+    votes = part(before.role, "votes_granted")
+    are_same = if_a(after.role, PreCandidate, lambda it: equal(part(it, "votes_granted"), votes))
+    return are_same & have_same_voters(config, before, after)
 
 
 class _LocalInvariant:
@@ -83,7 +99,7 @@ class _LocalInvariant:
         is_active = is_a(server.role, Candidate, Leader)
         yield "a candidate or leader has voted for itself", is_active.implies(has_stood)
         yield "a candidate's votes have arrived", self._of(Candidate, self._votes_have_arrived)
-        yield "a pre-candidate has no quorum", self._of(PreCandidate, self._has_no_quorum)
+        yield NO_QUORUM, self._of(PreCandidate, self._has_no_quorum)
         yield "a leader's indexes are in its log", self._of(Leader, self._indexes_are_in_log)
         yield "a leader's match indexes were acknowledged", self._of(Leader, self._is_acknowledged)
         yield "a leader hands over to a peer", self._of(Leader, self._hands_over_to_peer)
