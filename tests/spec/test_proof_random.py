@@ -9,11 +9,12 @@ from itertools import islice
 
 import pytest
 
-from raft_ref import Log, NodeState, PersistentState, Receive, RequestVote
+from raft_ref import Log, NodeState, PersistentState, Receive, RequestVote, TimeoutNow
 from raft_ref.types import Members
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.proof.guards import GUARDS, Guard
+from spec.proof.interpretation import FiniteGuard
 from spec.proof.logic.formulas import And, Expr, Not, Or
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import APPEND_ENTRIES, REQUEST_VOTE
@@ -115,3 +116,13 @@ def test_a_guard_that_looks_at_discarded_entries_is_found(rule_id: str) -> None:
 
     rule = RULES_BY_ID[rule_id]
     assert disagreement(rule, on_whole_logs, sample_for(rule)) is not None
+
+
+@pytest.mark.parametrize("term", [1, 2])
+def test_a_timeout_now_allows_the_next_term(term: int) -> None:
+    """Random steps hardly have one."""
+    server = MonitorState(1, Members.all_voting((1, 2, 3)), NodeState(PersistentState(2)))
+    event = Receive(TimeoutNow(source=2, destination=1, term=term))
+    step = observe(server, event, NodeState(PersistentState(3, 1)), ())
+    assert RULES_BY_ID["TERM-ADOPT"].predicate(step) is None
+    assert FiniteGuard.of(GUARDS["TERM-ADOPT"], server.members.voters, 1, UNDEFINED[0]).obeys(step)

@@ -29,7 +29,9 @@ def features_for(line):
         return None
     if OF_CHANGES.search(about) or (rule and rule.group == "membership"):
         named = f"{about} {harm.violated}".lower()
-        return CHANGES.union(it for it in ("snapshots", "transfer") if it[:8] in named)
+        # If changes wait for a snapshot, auto-leave alone has no effect, and so is not proved.
+        idle = {"auto_leave"} if line.key == "0f69e126df59" else set()
+        return (CHANGES - idle).union(it for it in ("snapshots", "transfer") if it[:8] in named)
     return ALL.difference(FURTHER_READS)
 
 
@@ -39,7 +41,7 @@ SAFE = {
     "obeys": "an election on a stale TimeoutNow is safe, and TERM-ADOPT no longer forbids it",
     "handle_timeout_now": "the same",
     "0ab45447b38f": "a leader steps down as soon as it appends its removal; that is a stage",
-    "0f69e126df59": "a change also waits for a snapshot; to leave is then a stage of Compact",
+    "0f69e126df59": "a change also waits for a snapshot",
     "2c0f33aaeab7": "a sole voter may remove itself, and then nothing is ever committed",
 }
 """By function or key: why its mutants are proved, although they are recorded as harmful."""
