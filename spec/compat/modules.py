@@ -69,8 +69,9 @@ MOVED: dict[str, Homes] = {
     "spec.proof.invariant": "spec.proof.invariants.invariant",
     "spec.proof.logs": "spec.proof.invariants.log_matching",
     "spec.proof.obligations": (
-        "spec.proof.obligations: Kind=ObligationKind ARGUMENTS=USABLE_LAYERS "
-        "PROPERTY_ARGUMENTS=PROPERTY_LAYERS"
+        "spec.proof.obligations: ARGUMENTS=USABLE_LAYERS",
+        "spec.proof.induction: ObligationKind PROPERTY_LAYERS Kind=ObligationKind "
+        "PROPERTY_ARGUMENTS=PROPERTY_LAYERS",
     ),
     "spec.proof.properties": (
         "spec.proof.properties: OfMoment=StateProperty OfStep=ActionProperty "

@@ -102,7 +102,7 @@ def test_the_verdict_names_the_features_and_the_assumptions(capsys):
     assert run(["prove", "core", "--feature", "sticky", "--jobs", "1"]) == 0
     out = " ".join(capsys.readouterr().out.split())
     assert out.startswith("proved: every step of raft_ref.step obeys the rules")
-    assert "on or off at each server: sticky clients Appended names" in out
+    assert "on or off at each server, except as assumed below: sticky clients Appended names" in out
     assert ", ".join(name for name in FEATURES if name != "sticky") in out
     assert all(each in out for each in ("a synchronous disk", "a fixed membership"))
 

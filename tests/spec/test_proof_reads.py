@@ -150,6 +150,8 @@ def test_a_restart_must_keep_the_number_that_the_driver_gives_it():
         ("lease-not-protected", LEASES, "RequestVote at a Follower"),
     ],
 )
-def test_such_a_bug_is_shown_by_a_run(mutant, features, case):
+def test_such_a_bug_is_shown_by_a_run(mutant, features, case, monkeypatch):
+    """The run comes from a model. tests/slow/prover has bugs that need random runs."""
+    monkeypatch.setattr("model_check.proof.core.case_proofs.FEW_RUNS", 0)
     subject = ProofSubject(mutant)
     assert prove_case(case_named(case, features), subject).breach.rule == subject.record.breaks

@@ -222,7 +222,8 @@ def _(s):
 
 @breaks("MEMBERS-KNOWN-COMMITTED")
 def _(s):
-    return stands(s) and sum(index > s.new.commit for index in of_voters(s.new)) > 1
+    is_bound = stands(s) or (s.observed.is_restart and s.observed.leads)
+    return is_bound and sum(index > s.new.commit for index in of_voters(s.new)) > 1
 
 
 @breaks("CAMPAIGN-APPLIED")

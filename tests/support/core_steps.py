@@ -102,6 +102,15 @@ def _garbled(chance: random.Random, message):
     return replace(message, **{name: new})
 
 
+def _returned(config: Config, states, sent):
+    """Some messages hardly reach a candidate or a leader. Their sender has been both."""
+    rare = raft_ref.TimeoutNow, raft_ref.InstallSnapshot, raft_ref.ReadIndexReply
+    for message in (each for each in sent if isinstance(each, rare)):
+        back = replace(message, source=message.destination, destination=config.id)
+        for state in states:
+            yield StepInputs(config, state, Receive(back))
+
+
 def random_steps(seed: int, with_changes: float) -> Generator[StepInputs, Transition | None, None]:
     """The steps of endless runs of one to five servers, each with features of its own. It is sent
     the result of each; None for `MalformedEvent`. In a share of the runs, members may change."""
@@ -112,6 +121,7 @@ def random_steps(seed: int, with_changes: float) -> Generator[StepInputs, Transi
         configs = {each: _config(chance, each, frozenset(servers), changes) for each in servers}
         first = raft_ref.PersistentState(chance.choice([0, 0, 65_535, 2**62]))
         states, network = dict.fromkeys(servers, NodeState(first)), []
+        by_role = {each: {} for each in servers}
         for _ in range(STEPS_OF_A_RUN if len(servers) > 1 else 20):
             if network and chance.random() < 0.8:
                 place = chance.randrange(len(network))
@@ -128,6 +138,7 @@ def random_steps(seed: int, with_changes: float) -> Generator[StepInputs, Transi
                 event = _local_event(chance, configs[server], states[server], servers)
             if (taken := (yield StepInputs(configs[server], states[server], event))) is None:
                 continue
-            states[server] = taken.state
+            states[server] = by_role[server][type(taken.state.role)] = taken.state
             sent = [each.message for each in taken.outputs if isinstance(each, Send)]
+            yield from _returned(configs[server], by_role[server].values(), sent if changes else ())
             network = [*network, *(each for each in sent if chance.random() < 0.9)][-25:]

@@ -54,7 +54,7 @@ class FoundCause:
     also: frozenset[str] = frozenset()
     """What the others violate, if they have no further unusual condition."""
     exceeded: Signature | None = None
-    """The entry of the baseline that fits them, but not in so many runs."""
+    """The entry of the baseline that fits them, but allows fewer runs."""
 
     @property
     def order(self) -> tuple[int, ...]:

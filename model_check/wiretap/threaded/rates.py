@@ -13,8 +13,8 @@ _CHANCE = 1e-4
 
 
 def max_rate(seen: int, runs: int) -> float:
-    """The limit for a finding that was ``seen`` in so many runs. It leaves room for chance, and
-    for edits that change the timing.
+    """The limit for a finding that was ``seen`` in some of the ``runs``. It leaves room for chance,
+    and for edits that change the timing.
 
     >>> max_rate(1, 4000), max_rate(34, 4000), max_rate(1800, 4000)
     (0.003, 0.028, 1.0)
@@ -23,7 +23,7 @@ def max_rate(seen: int, runs: int) -> float:
 
 
 def exceeds(seen: int, runs: int, rate: float) -> bool:
-    """Whether chance cannot explain so many findings at this rate, by the Chernoff bound.
+    """Whether chance cannot explain this count of findings at this rate, by the Chernoff bound.
 
     >>> exceeds(1, 1, 0.028), exceeds(25, 500, 0.028), exceeds(35, 500, 0.028)
     (False, False, True)
