@@ -222,7 +222,7 @@ def _(s):
 
 @breaks("MEMBERS-KNOWN-COMMITTED")
 def _(s):
-    is_bound = stands(s) or (s.observed.is_restart and s.observed.leads)
+    is_bound = stands(s) or (s.on == "Restart" and s.new.leads)
     return is_bound and sum(index > s.new.commit for index in of_voters(s.new)) > 1
 
 

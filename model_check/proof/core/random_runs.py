@@ -33,7 +33,7 @@ from spec.monitor.profiles import ON_APPLY
 
 RUNS, STEPS = 250, 160
 LONGER = 3
-"""Every third run is followed by two that are three times as long: of many terms, and of few."""
+"""Every third run is followed by runs of many and of few terms, which are three times as long."""
 _LONGEST_EXCHANGE = 40
 
 
@@ -49,7 +49,10 @@ def breach_in_cluster(
     disk: RunDisk = "async" if is_asynchronous else "sync"
     needed = subject.needed_features.union((ON_APPLY, *MEMBERSHIP, "noop") if on_apply else ())
     features -= {ON_APPLY} - needed
-    every = product(range(runs), (_Outages, _ManyTerms, _FewTerms))
+    kinds: list[type[_RandomChooser]] = [_Outages, _ManyTerms]
+    if features & {"lease_reads", "transfer", *MEMBERSHIP}:
+        kinds.append(_FewTerms)
+    every = product(range(runs), kinds)
     for seed, kind in (it for it in every if it[1] is _Outages or it[0] % LONGER == 0):
         chance = random.Random(seed)  # noqa: S311
         chosen = {each for each in sorted(features) if chance.random() < 0.3}
