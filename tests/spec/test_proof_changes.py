@@ -7,6 +7,7 @@ import random
 import runpy
 from collections import defaultdict
 from dataclasses import replace
+from functools import cache
 
 import pytest
 
@@ -246,6 +247,7 @@ def test_a_violation_on_a_disk_is_shown_reported_and_written_as_a_test(
     tmp_path, capsys, monkeypatch
 ):
     monkeypatch.setattr(prove, "cases_of", lambda _: [])
+    monkeypatch.setattr(prove, "breach_in_cluster", cache(prove.breach_in_cluster))
     command = [
         "prove",
         "core",

@@ -137,9 +137,16 @@ def log_unhandled(_loop: asyncio.AbstractEventLoop, context: Mapping[str, object
     error = context.get("exception")
     if isinstance(error, OSError) and error.errno in _NO_RESOURCES:
         _log.warning("cannot accept connections", problem=error.strerror)
-    else:
+    elif not _is_late_retry(context):
         message = str(context.get("message", "unhandled"))
         _log.error(message, error if isinstance(error, BaseException) else None)
+
+
+def _is_late_retry(context: Mapping[str, object]) -> bool:
+    """Whether asyncio has tried to accept again on a socket that is now closed. A lack of file
+    descriptors leaves thousands of such retries, and logging them would delay a stop."""
+    is_retry = "._start_serving(" in str(context.get("message"))
+    return is_retry and isinstance(context.get("exception"), ValueError)
 
 
 def fatal_failure(context: Mapping[str, object]) -> str | None:
@@ -150,6 +157,8 @@ def fatal_failure(context: Mapping[str, object]) -> str | None:
     """
     error = context.get("exception")
     if not isinstance(error, BaseException) or context.keys().isdisjoint({"task", "handle"}):
+        return None
+    if _is_late_retry(context):
         return None
     task = context.get("task")
     what = f"the task '{task.get_name()}'" if isinstance(task, asyncio.Task) else "a callback"

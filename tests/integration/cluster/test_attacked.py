@@ -261,6 +261,7 @@ def test_a_server_survives_a_lack_of_file_descriptors(tmp_path: Path) -> None:
     assert member.wait() == 0
     events = [line["event"] for line in lines_of(member)]
     assert 0 < events.count("cannot accept connections") < 100
+    assert not any("_start_serving" in each for each in events)
 
 
 @contextmanager
