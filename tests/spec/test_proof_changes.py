@@ -7,7 +7,6 @@ import random
 import runpy
 from collections import defaultdict
 from dataclasses import replace
-from functools import cache
 
 import pytest
 
@@ -247,7 +246,13 @@ def test_a_violation_on_a_disk_is_shown_reported_and_written_as_a_test(
     tmp_path, capsys, monkeypatch
 ):
     monkeypatch.setattr(prove, "cases_of", lambda _: [])
-    monkeypatch.setattr(prove, "breach_in_cluster", cache(prove.breach_in_cluster))
+    proofs = []
+
+    def proved_once(*given, **options):
+        proofs.append(proofs[0] if proofs else prove.prove_core(*given, **options))
+        return proofs[0]
+
+    monkeypatch.setattr("model_check.cli.prove_core.prove_core", proved_once)
     command = [
         "prove",
         "core",
