@@ -8,6 +8,7 @@ from random import Random
 import pytest
 
 from raft_ref import Entry, Members
+from raft_ref.cluster.io import snapshot_files
 from raft_ref.cluster.io.settings import read_settings
 from raft_ref.cluster.io.snapshot_files import DirectoryFiles
 from raft_ref.cluster.io.startup import open_directory
@@ -173,3 +174,22 @@ def test_a_database_of_a_release_is_refused_if_cut_or_behind_a_snapshot(tmp_path
     (directory / "snapshot-99").unlink()
     os.truncate(directory / "raft.db", 6000)
     assert "is damaged" in outcome(directory)
+
+
+def test_a_broken_link_to_the_database_is_refused(tmp_path):
+    (tmp_path / "settings.toml").write_text(SETTINGS.format(1))
+    (tmp_path / "raft.db").symlink_to(tmp_path / "unmounted" / "raft.db")
+    with pytest.raises(StorageError, match=r"is a link to .*unmounted"):
+        start(tmp_path)
+    assert (tmp_path / "raft.db").is_symlink()
+
+
+@pytest.mark.parametrize("link", [os.link, os.symlink])
+def test_deleting_a_snapshot_spares_a_linked_copy(fresh, tmp_path, monkeypatch, link):
+    monkeypatch.setattr(snapshot_files, "SYNC_EVERY", 4)
+    backup = tmp_path / write_snapshot(tmp_path, 1).name
+    content = backup.read_bytes()
+    link(backup, (directory := fresh("stopped")) / backup.name)
+    assert outcome(directory) == "whole"
+    assert backup.name not in files_of(directory)
+    assert backup.read_bytes() == content

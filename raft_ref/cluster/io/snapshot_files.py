@@ -71,6 +71,8 @@ class DirectoryFiles:
         megabytes, no write of the log completes."""
         path = self._directory / name
         for size in range(self.size(name) - SYNC_EVERY, 0, -SYNC_EVERY):
+            if path.is_symlink() or path.stat().st_nlink > 1:
+                break  # the content has another name, perhaps in a backup
             os.truncate(self._path(name), size)
             sync(path)
         if not self.is_closed:  # a transfer that the stop has cut short is resumed

@@ -177,6 +177,11 @@ def _require_database(settings: Settings) -> None:
     database, trace = settings.database_path, settings.trace_path
     if database.exists():
         return
+    if database.is_symlink():
+        raise StorageError(
+            f"{database} is a link to {database.readlink()}, which is missing: give the server "
+            f"all its latest files, or {REPLACE}"
+        )
     others = [trace] if trace.exists() and trace.stat().st_size > 0 else []
     for other in (*others, *settings.directory.glob("snapshot-*")):
         raise StorageError(
