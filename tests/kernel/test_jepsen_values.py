@@ -101,3 +101,12 @@ def test_ambiguous_keys_name_the_option(read, shape, asked):
     with pytest.raises(InputError, match=r"keys are ambiguous.*--no-independent"):
         judge_history(read(two_keys(shape, asked)))
     assert verdict_of(judge_history(read(two_keys(shape, asked), False))) == "not-linearizable"
+
+
+@pytest.mark.parametrize("asked", ["nil", "{1 5}"])
+def test_maps_of_one_entry_may_hold_keys(read, asked):
+    text = two_keys("{%d %d}", asked)
+    with pytest.raises(InputError, match="keys are ambiguous"):
+        judge_history(read(text))
+    found = [verdict_of(judge_history(read(text, each))) for each in (True, False)]
+    assert found == ["linearizable", "not-linearizable"]

@@ -84,7 +84,7 @@ def _has_argument(call: JepsenCall) -> bool:
 def _key_field(written: dict[str, Any], asked: Any) -> str | None:
     """The field of maps that holds the key; empty if they are ``{key value}``."""
     if len(written) == 1:
-        return "" if type(asked) is dict or str(asked).startswith(":") else None
+        return "" if asked is None or type(asked) is dict or str(asked).startswith(":") else None
     given = [name for name in asked if asked[name] is not None] if type(asked) is dict else []
     return next((each for each in given or _KEY_FIELDS if each in written and not given[1:]), None)
 
