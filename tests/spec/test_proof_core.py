@@ -13,6 +13,7 @@ from jsonschema import Draft202012Validator
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
 from model_check.proof.core import case_proofs, goals, path_questions, paths, prove, refutation
+from model_check.proof.core.answer import core_answer
 from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.case_proofs import CaseResult, OpenGoal, prove_case
 from model_check.proof.core.cases import interpreted
@@ -23,7 +24,7 @@ from model_check.proof.core.replay import StepGivenUp, first_breach
 from model_check.proof.core.scope import FIXED_FEATURES, cases_of
 from model_check.proof.core.side_cases import initial_cases
 from model_check.proof.core.subject import ProofSubject
-from model_check.proof.core.text import theorem_lines
+from model_check.proof.core.text import core_lines, theorem_lines
 from model_check.proof.prove import ProofQuestion, ProofResult, discharge
 from raft_ref import Config, ElectionTimeout, Entry, Event, Message, Role
 from raft_ref.features import FEATURES
@@ -314,6 +315,21 @@ def test_the_whole_proof_stops_at_a_violation_by_a_core_of_ones_own(tmp_path, ca
     assert run(["prove", "--core", f"{path}:step", "--jobs", "1", "--json", "-"]) == 1
     report = reported(capsys)
     assert (report["verdict"], report["obligations"]) == ("violated", [])
+
+
+@pytest.mark.parametrize(
+    ("core", "has_noop", "is_advised"),
+    [("raft_ref:step", True, True), ("raft_ref:step", False, False), (None, True, False)],
+)
+def test_only_a_core_that_may_lack_a_feature_is_told_to_leave_it_out(
+    core, has_noop, is_advised, monkeypatch
+):
+    proof = prove_core(ProofSubject("stale-vote-counted"), frozenset(), jobs=1)
+    breach = replace(proof.breach, config=replace(proof.breach.config, noop=has_noop))
+    monkeypatch.setattr(type(proof), "breach", breach)
+    proof = replace(proof, subject=ProofSubject(core=core))
+    assert ("--figure-2" in core_answer(proof).advice) == is_advised
+    assert ("--figure-2" in "".join(core_lines(proof))) == is_advised
 
 
 @pytest.mark.parametrize(

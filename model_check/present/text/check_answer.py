@@ -26,7 +26,8 @@ def check_answer(result: CheckResult) -> ShortAnswer:
     names = setup.applicable_properties
     checks = count(len(names), "property", "properties") if names[2:] else ", ".join(names)
     checks += f" and {len(setup.bounds.checker.rules)} rules" * setup.rules
-    advice = {"holds": "raft-ref check without bounds tries longer runs, with all features"}
+    features = "" if setup.core else ", with all features"
+    advice = {"holds": f"raft-ref check without bounds tries longer runs{features}"}
     finish = next_step(found.stopped_by or "", "let it explore every state")
     advice["inconclusive"] = f"{finish}, or choose smaller bounds"
     bounds = describe_bounds(setup)

@@ -15,6 +15,7 @@ from model_check.proof.core.replay import RuleBreach, as_python
 from model_check.proof.core.scope import brief_assumptions_for
 from model_check.proof.core.text import (
     core_lines,
+    feature_advice,
     open_goals,
     open_row,
     script_text,
@@ -36,7 +37,8 @@ def core_answer(proof: CoreProof) -> ShortAnswer:
         return replace(
             answer,
             causes=[_cause(breach)],
-            advice="the details list the lines of the source that the last event runs",
+            advice=feature_advice(proof, breach)
+            or "the details list the lines of the source that the last event runs",
             replay=(sys.executable, "1.py"),
             runs={"1.py": script_text(proof, breach)},
         )

@@ -113,6 +113,7 @@ def core_lines(proof: CoreProof) -> Iterator[str]:
     """The verdict on the core, with its scope or its reason."""
     if proof.breach is not None:
         yield from _breach_lines(proof, proof.breach)
+        yield from _row("next", feature_advice(proof, proof.breach))
     elif proof.verdict == "proved":
         yield f"proved: every step of {proof.subject.title} obeys the rules of safety, {_BOUNDS}"
         yield from scope_lines(proof)
@@ -168,6 +169,13 @@ def _unknown_lines(proof: CoreProof) -> Iterator[str]:
     if proof.cases:
         yield from work_lines(proof)
     yield from _row("next", unknown_advice(proof))
+
+
+def feature_advice(proof: CoreProof, breach: RuleBreach) -> str:
+    """Advice for a user's core, which may lack a feature of its counterexample; or empty."""
+    if proof.subject.core is None or not features_of(breach.config):
+        return ""
+    return "if your core lacks a feature of this server, use prove core --figure-2 or --feature"
 
 
 def unknown_advice(proof: CoreProof) -> str:
