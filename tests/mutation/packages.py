@@ -54,10 +54,14 @@ OWNERS: dict[str, str | None] = {
     "spec/proof/logic": "solvers",
     "model_check/proof": "solvers",
     **{f"model_check/proof/{name}.py": None for name in ("report", "text")},
+    "model_check/symbolic": "symbolic",
+    "model_check/wiretap": "wiretap",
 }
 """A file belongs to the package of the longest of these paths that contains it."""
 
 PACKAGES = tuple(dict.fromkeys(name for name in OWNERS.values() if name is not None))
+ONLY_SAMPLED = ("symbolic", "wiretap")
+"""The packages that count for the score, but have no fixed set of recorded faults."""
 
 SOURCE_FOLDERS = ("model_check", "raft_ref", "spec")
 OTHER_TIERS = ("tests/integration/", "tests/slow/")

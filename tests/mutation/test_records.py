@@ -7,7 +7,7 @@ import re
 import pytest
 
 from tests.mutation import first_run, records
-from tests.mutation.packages import COMPILED, OWNERS, PACKAGES
+from tests.mutation.packages import COMPILED, ONLY_SAMPLED, OWNERS, PACKAGES
 from tests.mutation.places import Project
 from tests.mutation.recorded import GONE
 from tests.mutation.score import table
@@ -29,7 +29,7 @@ def test_all_compiled_functions_are_where_the_cache_is_cleared() -> None:
     assert all(file.startswith(COMPILED) for file in compiled)
 
 
-@pytest.mark.parametrize("package", PACKAGES)
+@pytest.mark.parametrize("package", [it for it in PACKAGES if it not in ONLY_SAMPLED])
 def test_no_recorded_fault_is_lost(package: str) -> None:
     explained = records.equivalent(package) | records.retired(package)
     assert len(records.recorded_killers(package) | explained) == RECORDED
