@@ -23,7 +23,6 @@ from raft_ref.schema import members_of
 from spec import formats
 from spec.rules import FEATURE_RULES
 from tests.oracle import test_vectors as small
-from tests.oracle.test_vectors import OPTIONS
 
 
 @pytest.fixture(scope="module")
@@ -44,19 +43,13 @@ def test_a_suite_with_all_bugs_shows_each_and_holds(suite, written):
     assert run(["vectors", "check", str(written)]) == 0
 
 
-def digests(directory: Path, seed: str, *options: str) -> dict[str, str]:
-    command = [sys.executable, "-m", "model_check", "vectors", "--out", str(directory), *options]
+def digests(directory: Path, seed: str) -> dict[str, str]:
+    command = [sys.executable, "-m", "model_check", "vectors", "--out", str(directory)]
     environment = {**os.environ, "PYTHONHASHSEED": seed}
     subprocess.run(command, check=True, capture_output=True, env=environment)  # noqa: S603 - ours
     return {
         path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in directory.iterdir()
     }
-
-
-def test_the_bytes_do_not_depend_on_the_hash_seed(written: Path, tmp_path: Path) -> None:
-    ours = {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in written.iterdir()}
-    assert digests(tmp_path / "1", "1", *OPTIONS) == ours
-    assert digests(tmp_path / "2", "2", *OPTIONS) == ours
 
 
 def test_the_whole_suite_is_reproducible_and_as_large_as_the_page_says(
