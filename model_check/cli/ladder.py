@@ -65,11 +65,13 @@ class LadderOptions:
         type=click.Choice(DEPTHS),
         default="standard",
         help="The amount of work: each depth is a fixed plan. On the reference core and two "
-        "processors, they take about 15 s, a minute, and a quarter of an hour. Other "
+        "processors, they take about 15 s, a few minutes, and a quarter of an hour. Other "
         "implementations take longer.",
     )
     stop_at_first: bool = option_field(
-        "--stop-at-first", is_flag=True, help="Stop at the first finding."
+        "--stop-at-first",
+        is_flag=True,
+        help="Stop at the first finding, or soon after it if it risks no data.",
     )
     fail_on: FailOn = option_field(
         "--fail-on",

@@ -17,7 +17,7 @@ from spec.monitor.profiles import Profile, ProfileError, lock_of, profile_named
 _F = TypeVar("_F", bound=Callable[..., Any])
 
 OWN_FILE = "raft-ref.toml"
-PAPER_OR_HARMLESS = "the built-in deviations that a run needs, each with a note; paper allows none"
+PAPER_OR_HARMLESS = "the built-in deviations that a run needs, each with a note; strict allows none"
 
 
 class ProfileOption(click.ParamType):  # type: ignore[type-arg] # generic only in later versions

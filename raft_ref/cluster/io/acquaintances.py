@@ -16,20 +16,9 @@ it is refused, and stops. No number of starts gives an older copy that token.
 ``upgraded``    for ever; a server of an earlier release is refused
 ==============  ===================================================================================
 
-**Old copies that are not noticed.** Besides the check above, a leader notices a copy that lacks
-entries acknowledged in the current term. A refused copy never starts again. These cases are not
-noticed, and can lose acknowledged writes:
-
-- Old copies of all servers, or of a sole server.
-- A copy whose peers have not met a later start of that server. The copy may vote until it reaches a
-  peer that has.
-- A copy of a running server, if that server has not restarted since and the leader has changed.
-- A copy that is started repeatedly while it or its peer runs an earlier release. ``fe6c759`` only
-  counts starts; older releases compare nothing.
-- A missing or truncated ``raft.db-wal`` of an earlier release, which has no watermark, unless a
-  snapshot shows the loss.
-- A ``raft.db-wal`` that is cut or removed after a power cut, or rolled back with its watermark. The
-  watermark is synced only at a start.
+**Old copies.** Besides the check above, a leader notices a copy that lacks
+entries acknowledged in the current term. A refused copy never starts again.
+docs/how-to/run-a-cluster.md lists the old copies that go unnoticed.
 """
 
 from __future__ import annotations

@@ -15,9 +15,9 @@ maxmemory-clients             256mb                       all clients' unfinishe
                                                           unread replies together
 ============================  ==========================  ========================================
 
-Sizes are written as in Redis: ``1k`` is 1,000 bytes and ``1kb`` is 1,024; 0 means no limit. Redis'
-defaults for the last four are 512mb, 1gb, none and none. Here a command has at most 64 KiB as JSON,
-so smaller buffers suffice.
+Sizes are written as in Redis: ``1k`` is 1,000 bytes and ``1kb`` is 1,024. Redis' defaults for the
+last four are 512mb, 1gb, none and none. Here a command has at most 64 KiB as JSON, so smaller
+buffers suffice. Where 0 is allowed, it means no limit.
 
 Idle clients are not disconnected by default, as in Redis. Where clients are not trusted, set
 ``timeout``: otherwise they can occupy all ``maxclients`` connections.

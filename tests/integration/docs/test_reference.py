@@ -137,4 +137,5 @@ def test_the_readme_counts_the_rules_and_findings() -> None:
     readme = " ".join(README.read_text("utf-8").split())
     assert f"{len(RULES)} rules" in readme
     assert f"Another {len(FEATURE_RULES)} " in readme
-    assert f"{len([*ROOT.glob('tests/peers/findings/*.md')])} bugs" in readme
+    pages = [*ROOT.glob("tests/peers/findings/*.md"), *ROOT.glob("tests/libraries/*/*.md")]
+    assert f"{sum(page.name != 'README.md' for page in pages)} bugs" in readme
