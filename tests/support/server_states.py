@@ -135,6 +135,9 @@ def clauses(config: Config, state: NodeState) -> Iterator[tuple[str, bool]]:
     yield "all that is committed is applied", state.last_applied == state.commit_index
     yield "the log's base is committed", state.commit_index >= log.snapshot_index
     yield "the log reaches what is committed", state.commit_index <= log.last_index
+    for read in state.forwarding.waiting if state.forwarding else ():
+        yield "forwarded reads wait at followers", isinstance(state.role, Follower)
+        yield "no forwarded read is ready", read.index is None or read.index > state.last_applied
     match state.role:
         case Follower(leader):
             yield "a known leader is another server", leader is None or leader in peers

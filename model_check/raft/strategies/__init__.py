@@ -29,6 +29,7 @@ A state is *consistent* if a server can reach it, as far as its own state shows:
   its term, it has committed exactly those that it knows a majority to hold.
 - The rounds that a leader has confirmed, and those that have expired, are rounds that it has begun.
   No quorum has answered a later one, and no read waits that it could answer.
+- A forwarded read waits only at a follower, and only until its index is applied.
 - ``last_applied == commit_index``, which is between the log's base and its last index.
 
 If the members can change, a majority is a quorum of the members in force, and a leader may have

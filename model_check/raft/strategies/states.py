@@ -42,8 +42,9 @@ from raft_ref import (
     TimeoutNow,
 )
 from raft_ref.event_kinds import KINDS_BY_TYPE
+from raft_ref.extensions.follower_reads import may_reply
 from raft_ref.features import NEEDS, WITH_RULES, features_with
-from raft_ref.types import Reads, WaitingRead
+from raft_ref.types import AskedRead, ForwardedRead, Forwarding, Reads, WaitingRead
 
 MAX_TERM: Term = 5
 """The default of ``max_term``: the highest term."""
@@ -276,7 +277,42 @@ def node_states(
     role = draw(_roles(config, persistent, kind))
     committed = draw(st.integers(*_committable(persistent, role)))
     state = NodeState(persistent, role, commit_index=committed, last_applied=committed)
-    return draw(with_changing_members(config, state)) if config.changes_members else state
+    if config.changes_members:
+        state = draw(with_changing_members(config, state))
+    if config.follower_reads and config.peers and state.current_term > 0:
+        state = replace(state, forwarding=draw(st.none() | _forwardings(state)))
+        if isinstance(state.role, Leader):
+            state = replace(state, role=draw(_with_asked_reads(config, state, state.role)))
+    return state
+
+
+@st.composite
+def _forwardings(draw: st.DrawFn, state: NodeState) -> Forwarding:
+    """A server's requests for read indexes (dissertation §6.4). Reads wait only at a follower."""
+    last = draw(st.integers(1, MAX_ROUND))
+    count = draw(st.integers(0, last)) if isinstance(state.role, Follower) else 0
+    first = last - count + 1
+    replied = draw(st.integers(first - 1, last))
+    index = state.last_applied + draw(st.integers(1, 2))
+    waiting = (
+        ForwardedRead(number, number, index if number <= replied else None)
+        for number in range(first, last + 1)
+    )
+    return Forwarding(last, tuple(waiting))
+
+
+@st.composite
+def _with_asked_reads(draw: st.DrawFn, config: Config, state: NodeState, leader: Leader) -> Leader:
+    """``leader`` with requests of followers. It has served each request that it may serve."""
+    if leader.reads.round == 0:
+        return leader
+    peers, numbers = st.sampled_from(config.peers), st.integers(1, MAX_ROUND)
+    requests = draw(st.dictionaries(peers, numbers, max_size=2))
+    rounds = sorted(draw(st.integers(1, leader.reads.round)) for _ in requests)
+    received = [*map(AskedRead, requests, requests.values(), rounds)]
+    asked = tuple(each for each in received if not may_reply(state, leader, each))
+    served = sorted((each.follower, each.request) for each in received if each not in asked)
+    return replace(leader, reads=replace(leader.reads, asked=asked, served=IndexMap(tuple(served))))
 
 
 def _committable(persistent: PersistentState, role: Role) -> tuple[Index, Index]:

@@ -8,7 +8,8 @@ from model_check.raft import strategies
 from raft_ref import (
     Leader,
 )
-from raft_ref.types import Reads, WaitingRead
+from raft_ref.events import ApplyTurn
+from raft_ref.types import AskedRead, ForwardedRead, Forwarding, Reads, WaitingRead
 from tests.spec.test_every_field import AS_STATE
 from tests.support.consumers import EXTENDED
 from tests.support.every_kind import (
@@ -32,7 +33,11 @@ def test_strategies_vary_every_field() -> None:
         found.setdefault(type(part), []).append(part)
     reads = [each.role.reads for each in states if isinstance(each.role, Leader)]
     found |= {Reads: [*reads], WaitingRead: [read for each in reads for read in each.waiting]}
-    for kind in (*AS_STATE, *EVENTS, *OUTPUTS, Reads, WaitingRead):
+    found[AskedRead] = [read for each in reads for read in each.asked]
+    found[Forwarding] = [each.forwarding for each in states if each.forwarding]
+    found[ForwardedRead] = [read for each in found[Forwarding] for read in each.waiting]
+    assert ApplyTurn not in found, "no Config of the core turns it on"
+    for kind in {*AS_STATE, *EVENTS, *OUTPUTS, *found} - {ApplyTurn}:
         assert found.get(kind), f"strategies never draw a {kind.__name__}"
         for field in fields(kind):
             drawn_of_field = {getattr(each, field.name) for each in found[kind]}
