@@ -38,7 +38,7 @@ def definition_of(code: CodeType) -> FunctionNode:
     found = nodes.get((code.co_name, code.co_firstlineno), [])
     # pytest compiles the modules of its plugins itself, with longer messages for their asserts.
     is_of_pytest = any("@pytest_ar" in each.co_names for each in _codes_in(code))
-    if len(found) != 1 or not (code in codes or is_of_pytest):
+    if len(found) != 1 or not (_without_lines(code) in codes or is_of_pytest):
         raise OutsideSubset(f"{code.co_qualname}, whose source is not in {code.co_filename}")
     return found[0]
 
@@ -57,7 +57,14 @@ def _compiled(file: str) -> tuple[dict[tuple[str, int], list[FunctionNode]], set
             nodes.setdefault((node.name, line), []).append(node)
         elif isinstance(node, ast.Lambda):
             nodes.setdefault(("<lambda>", node.lineno), []).append(node)
-    return nodes, set(_codes_in(compile(tree, file, "exec", dont_inherit=True)))
+    return nodes, set(_codes_in(_without_lines(compile(tree, file, "exec", dont_inherit=True))))
+
+
+@cache
+def _without_lines(code: CodeType) -> CodeType:
+    # The patch releases of a Python share their .pyc files, but differ in the tables of lines.
+    constants = (_without_lines(it) if isinstance(it, CodeType) else it for it in code.co_consts)
+    return code.replace(co_linetable=b"", co_consts=tuple(constants))
 
 
 def _codes_in(code: CodeType) -> Iterator[CodeType]:

@@ -14,6 +14,7 @@ from model_check.symbolic.evaluation import Valuation
 from model_check.symbolic.interpreter import new_machine
 from model_check.symbolic.laws import Laws
 from model_check.symbolic.smtlib import ScriptWriter
+from model_check.symbolic.source import definition_of
 from model_check.symbolic.terms import INDEXES, SERVERS, TRUE, ZERO, Sym, SymFunction, variable
 from model_check.symbolic.values import (
     TEXT_LENGTH,
@@ -146,3 +147,9 @@ def test_a_file_that_has_changed_since_it_was_loaded_is_refused(tmp_path):
     machine, end = interpreted(mine)
     assert end is None
     assert "whose source is not in" in machine.mishaps[0].what
+
+
+def test_bytecode_of_another_patch_release_has_its_source():
+    code = samples.asserts_with_an_assignment.__code__
+    other = code.replace(co_linetable=samples.asserts_with_an_effect.__code__.co_linetable)
+    assert definition_of(other) is definition_of(code)
