@@ -12,7 +12,9 @@ from tests.detection.harm import Harm
 from tests.mutation.faults import Change
 
 HELD_OUT = Path(__file__).parent / "held-out.ndjson"
-"""The measurement that the manual cites. Its files and lines are those of commit 7bd660d."""
+"""The measurement that the manual cites."""
+REGRESSIONS = HELD_OUT.with_name("regressions.ndjson")
+"""Harmful mutants that are no longer held out. The slow parts must still find or refute them."""
 
 Trial: TypeAlias = Literal["check", "conform with no-ops", "conform without no-ops"]
 TRIALS: tuple[Trial, ...] = get_args(Trial)

@@ -133,7 +133,7 @@ def test_no_known_bug_is_taken_for_harmless(kind: SubjectKind) -> None:
 def test_a_sample_of_the_mechanical_mutants_is_still_found(trial, tmp_path: Path) -> None:
     """Mutants of lines that have changed since the measurement are left out."""
     mutants = {each.key: each for each in core_mutants("held-out")}
-    found = [it for it in record.read(record.HELD_OUT) if it.exit_codes.get(trial) == 1]
+    found = [it for it in record.read(record.REGRESSIONS) if it.exit_codes.get(trial) == 1]
     sample = [each for each in found if each.key in mutants][::30]
     assert sample
     for line in sample:

@@ -11,7 +11,7 @@ from model_check.proof.core.scope import FURTHER_READS
 from model_check.proof.core.subject import ProofSubject
 from spec.rules import RULES_BY_ID
 from tests.detection.mutants import core_mutants
-from tests.detection.record import HELD_OUT, read
+from tests.detection.record import REGRESSIONS, read
 from tests.spec.test_proof_changes import CHANGES
 from tests.spec.test_proof_core import ALL
 
@@ -35,7 +35,7 @@ def features_for(line):
     return ALL.difference(FURTHER_READS)
 
 
-FEATURES = {each.key: own for each in read(HELD_OUT) if (own := features_for(each))}
+FEATURES = {each.key: own for each in read(REGRESSIONS) if (own := features_for(each))}
 MUTANTS = {each.key: each for each in core_mutants("held-out") if each.key in FEATURES}
 SAFE = {
     "obeys": "an election on a stale TimeoutNow is safe, and TERM-ADOPT no longer forbids it",

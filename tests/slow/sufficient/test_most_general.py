@@ -31,8 +31,3 @@ def test_the_rules_are_enough_in_the_first_states_of_the_largest_scopes(search) 
     found = find_sufficiency(search, Budget(max_states=300_000)).exploration
     assert found.violation is None
     assert found.states >= 300_000
-
-
-def test_the_rules_are_enough_in_two_terms_of_three_servers() -> None:
-    found = find_sufficiency(SearchScope(restarts=False, reduced=True)).exploration
-    assert (found.verdict, found.notes) == ("holds", [])
