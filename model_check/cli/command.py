@@ -20,7 +20,16 @@ def _sections() -> Mapping[str, Collection[str]]:
     from model_check.raft.bounds import Bounds
 
     return {
-        "What to check": ("core", "mutant", "properties", "rules", "profile"),
+        "What to check": (
+            "core",
+            "mutant",
+            "without",
+            "features",
+            "excluded",
+            "properties",
+            "rules",
+            "profile",
+        ),
         "Adapter": ("library_name", "source", "adapter_options", "step_timeout", "table_path"),
         "Bounds": options_of(Bounds),
         "Network": ("network", "max_in_flight", "loss"),

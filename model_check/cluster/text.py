@@ -23,7 +23,10 @@ def simulation_lines(series: Series, total: Total, seconds: float) -> Iterator[s
         yield f"inconclusive: stopped by an interrupt after {total.runs:,} of {series.runs:,} runs"
     if total.answer == "holds":
         last = series.seed + total.runs - 1
-        yield f"holds: {total.runs:,} runs, of the seeds from {series.seed} to {last}"
+        if total.runs == 1:
+            yield f"holds: 1 run, of the seed {last}"
+        else:
+            yield f"holds: {total.runs:,} runs, of the seeds from {series.seed} to {last}"
     scale, counts = series.scale, {name: f"{count:,}" for name, count in total.counts.items()}
     yield from as_rows(
         [
@@ -38,7 +41,7 @@ def simulation_lines(series: Series, total: Total, seconds: float) -> Iterator[s
             ("disks", _listed(counts, "writes", "snapshots", "installs")),
             ("operator", _listed(counts, "changes", "changes_during_snapshots", "transfers")),
             ("operations", _listed(counts, "ok", "failed", "unknown")),
-            ("traces", f"of {counts.get('traces', 0)} runs judged"),
+            ("traces", f"{counts.get('traces', 0)} judged"),
             ("time", f"{seconds:.1f} s, {60 * total.runs / seconds:,.0f} runs a minute"),
         ]
     )

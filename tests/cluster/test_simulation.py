@@ -211,7 +211,7 @@ def test_an_interrupt_leaves_a_report(tmp_path: Path) -> None:
 def test_events_that_never_happened_are_reported(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["cluster", "simulate", "--runs", "1", "--seconds", "0.1", "--jobs", "1"]) == 0
     out = capsys.readouterr().out
-    assert "holds: 1 runs, of the seeds from 0 to 0" in out
+    assert "holds: 1 run, of the seed 0" in out
     assert "never happened: crashes" in out
 
 

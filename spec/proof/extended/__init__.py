@@ -1,7 +1,7 @@
 """The proof of `spec.proof`, for asynchronous disks and membership changes.
 
 **What is proved.** The same properties as there, for any number of servers, terms, entries,
-outstanding writes and changes, with snapshots and reads by index, in each of three clusters:
+outstanding writes and changes, with snapshots and reads by index, in three kinds of cluster:
 
 - with asynchronous disks and a fixed membership;
 - with synchronous disks and membership changes;
