@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 ORDER_METHODS = ("__lt__", "__le__", "__gt__", "__ge__")
 _OF_ENUMS = ("__eq__", "__ne__", "__str__", "__repr__", "__format__", "name", "value")
+_OF_ANNOTATIONS = {"__annotations__", "__annotate_func__", "__classdictcell__"}
 
 
 class _PlainTuple(NamedTuple):
@@ -62,7 +63,7 @@ def is_generated(kind: type, name: str, function: object = None) -> bool:
 def is_named_tuple(kind: type) -> bool:
     """Whether a class is a named tuple without special methods of its own."""
     new = getattr(vars(kind).get("__new__"), "__func__", None)
-    special = {name for name in vars(kind) if name.startswith("__")} - {"__annotations__"}
+    special = {name for name in vars(kind) if name.startswith("__")} - _OF_ANNOTATIONS
     return (
         kind.__bases__ == (tuple,)
         and getattr(new, "__globals__", {}).get("__name__") == f"namedtuple_{kind.__name__}"

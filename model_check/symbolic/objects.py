@@ -375,7 +375,7 @@ def _own_iterator(machine: SymbolicMachine, value: SymValue) -> SymValue:
 
 
 def _size_hint(machine: SymbolicMachine, owner: SymObject) -> SymValue:
-    """``tuple`` and the like ask an iterable for its size, and a ``for`` does not."""
+    """``list`` and the like ask an iterable for its size, and a ``for`` does not."""
     if _declared(owner.kind, "__length_hint__") is not MISSING:
         raise OutsideSubset(f"__length_hint__ of {described(owner)}")
     return None if _declared(owner.kind, "__len__") is MISSING else size_of(machine, owner)

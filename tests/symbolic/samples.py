@@ -525,8 +525,8 @@ def views_ask_their_mapping(n, xs, ids):
 
 
 @within
-def a_tuple_asks_for_the_size(n, xs, ids):
-    return tuple(Contradictory(n))
+def a_list_asks_for_the_size(n, xs, ids):
+    return tuple([*Contradictory(n)])  # noqa: C409 - since Python 3.14, a tuple does not ask
 
 
 @within
