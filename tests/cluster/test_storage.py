@@ -91,7 +91,8 @@ def test_the_last_note_is_kept(path: Path) -> None:
     storage.save_now(CHANGES[0], b"one")
     storage.save_now(CHANGES[1], b"other")
     storage.close()
-    assert SqliteStorage(path, OWN).note == b"other"
+    with closing(SqliteStorage(path, OWN)) as again:
+        assert again.note == b"other"
 
 
 entries = some.lists(some.builds(Entry, some.integers(1, 2**53 - 1), some.text())).map(tuple)
@@ -217,7 +218,7 @@ def test_damage_is_detected_that_sqlite_ignores(
     flip(home.with_name("raft.db-wal"), 32 + 24 + 100)
     with pytest.raises(StorageError, match=r"frame 1 of raft\.db-wal is damaged"):
         SqliteStorage(home, OWN)
-    with sqlite3.connect(home) as database:
+    with closing(sqlite3.connect(home)) as database:
         assert database.execute("SELECT current_term FROM state").fetchall() == [(0,)]
 
 

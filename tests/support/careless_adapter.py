@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import os
 import random
-import runpy
+from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -18,7 +18,9 @@ if TYPE_CHECKING:
     from model_check.oracle.skeletons.python.adapter import ExampleServer
 else:  # without importing the checker, which takes longer than the test
     SKELETON = Path(__file__).parents[2] / "model_check/oracle/skeletons/python/adapter.py"
-    ExampleServer = runpy.run_path(str(SKELETON))["ExampleServer"]
+    SPEC = spec_from_file_location("skeleton", SKELETON)
+    SPEC.loader.exec_module(skeleton := module_from_spec(SPEC))
+    ExampleServer = skeleton.ExampleServer
 
 LOGS: dict[int, list[Json]] = {}
 SENT: list[int] = []
