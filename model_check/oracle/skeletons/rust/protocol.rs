@@ -149,7 +149,7 @@ struct Run {
 impl Log {
     pub fn push(&mut self, term: u64, command: Option<&[u8]>, members: Option<Members>) {
         let number = command.filter(|_| members.is_none()).and_then(number_in);
-        let is_next = |run: &Run| run.number.is_some_and(|first| number == Some(first + run.count));
+        let is_next = |run: &Run| number.is_some() && number == run.number.map(|it| it + run.count);
         match self.0.last_mut() {
             Some(run) if run.first.term == term && is_next(run) => run.count += 1,
             _ => {
@@ -190,7 +190,7 @@ impl FromIterator<Entry> for Log {
 
 /// The number in a command such as v7.
 fn number_in(command: &[u8]) -> Option<u64> {
-    let [b'v', digits @ ..] = command else { return None };
+    let digits = command.strip_prefix(b"v")?;
     let is_plain = (1..=9).contains(&digits.len()) && digits[0] != b'0';
     let add = |sum, &digit: &u8| Some(10 * sum + u64::from(char::from(digit).to_digit(10)?));
     is_plain.then(|| digits.iter().try_fold(0, add))?
