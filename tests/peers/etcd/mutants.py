@@ -153,8 +153,13 @@ MUTANTS = {
         "m.Snapshot = snapshot",
         "m.Snapshot = snapshot; m.Snapshot.Metadata.ConfState.Learners = nil",
     ),
-    # Not a bug, but the repair of leaves-twice.txt: leaving counts as a pending change.
-    "leaves-once": ("raft.go", "if !r.appendEntry(ent) {", "if r.appendEntry(ent) {"),
+    # Not a bug, but the repair of leaves-twice.txt: leaving counts as a pending change. It also
+    # repairs leaves-when-removed.txt.
+    "leaves-once": (
+        "raft.go",
+        "if !r.appendEntry(ent) {",
+        "if r.prs.Progress[r.id] != nil && r.appendEntry(ent) {",
+    ),
 }
 
 

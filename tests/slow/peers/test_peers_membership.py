@@ -97,7 +97,7 @@ def test_etcd_conforms_when_explored(
     ("mutant", "rule"),
     [
         ("two-changes-at-once", "MEMBERS-ONE"),
-        ("new-leader-forgets-change", "MEMBERS-ONE"),
+        ("new-leader-forgets-change", "MEMBERS-ADJACENT"),  # a joint configuration after another
         ("elected-by-new-voters", "ELECT-QUORUM"),
         ("committed-by-new-voters", "COMMIT-QUORUM"),
         ("learner-campaigns", "CAMPAIGN-MEMBER"),
@@ -127,10 +127,16 @@ def test_an_exploration_catches_a_changed_line(mutant: str, rule: str, build: Bu
 # --- its own bugs --------------------------------------------------------------------------------
 
 
-def test_etcd_leaves_a_joint_configuration_twice_and_panics(build: Build) -> None:
-    (finding,) = scheduled("leaves-twice", build("etcd")).replay.findings
-    assert "can't leave a non-joint config" in finding.violation.explanation
-    assert scheduled("leaves-twice", build("etcd", "leaves-once")).verdict == "played"
+@pytest.mark.parametrize(
+    ("name", "panic"),
+    [("leaves-twice", "can't leave a non-joint config"), ("leaves-when-removed", "nil pointer")],
+)
+def test_etcd_panics_as_it_leaves_a_joint_configuration(
+    name: str, panic: str, build: Build
+) -> None:
+    (finding,) = scheduled(name, build("etcd")).replay.findings
+    assert panic in finding.violation.explanation
+    assert scheduled(name, build("etcd", "leaves-once")).verdict == "played"
 
 
 def test_etcd_campaigns_with_an_unapplied_change_of_version_2_only(build: Build) -> None:
