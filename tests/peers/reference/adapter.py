@@ -149,6 +149,8 @@ class ReferenceServer(AdapterServer):
         if self.provides("read"):
             reads = state.role.reads if isinstance(state.role, Leader) else Reads()
             pending = [each.id for each in reads.waiting]
+            if state.forwarding:
+                pending += [each.id for each in state.forwarding.waiting]
             shown["reads"] = {"pending": pending, "round": reads.round, "expired": reads.expired}
         return shown
 

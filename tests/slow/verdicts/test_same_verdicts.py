@@ -10,6 +10,7 @@ import pytest
 from model_check.kernel.actions import Deliver
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.kernel.system import System
+from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, explore_system
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import kept_actions
@@ -28,15 +29,26 @@ def test_random_worlds(million: int) -> None:
     compare_worlds(million * 10**6, 500)
 
 
+def smaller_bounds(bounds: Bounds) -> Iterator[tuple[str, Bounds]]:
+    try:
+        two = replace(bounds, servers=2, max_heartbeats=1 if bounds.heartbeats else None)
+    except ValueError:  # the script needs a third server
+        for length in range(len(bounds.script), 0, -1):
+            yield f"{length} events of its script", replace(bounds, script=bounds.script[:length])
+        return
+    yield "two servers", two
+    yield "two servers", replace(two, max_log=1, max_term=2)
+    yield "two servers", replace(two, max_log=1, max_term=2, max_election_timeouts=3)
+
+
 def narrowing(name: str, setup: Setup) -> Iterator[tuple[str, RaftSystem]]:
     """Ever smaller systems with a mutant: its own bounds are often too wide for a full search."""
     bounds, run = setup.bounds, kept_actions(name)
     if 0 < len(run) < 10 or bounds.servers == 2 or bounds.max_term == 1:
         yield "its own bounds", setup.system()
     if not run:
-        two = replace(bounds, servers=2, max_heartbeats=1 if bounds.heartbeats else None)
-        yield "two servers", replace(setup, bounds=two).system()
-        yield "two servers", replace(setup, bounds=replace(two, max_log=1, max_term=2)).system()
+        for within, each in smaller_bounds(bounds):
+            yield within, replace(setup, bounds=each).system()
         return
     system = replace(setup, bounds=replace(bounds, script=script_of(name))).system()
     yield "the events of its run", system
