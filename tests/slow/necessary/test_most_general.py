@@ -71,6 +71,10 @@ def test_it_does_all_that_the_rules_allow(without: str | None) -> None:
             expected = allowed(guards, before, event) - by_itself
             if isinstance(event, ElectionTimeout):
                 expected = {each for each in expected if each.current_term != state.current_term}
+            if isinstance(event, HeartbeatTimeout):  # a later term belongs to an ElectionTimeout
+                later = {each for each in expected if each.current_term > state.current_term}
+                assert later <= set(map(_chosen, server.choices(before, ElectionTimeout())))
+                expected -= later
             assert set(chosen) - {state} == expected - {state}
 
 
