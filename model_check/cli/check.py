@@ -62,6 +62,7 @@ from model_check.ladder.text import (
     summary_of_core_ladder,
 )
 from model_check.ladder.verdict import Climb
+from model_check.ladder.watchdog import watchdog
 from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.present.graph import WRITERS, write_graph
 from model_check.present.json.check import report
@@ -236,9 +237,10 @@ def check_command(options: CheckOptions, /) -> int:
         "max_seconds", *_OF_LADDER, *of_guided
     )
     of_engine = [] if options.means.engine == "ray" else ["engine"]
-    if is_ladder((*_BY_HAND, *of_engine), _OF_LADDER) and not has_own_bounds:
-        return _check_ladder(options, setup)
-    return _check_once(options, setup, budget)
+    with watchdog():
+        if is_ladder((*_BY_HAND, *of_engine), _OF_LADDER) and not has_own_bounds:
+            return _check_ladder(options, setup)
+        return _check_once(options, setup, budget)
 
 
 def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:

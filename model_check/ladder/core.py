@@ -19,6 +19,7 @@ from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
+from model_check.ladder.watchdog import watchdog
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.fallbacks import is_cleared
@@ -145,6 +146,7 @@ class CoreSubject(Subject[CheckResult]):
                 result = replace(result, faults=others, incomplete=why)
         return result
 
+    @watchdog()
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[CheckResult]:
