@@ -9,12 +9,14 @@ import pytest
 
 from model_check.drive.core import CoreServers, Swarm
 from model_check.drive.healing import patience
-from model_check.drive.healing.phase import STILL_CATCHING_UP, heal
+from model_check.drive.healing.phase import LOGS_GROW, STILL_CATCHING_UP, heal
 from model_check.drive.stabilize import deliveries
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from raft_ref import ElectionTimeout
+from tests.oracle.test_guided import core
 from tests.oracle.test_healing import ALL, COMMAND_1, NO_RETRY, SLOW, played
+from tests.support import unending
 
 
 @pytest.fixture(autouse=True)
@@ -64,3 +66,20 @@ def test_the_cost_of_a_stall_does_not_grow_with_the_distance_between_terms():
 def test_servers_that_still_catch_up_when_the_steps_run_out_are_not_accused():
     healing = heal(behind(30), most_steps=20)
     assert (healing.run.violated, healing.undecided) == (None, STILL_CATCHING_UP)
+
+
+def test_a_log_that_grows_by_itself_is_a_stall_before_it_is_long(monkeypatch):
+    monkeypatch.setattr(patience, "PERIODS", 200)
+    servers = core(
+        ["joint_consensus"], required=True, mutant=f"{unending.__file__}:next_by_auto_leave"
+    )
+    healing = heal(played(servers))
+    assert (healing.stall.goal, healing.steps < 1000) == (LOGS_GROW, True)
+
+
+def test_entries_that_clients_have_asked_for_may_come_late(monkeypatch):
+    monkeypatch.setattr(patience, "OWN_ENTRIES", 0)
+    asked, unasked = behind(0, None, *[(3, COMMAND_1, ())] * 5), behind(0)
+    limits = [patience.Patience(run) for run in (asked, unasked)]
+    asked.states[0] = unasked.states[0] = behind(5).states[0]
+    assert [each.is_overgrown(0) for each in limits] == [False, True]

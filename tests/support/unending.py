@@ -6,6 +6,7 @@ from dataclasses import replace
 from raft_ref import Leader, Send, Transition
 from raft_ref.extensions.follower_reads import handle_read_index as request_handled
 from raft_ref.extensions.follower_reads import is_served
+from raft_ref.extensions.membership import is_change_pending, members
 from raft_ref.extensions.membership import refusal as refusal_of_core
 from raft_ref.extensions.reads import answer_reads as reads_answered
 from raft_ref.replication import back_off as backed_off
@@ -52,3 +53,9 @@ def back_off(config, state, leader, reply):
     if window and matched and leader.next_index[reply.source] - 1 - matched >= window.max_entries:
         return Transition(state)
     return backed_off(config, state, leader, reply)
+
+
+def next_by_auto_leave(config, state):
+    """A leader also leaves a configuration that is not joint, and so appends it without end."""
+    left = replace(members(config, state), outgoing=frozenset())
+    return None if is_change_pending(state) else left

@@ -14,7 +14,16 @@ from collections.abc import Hashable, Iterator
 from typing import Any
 
 from model_check.drive.run import Run, Sending
-from raft_ref import AppendEntries, Apply, NodeState, Receive, Term
+from raft_ref import (
+    AppendEntries,
+    Apply,
+    ChangeRequest,
+    ClientRequest,
+    NodeState,
+    ReadRequest,
+    Receive,
+    Term,
+)
 from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import MonitoredStep
 
@@ -24,6 +33,8 @@ LARGE = 48
 """A cluster is large with more entries in a log, terms between servers, or items in queues."""
 MOST_LEADERSHIPS = 12
 """So many leaders in turn may search the same logs anew, and still make headway."""
+OWN_ENTRIES = 48
+"""The entries that servers may append for no reason that a run shows."""
 
 
 class Patience:
@@ -50,6 +61,15 @@ class Patience:
         disk = disk_of(state)
         writes = () if disk is None else disk.writes
         return self._run.servers.backlog(state) + sum(1 + len(each.messages) for each in writes)
+
+    def is_overgrown(self, events: int) -> bool:
+        """Whether a log has more new entries than the run's requests and the phase's ``events``
+        explain. Each may add two entries, as a joint change does (§6), however late."""
+        moves, states = self._run.moves, self._run.states
+        requests = ClientRequest, ChangeRequest, ReadRequest
+        events += sum(isinstance(each.event, requests) for each in moves)
+        new = max(each.log.last_index for each in states) - self._last_index
+        return new > 2 * events + OWN_ENTRIES
 
     def is_headway(self, step: MonitoredStep, sending: Sending[Any] | None) -> bool:
         """Whether the step that a large cluster has just taken reaches a new position."""

@@ -57,6 +57,7 @@ _NEEDED = (
 )
 TURNS_FAIL = "a leader is elected only if one server times out several times in a row"
 STILL_CATCHING_UP = "servers were still catching up when the steps for healing ran out"
+LOGS_GROW = "the log keeps growing by entries that no client has asked for"
 _FULL_LINK = "a link was full, and lost a message"
 _ENDLESS = "servers answer each other without end, on links that lose nothing"
 
@@ -118,6 +119,10 @@ class _End(Exception):
         self.undecided = undecided
 
 
+class _Overgrown(Exception):
+    """A stall that cannot wait for its last period: each step takes more time and memory."""
+
+
 class _Healer(Generic[M]):
     """Takes the moves of one healing phase, and raises `_End` unless progress stops."""
 
@@ -142,6 +147,8 @@ class _Healer(Generic[M]):
             self._run.links.discard([*run.pending, *run.delayed])
         self._patience = Patience(self._run)
         self._left, self._periods = self._patience.periods, 0
+        self._events = 0
+        """The timeouts and requests of the phase so far."""
         self._headway = 0
         """The number of moves at the last headway."""
         self._marks: list[PeriodEnd[M]] = []
@@ -168,6 +175,9 @@ class _Healer(Generic[M]):
                 self._insist()
         except _End as end:
             return Healing(run, len(run.moves) - self._begins, end.undecided)
+        except _Overgrown:
+            self._lack, self._is_endless = LOGS_GROW, True
+            marks = [self._mark()]
         stall = Stall(
             PROGRESS,
             "",
@@ -258,6 +268,7 @@ class _Healer(Generic[M]):
     # --- messages and writes ---------------------------------------------------------------------
 
     def _cause(self, node: NodeId, event: EnvironmentEvent) -> None:
+        self._events += 1
         for move in self._run.moves_for(node, event):
             self._take(move)
         self._stabilize()
@@ -271,6 +282,8 @@ class _Healer(Generic[M]):
             take = partial(self._take_unless_circular, start, met)
             end = stabilize(run, self._turns, limit=self._patience.moves, take=take)
         if end is Stabilized.LIMIT:
+            if self._patience.is_overgrown(self._events):
+                raise _Overgrown
             self._left -= 1
             self._lose([each for each in run.pending if self._linked.issuperset(each.link)])
         elif run.network != "fifo":
