@@ -85,8 +85,8 @@ class Necessity:
     steps: int | None = None
     """The length of the run to the violation."""
     proved_redundant: bool = False
-    """Whether the properties are proved without the rule, for all scopes: see ``raft-ref
-    prove``."""
+    """Whether the properties are proved without the rule, for all scopes with fixed members: see
+    ``raft-ref prove``."""
 
     @property
     def need(self) -> Need:
@@ -95,7 +95,9 @@ class Necessity:
 
     def __str__(self) -> str:
         if self.proved_redundant:
-            return "redundant: what holds of several servers is proved without it"
+            return (
+                "redundant: with fixed members, what holds of several servers is proved without it"
+            )
         if self.breaks is None:
             return f"redundant: nothing breaks within {'; nor '.join(map(str, self.searches))}"
         at_most = "≤ " if self.searches[0].reduced else ""

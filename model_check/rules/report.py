@@ -36,7 +36,8 @@ class NecessityPart(ReportPart, frozen=True, kw_only=True):
     shortest: bool
     """Whether no run is shorter."""
     proved_redundant: bool
-    """Whether the properties of several servers are proved without the rule, for any bounds."""
+    """Whether the properties of several servers are proved without the rule, for any bounds with
+    fixed members."""
     searched: Annotated[Sequence[SearchScope], Meta(min_length=1)]
 
 

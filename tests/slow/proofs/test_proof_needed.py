@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from model_check.cli.main import run
@@ -37,8 +39,12 @@ def test_without_a_necessary_rule_an_obligation_is_lost(rule: str) -> None:
 
 
 @pytest.mark.parametrize("rule", REDUNDANT)
-def test_without_a_redundant_rule_all_is_proved(rule: str) -> None:
-    assert run(["prove", "--without", rule, "--extended"]) == 0
+def test_without_a_redundant_rule_all_is_proved_but_for_changes_on_apply(rule, capsys) -> None:
+    assert run(["prove", "--without", rule]) == 0
+    # This lemma says nothing unless changes take effect on apply.
+    needing = {"extended/lemma/leaders-may-count"} if rule == "COMMIT-MONOTONIC" else set()
+    assert run(["prove", "--without", rule, "--extended"]) == (4 if needing else 0)
+    assert set(re.findall(r"not proved +(\S+)/\d+, by", capsys.readouterr().out)) == needing
 
 
 @pytest.mark.parametrize("name", BY_INVARIANT)
