@@ -28,7 +28,7 @@ def watchdog() -> Iterator[None]:
     Raises:
         OutOfTime: within the step. It names the innermost function that has not returned.
     """
-    if current_thread() is not main_thread() or not hasattr(signal, "SIGVTALRM"):
+    if current_thread() is not main_thread() or not hasattr(signal, "setitimer"):
         yield
         return
     stacks = deque[list[FrameType]]([[]], maxlen=SAMPLES + 1)
