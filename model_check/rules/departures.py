@@ -181,7 +181,9 @@ def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
 def _scopes_of(departure: Departure) -> Iterator[SearchScope]:
     """The scopes in which the departure can do the harm that its rule prevents."""
     own = [scope for need in sorted(departure.keeps.needs) for scope in _BY_NEED.get(need, ())]
-    scopes = own or NECESSITY[departure.rule.id].searches
+    scopes = own or [*NECESSITY[departure.rule.id].searches]
+    if departure.rule.id == "READ-ROUND":  # a leader of two terms uses each round's number twice
+        scopes.append(_two_readers(candidates=(1, 1)))
     return (
         it for it in scopes if it.configurations or "configurations" not in departure.keeps.needs
     )

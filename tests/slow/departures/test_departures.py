@@ -120,7 +120,8 @@ def test_the_departure_of_etcd_is_also_safe_with_snapshots_and_with_reads(rule: 
 def test_rolling_back_is_refuted_without_its_promise() -> None:
     text = (BUILT_IN / "openraft.toml").read_text("utf-8").replace("promises", "# promises")
     profile = parse_profile("", text)
-    assert explore_departures(profile, scopes_for(profile)[0]).exploration.verdict == "violated"
+    scope = next(each for each in scopes_for(profile) if each.joint)
+    assert explore_departures(profile, scope).exploration.verdict == "violated"
 
 
 def test_a_non_voter_may_ask_for_votes_once_only_its_term_is_durable() -> None:
