@@ -6,6 +6,7 @@ import copy
 import json
 import re
 from collections.abc import Callable
+from dataclasses import make_dataclass
 
 import pytest
 from hypothesis import given
@@ -25,7 +26,7 @@ from model_check.raft.strategies import (
     roles,
     transitions,
 )
-from raft_ref import Candidate, Config, Entry, IndexMap, Leader, NodeState
+from raft_ref import Candidate, Config, Entry, IndexMap, Leader, Log, NodeState
 from raft_ref.codec import (
     JSON,
     CodecError,
@@ -526,3 +527,12 @@ def test_a_command_with_surrogates_is_not_encoded(command: str) -> None:
 def test_only_values_of_the_core_are_encoded() -> None:
     with pytest.raises(TypeError, match=r"^float is not a public value of the core: 1\.5$"):
         encode(Entry(1.5, "a"))  # type: ignore[arg-type]  # the error under test
+
+
+def test_a_subclass_of_log_is_encoded_only_if_no_field_would_be_lost():
+    def subclass(*more):
+        return make_dataclass("Own", more, bases=(Log,), frozen=True)
+
+    assert encode(subclass()()) == encode(Log())
+    with pytest.raises(TypeError, match="Own is not a public value"):
+        encode(subclass(("extra", int, 0))())

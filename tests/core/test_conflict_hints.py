@@ -201,3 +201,13 @@ def test_a_leader_without_the_extension_ignores_hints() -> None:
     cluster = established([1] * 5, [1] * 5, [], conflict_hints=False)
     cluster.receive(rejection(ConflictHint(1, None)))
     assert cluster.leader(1).next_index[3] == 5
+
+
+def test_a_leader_with_hints_steps_back_by_one_for_a_follower_without():
+    cluster = Cluster((1, 1), (), ()).using("conflict_hints")
+    cluster.elect(1, voters=[2])
+    term = cluster[1].current_term
+    cluster.receive(
+        AppendEntriesReply(source=2, destination=1, term=term, success=False, match_index=0)
+    )
+    assert cluster.leader(1).next_index[2] == 2

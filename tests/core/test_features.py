@@ -10,7 +10,16 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.feature_bounds import SWITCHES, settings_for
 from raft_ref import Config, Window
 from raft_ref.event_kinds import EVENT_KINDS
-from raft_ref.features import FEATURES, WITH_RULES, events_of, features_of, supported
+from raft_ref.features import (
+    FEATURES,
+    WITH_RULES,
+    all_events_of,
+    events_of,
+    features_of,
+    features_on,
+    features_with,
+    supported,
+)
 from raft_ref.schema import fields_of
 from spec.milestones import milestones_of
 
@@ -52,3 +61,9 @@ def test_the_features_of_a_config_are_the_extensions_that_it_turns_on() -> None:
 def test_each_event_of_some_features_is_named_once() -> None:
     assert events_of({"noop"}) == []
     assert events_of({"sticky", "lease_reads"}) == ["contact_lost", "read", "lease_expired"]
+
+
+def test_features_are_found_by_topic_and_by_event():
+    assert {FEATURES[each].topic for each in features_on("sending")} == {"sending"}
+    assert features_with("compact") == ("snapshots",)
+    assert all_events_of({"snapshots"}) == ["compact"]

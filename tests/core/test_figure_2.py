@@ -100,5 +100,5 @@ def test_without_features_the_core_is_figure_2(data: st.DataObject) -> None:
     ],
 )
 def test_it_refuses_what_only_an_extension_has(event: Event, named: str) -> None:
-    with pytest.raises(MalformedEvent, match=f"one of Figure 2 .*, not {named}$"):
+    with pytest.raises(MalformedEvent, match=f"^event must be one of Figure 2 .*, not {named}$"):
         figure_2.step(Config(id=1, servers=frozenset({1, 2})), NodeState(), event)

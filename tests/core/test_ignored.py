@@ -31,6 +31,7 @@ from raft_ref import (
     Transition,
     step,
 )
+from raft_ref.events import ApplyTurn
 from tests.support.examples import FEWER, for_all
 from tests.support.server_states import (
     LEADERS,
@@ -226,3 +227,7 @@ def test_a_request_of_the_current_leader_is_accepted_if_the_logs_match(
     assert reply.success == expected
     assert transition.state.role == Follower(message.source)
     assert transition.outputs[0] == ResetElectionTimer()
+
+
+def test_a_turn_to_apply_changes_nothing_since_the_core_applies_at_once():
+    assert is_ignored(Config(id=1, servers=frozenset({1, 2})), NodeState(), ApplyTurn())

@@ -237,3 +237,14 @@ def test_a_follower_in_contact_follows_a_later_leader() -> None:
     cluster.elect(3, voters=[1])
     cluster.settle()
     assert cluster[2].role == Follower(3, in_contact=True)
+
+
+def test_a_leader_puts_no_round_into_a_snapshot_but_a_follower_answers_such_a_round():
+    cluster = Cluster((), (), ()).using("noop", "read_index", "snapshots")
+    cluster.elect(1, voters=[2])
+    cluster.settle(among=[1, 2])
+    cluster.compact(1, 1)
+    read(cluster)
+    heartbeat, snapshot = sent(cluster.heartbeat(1))
+    assert (heartbeat.round, type(snapshot), snapshot.round) == (1, InstallSnapshot, 0)
+    assert [each.round for each in sent(cluster.receive(replace(snapshot, round=1)))] == [1]

@@ -231,3 +231,7 @@ def test_an_invalid_config_is_refused_with_the_reason(
 ) -> None:
     with pytest.raises(ValueError, match=f"^{re.escape(problem)}$"):
         replace(SMALLEST, **changes)
+
+
+def test_raising_an_index_never_lowers_it():
+    assert IndexMap().raised(2, 5).raised(2, 3).pairs == ((2, 5),)

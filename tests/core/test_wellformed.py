@@ -20,6 +20,7 @@ from raft_ref import (
     Message,
     NodeState,
     PreVote,
+    ReadIndexReply,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -43,6 +44,7 @@ APPEND = AppendEntries(
 )
 MATCHED = AppendEntriesReply(source=2, destination=1, term=1, success=True, match_index=0)
 REJECTED = replace(MATCHED, success=False, term=3)
+READ_INDEX = ReadIndexReply(source=2, destination=1, term=1, id=1, index=0)
 SNAPSHOT = InstallSnapshot(
     source=2, destination=1, term=3, last_included_index=1, last_included_term=3
 )
@@ -57,6 +59,7 @@ SNAPSHOT = InstallSnapshot(
         APPEND,
         MATCHED,
         SNAPSHOT,
+        READ_INDEX,
         replace(GRANTED, committed=CommitClaim(1, 1)),
         replace(APPEND, entries=(Entry(2, None, KNOWN),)),
         replace(REJECTED, hint=ConflictHint(1, 1)),
@@ -121,6 +124,9 @@ MALFORMED: list[tuple[Message, str]] = [
     ),
     (replace(SNAPSHOT, last_included_index=0), "last_included_index must be at least 1, not 0"),
     (replace(SNAPSHOT, last_included_term=4), f"last_included_term must be {UP_TO_TERM}, not 4"),
+    (replace(READ_INDEX, id=0), "id must be at least 1, not 0"),
+    (replace(READ_INDEX, index=-1), "index must be at least 0, not -1"),
+    (replace(SNAPSHOT, round=-1), "round must be at least 0, not -1"),
     (replace(SNAPSHOT, members=UNKNOWN), "members must be among the servers [1, 2, 3], not [1, 4]"),
 ]
 

@@ -8,6 +8,7 @@ if a mutant is neither killed nor explained here, or if an explanation applies t
 from __future__ import annotations
 
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Sequence
@@ -45,6 +46,9 @@ class Explanation(NamedTuple):
         )
 
 
+_ON_IMPORT = (
+    "not equivalent, but never run: mutmut imports the module before it switches a mutant on"
+)
 EXPLANATIONS = (
     Explanation("", r"\+.*cast\((None|\"XX|\"LIST)", "the type of a cast is not used at run time"),
     Explanation("parse", r"- +JSON,$", "the type of a cast is not used at run time"),
@@ -79,19 +83,27 @@ EXPLANATIONS = (
         r"\+.*match_index\.get\(each, (None|1|)\) < ",
         "a leader has a match index for each peer, and is no learner once its change is committed",
     ),
+    Explanation("__hash__", r"\+.*(\[-[59]:\]|last - 9)", "one more item is hashed"),
+    Explanation("_is_heartbeat", r"- +case _:", "None is false too"),
+    Explanation("_last_request", r"\+.*Follower\) and ", "both callers have just seen a leader"),
+    Explanation("may_reply", r"\+.*WaitingRead\(None", "whether a read is ready depends on no id"),
     Explanation(
-        "_decoder",
-        r"\+",
-        "not equivalent, but never run: mutmut imports the module before it switches a mutant on",
-        verdict="no tests",
+        "answer_forwarded",
+        r"\+.*gives_up\(state, event, None",
+        "the core gives up all reads together",
     ),
+    Explanation("_decoder", "[-+]", _ON_IMPORT, verdict="no tests"),
+    Explanation("features.x__membership", "[-+]", _ON_IMPORT, verdict="no tests"),
 )
 
 
 def main() -> int:
     """Run mutmut, and print the score and the mutants that were not killed."""
-    subprocess.run(["mutmut", "run"], check=True, stdout=subprocess.DEVNULL)  # noqa: S607
-    results = re.findall(r"^\s*(\S+): (.+)$", _mutmut("results", "--all", "true"), re.MULTILINE)
+    shutil.rmtree("mutants", ignore_errors=True)  # mutmut would keep the verdicts of older tests
+    results = _run()
+    # pytest itself has raised an exception, so the tests have given no verdict.
+    if suspicious := [name for name, verdict in results if verdict == "suspicious"]:
+        results = _run("--max-children", "1", *suspicious)
     left = [
         Mutant(name, verdict, _mutmut("show", name))
         for name, verdict in results
@@ -118,6 +130,13 @@ def report(total: int, left: Sequence[Mutant], explanations: Sequence[Explanatio
         f"{len(left) - unexplained} explained, {unexplained} not"
     )
     return total > 0 and not unexplained and not unused
+
+
+def _run(*arguments: str) -> list[tuple[str, str]]:
+    """Run mutmut; return the names and verdicts of all mutants."""
+    command = ["mutmut", "run", *arguments]
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)  # noqa: S603 - ours
+    return re.findall(r"^\s*(\S+): (.+)$", _mutmut("results", "--all", "true"), re.MULTILINE)
 
 
 def _mutmut(*arguments: str) -> str:

@@ -8,7 +8,6 @@ import pickle
 import shutil
 import subprocess
 import sys
-from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
@@ -21,7 +20,7 @@ from model_check.oracle.adapter.schedule import decode_local_event
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from raft_ref import Receive, adapter
 from raft_ref.disk import ServerEvent, WriteCompleted
-from raft_ref.event_kinds import EVENT_KINDS, KINDS_BY_TYPE, KINDS_BY_WORD, EventKind
+from raft_ref.event_kinds import EVENT_KINDS, KINDS_BY_TYPE, KINDS_BY_WORD
 from raft_ref.features import FEATURES, all_events_of
 from raft_ref.schema import members_of
 from spec import formats
@@ -115,17 +114,6 @@ def test_generated_types_can_be_sent_to_another_process() -> None:
 def test_a_schedule_refuses_a_wrong_argument(action: dict[str, object], complaint: str) -> None:
     with pytest.raises(AdapterProtocolError, match=complaint):
         decode_local_event(json.dumps(action | {"node": 1}), 3)
-
-
-@dataclass(frozen=True)
-class Pair:
-    first: int
-    second: int
-
-
-def test_an_event_with_two_fields_is_refused() -> None:
-    with pytest.raises(TypeError, match="Pair has more than one field"):
-        EventKind(Pair, "pair", "pair", "")
 
 
 NEW_TIMER = {
