@@ -29,7 +29,10 @@ from raft_ref import (
     Restart,
     TransferRequest,
 )
+from raft_ref.disk import AsyncDisk
+from spec.extensions.disk.evidence import from_durable_state, with_disk
 from spec.extensions.leases.clocks import BoundedClockDrift
+from spec.extensions.reads.evidence import ALL_ROUNDS
 from spec.properties import LinearizableReads, RaftStep
 from spec.property_forms import Step
 from spec.rules import FEATURE_RULES
@@ -218,3 +221,11 @@ def test_leases_are_safe_only_with_the_assumption(clocks: ClockKind, broken: str
     found = check(Setup(bounds=bounds), means=Means(eager=True, forget=True)).exploration
     assert (found.violation and found.violation.property) == broken
     assert {"lease_read", "election_with_entries"} <= found.reached.keys()
+
+
+def test_leases_end_with_the_crash_of_a_leader_that_was_writing():
+    durable = server(term=EMPTY.current_term - 1).persistent
+    crash = Step(1, with_disk(EMPTY, AsyncDisk(durable)), Restart(), server(), ())
+    seen = from_durable_state(crash)
+    assert seen.before.persistent == durable
+    assert BoundedClockDrift().fact(seen).expired == {(EMPTY.current_term, ALL_ROUNDS)}

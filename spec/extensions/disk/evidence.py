@@ -96,10 +96,20 @@ def after_crash(state: NodeState, disk: AsyncDisk, kept: Index = 0) -> NodeState
     )
 
 
+@dataclass(frozen=True)
+class Recovery(Step[NodeState, E, O]):
+    """A restart, as a step from the state that the crash has left."""
+
+    crashed: NodeState
+    """The state before the crash."""
+
+
 def from_durable_state(step: Step[NodeState, E, O]) -> Step[NodeState, E, O]:
     """``step``; if it is a restart, from the state that the crash has left."""
     disk = disk_of(step.before) if isinstance(step.event, Restart) else None
-    return step if disk is None else replace(step, before=after_crash(step.before, disk))
+    if disk is None or (left := after_crash(step.before, disk)) is step.before:
+        return step
+    return Recovery(step.node, left, step.event, step.after, step.outputs, step.before)
 
 
 def last_common_index(log: Log, other: Log) -> Index:
