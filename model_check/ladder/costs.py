@@ -33,7 +33,7 @@ from model_check.drive.failures import has_hung, is_failure
 from model_check.drive.guided.precursors import Precursors
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened_within
-from model_check.drive.stall import PROGRESS
+from model_check.drive.stall import PROGRESS, Stall
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
@@ -105,6 +105,8 @@ class _Case(Generic[F]):
     is_of_rung: bool
     follows_harm: bool
     """Whether it is of a rule, a failure or a stall that comes only after a violated property."""
+    is_explained_stall: bool
+    """Whether it is a stall that follows harm, or needs a breach before its healing phase."""
 
     @property
     def name(self) -> str:
@@ -171,13 +173,18 @@ class _Costs(Generic[F]):
         suspects = [it for it in breaches if it in able or it.rule.id == fault.names[0]]
         if is_harm and serve_liveness(each.rule.id for each in suspects):
             suspects = breaches
-        return _Case(fault, guide_of(run, steps), breaches, suspects, is_of_rung, is_late)
+        is_explained = isinstance(stall := run.violation, Stall) and (
+            is_late or any(each.action <= stall.begins for each in suspects)
+        )
+        guide = guide_of(run, steps)
+        return _Case(fault, guide, breaches, suspects, is_of_rung, is_late, is_explained)
 
     # --- causes --------------------------------------------------------------------------------
 
     def _blame(self, case: _Case[F]) -> Blame:
         label, routine = case.fault.labels[0], self._routine
-        elsewhere = self._precursors.sets.get(label, ())
+        # Other stalls may only seem to need no breach, since a healing phase checks no rule.
+        elsewhere = () if case.is_explained_stall else self._precursors.sets.get(label, ())
         # Another rule in the run may be a harmless departure that no rung has met.
         known = [each for each in case.suspects if each.rule.id in self._of_rungs]
         rules = blamed(
