@@ -19,6 +19,7 @@ def command(trial: Trial, mutant: str, harm: Harm) -> list[str]:
     return ["conform", *common, f"--option=mutant={mutant}", *options, "--", *COMMAND]
 
 
-def exit_code(trial: Trial, mutant: str, harm: Harm) -> int:
-    words = [sys.executable, "-m", "model_check", *command(trial, mutant, harm)]
+def exit_code(trial: Trial, mutant: str, harm: Harm, *options: str) -> int:
+    name, *rest = command(trial, mutant, harm)
+    words = [sys.executable, "-m", "model_check", name, *options, *rest]
     return subprocess.run(words, capture_output=True, check=False).returncode  # noqa: S603

@@ -137,7 +137,10 @@ def test_a_sample_of_the_mechanical_mutants_is_still_found(trial, tmp_path: Path
     sample = [each for each in found if each.key in mutants][::30]
     assert sample
     for line in sample:
-        assert exit_code(trial, mutants[line.key].written(tmp_path), line.harm[trial]) == 1, line
+        # The default profile of conform allows a server to obey a stale TimeoutNow.
+        options = ["--profile=paper"] if line.change.function == "obeys" else []
+        mutant = mutants[line.key].written(tmp_path)
+        assert exit_code(trial, mutant, line.harm[trial], *options) == 1, line
 
 
 def test_a_core_that_commits_by_vote_may_change_members_on_apply() -> None:

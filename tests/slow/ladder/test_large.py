@@ -70,7 +70,7 @@ BUGS = {
         "return next_index if next_index - hint.index > 700 else hint.index",
     ),
     "restart-with-300-entries": (
-        7,
+        9,
         node.restart,
         "(state.persistent,",
         "(state.with_log(state.log.truncate_from(base + 301)).persistent,",
