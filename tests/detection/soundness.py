@@ -36,8 +36,9 @@ HEALED = 5
 IS_A_BUG_WITH = {
     # It takes the no-op, and the target of a transfer, for replicated.
     "match-index-starts-at-last": {"noop", "transfer"},
-    # It counts half of all servers, whichever of them are voters.
-    "commit-by-half-of-four": MEMBERSHIP,
+    # It counts half of all servers, whichever of them are voters. One of two servers commits
+    # alone, before its own write.
+    "commit-by-half-of-four": MEMBERSHIP | {ASYNC_DISK},
     # It stays a candidate when it installs a snapshot, and may win by the members in that.
     "candidate-does-not-step-down": {"snapshots"},
     # A snapshot may discard the configuration that it has not applied yet.

@@ -1,5 +1,7 @@
 """What clients are told about their writes."""
 
+from dataclasses import replace
+
 import msgspec
 import pytest
 
@@ -14,11 +16,16 @@ from model_check.present.text.story import story
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from raft_ref import (
+    Appended,
     Apply,
+    ChangeRequest,
     ClientRequest,
     ElectionTimeout,
     Entry,
     HeartbeatTimeout,
+    Log,
+    Members,
+    NodeState,
     NotLeader,
     ReadRequest,
     Restart,
@@ -190,3 +197,12 @@ def test_each_version_of_a_shared_map_keeps_its_values():
     for size in (33, 1400):
         found = [versions[size].get(f"v{number}") for number in range(1500)]
         assert found == [*range(size), *[None] * (1500 - size)]
+
+
+def test_a_change_may_be_compacted_and_left_in_the_step_that_accepts_it():
+    new = Members.all_voting({2, 3})
+    joint = replace(new, outgoing=frozenset({1}))
+    after = NodeState().with_log(Log((Entry(1, None, new),), 1, 1, joint))
+    outputs = Appended(1, 1), Apply(1, Entry(1, None, joint))
+    step = Step(1, NodeState(), ChangeRequest(joint), after, outputs)
+    assert ClientAnswers().initial().after(step).broken is None

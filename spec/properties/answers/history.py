@@ -270,8 +270,9 @@ def _may_be_for_client(answer: ClientAnswer, log: Log) -> bool:
 
 
 def _appended(step: RaftStep, write: ClientWrite) -> Iterator[tuple[Index, Term]]:
-    log = step.after.log
-    first = max(step.before.log.last_index, log.snapshot_index)
+    log, first = step.after.log, step.before.log.last_index
+    if log.snapshot_index > first:  # its entry may be compacted, and the next one look like it
+        return
     for index, entry in enumerate(log.between(first, log.last_index), start=first + 1):
         if carries(entry, write):
             yield index, entry.term
