@@ -17,6 +17,14 @@ from spec.properties import PROPERTY_NAMES
 from tests.spec.test_mutants import assert_expected_verdict
 
 OF_FEATURES = [name for name, each in MUTANTS.items() if each.bounds.needed_features]
+MILESTONES = {
+    "own-pre-vote-waits-for-disk": {"pre_vote_won"},
+    "candidate-retries-without-pre-vote": {"split_vote"},
+    "removed-server-shuts-down": {"leader_removed"},
+}
+"""What a search must reach, for the variants that need no snapshot, read or second change."""
+WIDER = {"snapshot-acknowledged-before-write": MUTANTS["replies-bypass-snapshot-write"].bounds}
+"""The bounds of this variant have two servers, so no follower lags enough to get a snapshot."""
 
 
 @pytest.mark.parametrize("name", MUTANTS)
@@ -79,8 +87,9 @@ def test_the_core_itself_holds_within_the_bounds_of_every_mutant(
 @pytest.mark.parametrize("name", [name for name in OF_FEATURES if MUTANTS[name].kind != "bug"])
 def test_a_legal_variant_of_a_feature_breaks_no_rule(name: str) -> None:
     """None but as a built-in departure allows."""
-    setup = Setup(bounds=MUTANTS[name].bounds, mutant=name, rules=True)
+    setup = Setup(bounds=WIDER.get(name, MUTANTS[name].bounds), mutant=name, rules=True)
     checked = partial(check, means=Means(eager=True))
     found = check_with_fallbacks(checked, setup, FALLBACKS).exploration
     assert found.verdict == "holds", found.violation
-    assert found.reached.keys() & {"snapshot_installed", "read", "second_configuration"}
+    expected = MILESTONES.get(name, {"snapshot_installed", "read", "second_configuration"})
+    assert found.reached.keys() & expected
