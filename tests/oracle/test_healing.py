@@ -376,7 +376,8 @@ def test_a_wrong_line_heal_is_refused(line):
         parse_text_schedule(line)
 
 
-def test_the_answer_on_a_stall_says_who_leads_at_its_end(finding, capsys, monkeypatch):
+def test_the_answer_on_a_stall_says_who_leads_at_its_end(finding, capsys, monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("RAFT_REF_VERBOSE", raising=False)
     Path("report.json").write_bytes(msgspec.json.encode(report(finding)))
     assert command(["check", "replay", "report.json"]) == 1
