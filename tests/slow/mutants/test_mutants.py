@@ -22,7 +22,7 @@ MILESTONES = {
     "candidate-retries-without-pre-vote": {"split_vote"},
     "removed-server-shuts-down": {"leader_removed"},
 }
-"""What a search must reach, for the variants that need no snapshot, read or second change."""
+"""The milestone that shows that a search has exercised the variant, unless the default fits."""
 WIDER = {"snapshot-acknowledged-before-write": MUTANTS["replies-bypass-snapshot-write"].bounds}
 """The bounds of this variant have two servers, so no follower lags enough to get a snapshot."""
 
