@@ -208,6 +208,13 @@ def test_a_bug_in_code_that_is_refused_is_found_on_the_paths_of_the_core(tmp_pat
     assert refutation.tested(subject, case_named(VOTE)).rule == "VOTE-UP-TO-DATE"
 
 
+def test_a_case_that_is_not_refused_needs_no_paths(tmp_path, monkeypatch):
+    monkeypatch.setattr(refutation, "paths_of", lambda *_, **__: pytest.fail("paths are sought"))
+    source = "def is_up_to_date(log, index, term):\n    return term >= 0\n"
+    subject = ProofSubject(Rewrite("is_up_to_date", source, VOTE).mutant(tmp_path))
+    assert refutation.tested(subject, case_named(VOTE)) is None
+
+
 def test_a_state_that_no_run_reaches_accuses_nobody(tmp_path):
     """A follower never names itself as the leader, but the local invariant does not say so."""
     source = """
