@@ -73,6 +73,11 @@ def test_only_missing_features_are_advised(answer):
     assert "this case lacks sticky and check-quorum" in text
 
 
+def test_the_advice_does_not_list_all_features_twice(answer):
+    text = flat(answer(1, "liveness --dead '1>2,2>3' --features none --max-log 0"))
+    assert "this case lacks all three" in text
+
+
 def test_without_a_comparison_a_case_with_all_features_leads():
     assumed = Assumptions(dead="3", max_log=0)
     row = [core_column(3, each, LOCAL_TERM).check(assumed) for each in ("pre-vote", "all")]

@@ -89,6 +89,12 @@ def test_an_adapter_that_provides_everything_can_show_every_bug() -> None:
     assert len(blind.invisible) == blind.known
 
 
+def test_a_bug_is_invisible_without_an_event_that_its_run_needs():
+    hidden = visibility(BASIC_NAMES - {"propose"}).costs["propose"]
+    assert "vote-without-log-check" in hidden
+    assert "vote-not-recorded" not in hidden
+
+
 @pytest.mark.parametrize("name", ["restart", "commit_index"])
 def test_the_cost_of_a_lack_is_reported(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     options = ["--json", "-", "--option", f"mistake=no-{name}"]

@@ -95,6 +95,7 @@ def test_a_read_waits_until_the_snapshot_is_loaded() -> None:
     begun = [claiming("apply", "restore", "read", features=["read_index"]), START, snapshot(5)]
     assert outcome([*begun, restores(5), *read]) == "conforms"
     assert outcome([*begun, *read]) == "READ-APPLIED"
+    assert outcome([*begun, *read[:-1], read[0] | {"event": "read_lost"}]) == "conforms"
 
 
 BASE = {"snapshot_index": 5, "snapshot_term": 1, "log": {"from": 6, "entries": []}}

@@ -2,6 +2,7 @@
 
 import pickle
 from dataclasses import replace
+from itertools import product
 from operator import itemgetter
 from random import Random
 
@@ -212,11 +213,11 @@ def test_begun_reads(dice):
         assert [each.confirmers for each in begun] == plain
 
 
-def test_long_requests_are_judged_as_short_ones(dice):
+def test_long_requests_are_judged_as_short_ones():
     seen = set()
-    for _ in range(60):
+    for place, term in product([0, 20, -1], range(8)):
         entries = [*ENTRIES]
-        entries[dice.choice([0, 20, -1])] = Entry(dice.randrange(8), "")
+        entries[place] = Entry(term, "")
         header = {"source": 1, "destination": 2, "term": 6, "leader_commit": 0}
         request = AppendEntries(**header, prev_log_index=0, prev_log_term=0, entries=(*entries,))
         terms = [1, *(each.term for each in entries), 6]

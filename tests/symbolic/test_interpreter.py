@@ -9,6 +9,7 @@ from itertools import product
 import pytest
 
 from model_check.proof.solvers import Attempt, SolverSession
+from model_check.symbolic.binders import total
 from model_check.symbolic.concrete import ConcreteValues
 from model_check.symbolic.evaluation import Valuation
 from model_check.symbolic.interpreter import new_machine
@@ -94,6 +95,13 @@ def test_all_that_solvers_are_told_is_true(function):
     for inputs in INPUTS[::8]:
         valuation = valuation_of(*inputs)
         assert all(valuation.value(each) for each in facts), inputs
+
+
+def test_solvers_know_that_a_count_is_not_negative():
+    server = variable(SERVERS)
+    members = total(server, MEMBER(server))
+    assert is_possible(members.equals(N()) & (N() <= 0))
+    assert not is_possible(members.equals(N()) & (N() < 0))
 
 
 @pytest.mark.parametrize(

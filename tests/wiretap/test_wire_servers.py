@@ -319,6 +319,17 @@ def test_a_commit_after_a_late_start_is_judged_once_all_followers_have_answered(
     assert outcome(script) == "COMMIT-QUORUM"
 
 
+@pytest.mark.parametrize(("prev", "entries"), [((100, 6), [7, 7]), ((102, 7), [])])
+def test_a_vote_at_a_late_start_may_reach_a_server_that_already_leads(prev, entries):
+    """Server 2 has elected it, and has acknowledged its entries, before the wire began."""
+    script = Script()
+    script.records[1]["running"] = bool(entries)
+    script.vote(0, 1, 7, (100, 6))
+    script.append(0, 1, 7, prev, entries, 100)
+    script.offer(0, 2, 7, (105, 7), [], 105)
+    assert not script.verdict().findings
+
+
 def test_a_late_start_needs_the_origins_if_they_are_unusual():
     script = Script()
     script.append(0, 1, 0, (5, 0), [0], 5)
