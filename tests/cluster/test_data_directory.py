@@ -176,6 +176,26 @@ def test_a_database_of_a_release_is_refused_if_cut_or_behind_a_snapshot(tmp_path
     assert "is damaged" in outcome(directory)
 
 
+def test_a_longer_log_from_before_a_restore_is_refused(fresh, tmp_path):
+    abandoned = shutil.copytree(restored := fresh("stopped"), tmp_path / "abandoned")
+    start(restored)[0].close()
+    with closing(start(abandoned)[0]) as storage:
+        for index in range(9, 15):
+            storage.save_now(Change(2, 1, index, (Entry(2, "c"),)), b"")
+        shutil.copy(abandoned / "raft.db-wal", restored)
+    assert "raft.db-wal is from another directory" in outcome(restored)
+
+
+def test_a_linked_database_has_its_log_beside_the_target(fresh, tmp_path):
+    database = (directory := fresh("killed")) / "raft.db"
+    (disk := tmp_path / "disk").mkdir()
+    database.symlink_to(database.rename(disk / "raft.db"))
+    assert f"move it to {disk}/raft.db-wal" in outcome(directory)
+    assert set(files_of(disk)) == {"raft.db"}
+    (directory / "raft.db-wal").rename(disk / "raft.db-wal")
+    assert outcome(directory) == "whole"
+
+
 def test_a_broken_link_to_the_database_is_refused(tmp_path):
     (tmp_path / "settings.toml").write_text(SETTINGS.format(1))
     (tmp_path / "raft.db").symlink_to(tmp_path / "unmounted" / "raft.db")

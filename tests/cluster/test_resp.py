@@ -75,6 +75,11 @@ def test_commands_about_the_connection_are_answered_locally(
         ((b"GET",), "ERR wrong number of arguments for 'get' command"),
         ((b"ECHO",), "ERR wrong number of arguments for 'echo' command"),
         ((b"SELECT", b"1"), "ERR DB index is out of range"),
+        ((b"SELECT", b"2147483647"), "ERR DB index is out of range"),
+        (
+            (b"SELECT", b"2147483648"),
+            "ERR value is out of range, value must between -2147483648 and 2147483647",
+        ),
         ((b"CLIENT", b"LIST"), "ERR unknown subcommand of 'client'"),
         ((b"HELLO", b"4"), "NOPROTO unsupported protocol version"),
         ((b"HELLO", b"3", b"AUTH", b"a", b"b"), "ERR AUTH <password> called without any"),

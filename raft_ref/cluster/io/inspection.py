@@ -52,7 +52,7 @@ class InspectedDatabase:
     """
 
     def __init__(self, path: Path, identity: Identity) -> None:
-        self._path, self._wal = path, beside(path, "-wal")
+        self._path, self.wal = path, _beside_target(path, "-wal")
         self._record_checksum = self.last_checksum = 0
         with storage_errors(path, "use"), _read_only(path) as self._database:
             self.format = self._read_format()
@@ -89,11 +89,11 @@ class InspectedDatabase:
         )
 
     def _check_files(self) -> None:
-        if problem := find_damage(self._wal):
+        if problem := find_damage(self.wal):
             raise damaged(self._path, problem)
         # A checkpoint that was interrupted may leave a part of a page, but then also its log.
         (page_size,) = self._database.execute("PRAGMA page_size").fetchone()
-        if self._path.stat().st_size % page_size and not self._wal.exists():
+        if self._path.stat().st_size % page_size and not self.wal.exists():
             raise damaged(self._path, "it is cut off")
 
     def _check_server(self, identity: Identity) -> None:
@@ -102,7 +102,7 @@ class InspectedDatabase:
             raise self._of_another(f"server {owner}", f"server {identity.server}", "id, directory")
 
     def _check_watermark(self, is_open: bool) -> None:
-        path, wal = beside(self._path, watermark.SUFFIX), self._wal.name
+        path, wal = beside(self._path, watermark.SUFFIX), self.wal.name
         if not path.exists():
             if is_open:  # otherwise the main file has everything
                 problem = f"its server was not stopped, so it needs {wal} and {path.name}"
@@ -117,8 +117,9 @@ class InspectedDatabase:
                 f"it has {self.serial:,} of the {mark.serial:,} transactions that {path.name} "
                 f"counts, so it is an older copy, or {wal} is missing, cut off or older",
             )
-        if mark.directory not in (0, self.record.directory):
-            raise damaged(self._path, f"it is from another directory than {path.name}")
+        # Some builds before 0.4.0 write the number of the directory in place of a token.
+        if mark.token not in (0, self.record.directory, *self.runs.values()):
+            raise damaged(self._path, f"it or {wal} is from another directory than {path.name}")
 
     def _read_serial(self) -> tuple[int, bool]:
         found = self._database.execute("SELECT serial, is_open, serial_checksum FROM state")
@@ -207,9 +208,16 @@ def _check_size(path: Path) -> None:
         raise damaged(path, "it is cut off, or an older copy" if size else "it is empty")
 
 
+def _beside_target(path: Path, suffix: str) -> Path:
+    """A file of SQLite's. If the database is a symbolic link, it is beside the link's target."""
+    return beside(path.resolve() if path.is_symlink() else path, suffix)
+
+
 @contextmanager
 def _read_only(path: Path) -> Iterator[sqlite3.Connection]:
-    log, index = beside(path, "-wal"), beside(path, "-shm")
+    log, index = _beside_target(path, "-wal"), _beside_target(path, "-shm")
+    if (left := beside(path, "-wal")).exists() and left.resolve() != log.resolve():
+        raise StorageError(f"{path} is a link, so {left.name} would be ignored: move it to {log}")
     drop_cache(path)
     drop_cache(log)
     _check_size(path)

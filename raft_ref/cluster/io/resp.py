@@ -212,9 +212,12 @@ class RespConnection:
     def _select(self, words: Words) -> Instruction:
         if len(words) != 2:
             return _wrong_number(words)
-        if as_integer(words[1]) is None:
+        if (index := as_integer(words[1])) is None:
             return SendReply(self.encode(NO_INTEGER))
-        if words[1] == b"0":
+        if not -(2**31) <= index < 2**31:
+            bounds = f"value must between {-(2**31)} and {2**31 - 1}"  # as Redis words it
+            return SendReply(_error("ERR", f"value is out of range, {bounds}"))
+        if index == 0:
             return SendReply(b"+OK\r\n")
         return SendReply(_error("ERR", "DB index is out of range"))
 

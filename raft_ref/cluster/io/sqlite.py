@@ -134,7 +134,7 @@ class SqliteStorage:
         with self._transaction():
             self._database.execute("INSERT INTO run VALUES (?, ?)", row)
             self._write_record(replace(record, is_upgraded=is_upgraded, runs_checksum=checksum))
-        self.runs[run.epoch] = run.token
+            self.runs[run.epoch] = run.token
         with storage_errors(self._path, "write"):
             sync_open(self._watermark)
 
@@ -165,7 +165,8 @@ class SqliteStorage:
 
     @property
     def _mark(self) -> watermark.Watermark:
-        return watermark.Watermark(self._serial, self.record.directory or 0, self._least_size)
+        token = next(reversed(self.runs.values()), 0)
+        return watermark.Watermark(self._serial, token, self._least_size)
 
     def _change_record(self, change: Change, checksum: int | None) -> int | None:
         """``checksum`` is that of the entry before the change, if any; returns its new value."""
@@ -249,8 +250,10 @@ class SqliteStorage:
         execute("COMMIT")
         if not found.is_current(self._database):
             raise in_use(self._path)
-        if (log := beside(self._path, "-wal")).exists():  # a killed server may not have synced it
-            sync(log)
+        if found.wal.exists():  # a killed server may not have synced it
+            sync(found.wal)
+        if self._path.is_symlink():
+            sync_names(found.wal.parent)
         sync_names(self._path.parent)
 
     def _mark_open(self, stack: ExitStack) -> None:

@@ -30,8 +30,9 @@ class Watermark(NamedTuple):
 
     serial: int
     """The number of a transaction that is durable."""
-    directory: int
-    """See `rows.ServerRun`; 0 until it is drawn."""
+    token: int
+    """The token of the latest `rows.ServerRun`; 0 before the first. After a restore, numbers of
+    transactions repeat, but tokens do not."""
     size: int
     """The least size of the database's main file."""
 
