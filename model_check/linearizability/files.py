@@ -18,6 +18,7 @@ from model_check.linearizability.jepsen.keys import (
     as_pairs,
     has_independent_keys,
     has_keys_of_one_kind,
+    has_named_locks,
     unread_key,
 )
 from model_check.linearizability.jepsen.operations import operations_of
@@ -286,9 +287,9 @@ def _with_operations(
     history: LoadedHistory, failed: list[events.JepsenEvent], independent: bool | None
 ) -> LoadedHistory:
     """The history with the operations of its calls, in each reading of keys that is possible."""
-    calls = history.calls
-    pairs, has_keys = calls if independent is False else as_pairs(calls), independent
-    if independent is None:
+    calls, has_keys, is_json = history.calls, independent, history.files[0].format == "json"
+    pairs = calls if independent is False else as_pairs(calls, failed, is_json=is_json)
+    if independent is None and not has_named_locks(calls):
         has_keys = has_independent_keys([call[0] for call in pairs] + failed * (pairs is calls))
     if has_keys:
         return history._replace(parts=[_lines(pairs, True)], is_independent=True)
@@ -296,7 +297,7 @@ def _with_operations(
         with suppress(InputError):
             history = history._replace(with_keys=_lines(pairs, True))
     elif independent is None:
-        history = history._replace(unread_key=unread_key(calls))
+        history = history._replace(unread_key=unread_key(calls, failed))
     try:
         return history._replace(parts=[_lines(calls, False)])
     except InputError:

@@ -86,6 +86,7 @@ def two_keys(shape, asked, value=5):
     [
         *(("[%d %d]", "1"), ("[%d %d]", "[1]"), ("{%d %d}", "{1 nil}")),
         *(("{:key %d :value %d}", "1"), ("{:id %d :v %d}", "{:id 1 :v nil}")),
+        *(("{%d %d}", "1"), ('{"k%d" %d}', '"k1"')),
     ],
 )
 def test_a_read_shows_where_the_key_is(read, shape, asked):
@@ -95,7 +96,14 @@ def test_a_read_shows_where_the_key_is(read, shape, asked):
 
 @pytest.mark.parametrize(
     ("shape", "asked"),
-    [("[%d %d]", "nil"), ("[%d %d]", "[1 5]"), ("{:k %d :v %d}", "nil"), ("[:t %d %d]", "[:t 1]")],
+    [
+        ("[%d %d]", "nil"),
+        ("[%d %d]", "[1 5]"),
+        ("{:k %d :v %d}", "nil"),
+        ("[:t %d %d]", "[:t 1]"),
+        ("{:key %d :value %d :time 0}", "nil"),
+        ("#a.Tuple{:key %d :value %d}", "1"),
+    ],
 )
 def test_ambiguous_keys_name_the_option(read, shape, asked):
     with pytest.raises(InputError, match=r"keys are ambiguous.*--no-independent"):
@@ -110,3 +118,62 @@ def test_maps_of_one_entry_may_hold_keys(read, asked):
         judge_history(read(text))
     found = [verdict_of(judge_history(read(text, each))) for each in (True, False)]
     assert found == ["linearizable", "not-linearizable"]
+
+
+@pytest.mark.parametrize(
+    ("update", "right"),
+    [
+        ("cas [1 [nil 5]]", "5"),
+        ("cas {:key 1 :from nil :to 5}", "5"),
+        ('append [1 "a"]', '"a"'),
+        ("write [1 6] -> fail [1 6]", "[1 nil]"),
+        ("write {1 1}", "{1 1}"),
+    ],
+)
+def test_any_update_shows_how_keys_are_written(read, update, right):
+    texts = (columns(update, f"read 1 -> ok {each}") for each in (right, 6))
+    assert [verdict_of(judge_history(read(each))) for each in texts] == [
+        "linearizable",
+        "not-linearizable",
+    ]
+
+
+@pytest.mark.parametrize("key", ["x", "a b", 1])
+def test_a_bare_key_in_json_names_a_field(read, key):
+    calls = [("write", {key: 5}, None), ("write", {"y": 6}, None), ("read", key, 5)]
+    events = (
+        json.dumps({"process": 0, "type": kind, "f": f, "value": value})
+        for f, *values in calls
+        for kind, value in zip(("invoke", "ok"), values, strict=True)
+    )
+    assert verdict_of(judge_history(read("\n".join(events)))) == "linearizable"
+
+
+@pytest.mark.parametrize(
+    ("calls", "passes_with_keys"),
+    [
+        (("acquire :a", "acquire :b"), True),
+        (("acquire :a", "release :b", "acquire :a"), False),
+        (("cas [nil [1 2]]", "read nil -> ok [1 2]"), False),
+    ],
+)
+def test_the_name_of_a_lock_or_a_nil_may_be_a_key(read, calls, passes_with_keys):
+    text = columns(*calls)
+    with pytest.raises(InputError, match="keys are ambiguous"):
+        judge_history(read(text))
+    assert verdict_of(judge_history(read(text, passes_with_keys))) == "linearizable"
+    assert verdict_of(judge_history(read(text, not passes_with_keys))) == "not-linearizable"
+
+
+def test_locks_with_names_have_a_verdict_if_both_readings_agree(read):
+    texts = (columns("acquire :a", each, "acquire :b") for each in ("release :a", "acquire :a"))
+    assert [verdict_of(judge_history(read(each))) for each in texts] == [
+        "linearizable",
+        "not-linearizable",
+    ]
+
+
+@pytest.mark.parametrize("text", ["\x1b[31ma", "a\0b"])
+def test_colours_and_zeros_in_a_string_are_data(read, text):
+    log = columns(*["write 1"] * 9, f'write \x1b[1m"{text}"\x1b[0m')
+    assert read(log).lines()[-1].value == text

@@ -159,6 +159,8 @@ def _event_of_map(form: object, source: InputFile, number: int, *, is_first: boo
 
 _MAP = re.compile(rb"\{:(?=.*\btype :(?:invoke|ok|fail|info)\b)")
 
+_EVENT = re.compile(rb"\{:|:(?:invoke|ok|fail|info)\b")
+_STRINGS = re.compile(f"({_STRING})".encode())
 _QUOTED = re.compile(rb'(?:^| )msg=("(?:[^"\\]++|\\.)*+")')
 
 
@@ -192,7 +194,16 @@ def _message(line: bytes) -> bytes:
         with suppress(ValueError):
             line = json.loads(quoted[1]).encode(errors="replace")
     line = line.replace(b"#011", b"\t")  # as rsyslog writes a tab
-    return cleaned(line).encode() if b"\x1b" in line or b"\0" in line else line
+    return _cleaned_around_strings(line) if b"\x1b" in line or b"\0" in line else line
+
+
+def _cleaned_around_strings(line: bytes) -> bytes:
+    """A line without colours and zeros, except in the event's strings: there they are data."""
+    start = found.start() if (found := _EVENT.search(line)) else len(line)
+    parts = _STRINGS.split(line[start:])
+    parts[0] = line[:start] + parts[0]
+    parts[::2] = [cleaned(each).encode() for each in parts[::2]]
+    return b"".join(parts)
 
 
 def _skip(skipped: Skipped, number: int, line: bytes) -> None:
@@ -218,7 +229,7 @@ def _as_edn(value: Any) -> Any:
     if isinstance(value, list):
         return tuple(map(_as_edn, value))
     if isinstance(value, dict):
-        return {_as_key(key): _as_edn(each) for key, each in value.items()}
+        return {json_key(key): _as_edn(each) for key, each in value.items()}
     if isinstance(value, float):  # JSON has one kind of numbers
         return int(value) if value.is_integer() else double(value)
     if isinstance(value, bool):
@@ -226,7 +237,8 @@ def _as_edn(value: Any) -> Any:
     return string(value) if isinstance(value, str) else value
 
 
-def _as_key(name: str) -> str:
+def json_key(name: str) -> str:
+    """The name of a field in JSON, as the key of a map."""
     return f":{name}" if name.isidentifier() else as_text(string(name))
 
 

@@ -6,14 +6,19 @@ key alone shows which. Without such a sign, `judging` compares the verdicts of b
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import re
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from itertools import chain
 from typing import Any
 
 from model_check.linearizability.jepsen.calls import JepsenCall
-from model_check.linearizability.jepsen.events import JepsenEvent
+from model_check.linearizability.jepsen.edn_values import as_text, content
+from model_check.linearizability.jepsen.events import JepsenEvent, json_key
 from model_check.linearizability.jepsen.operations import function_of, is_pair, is_transaction
 
+_RECORD = re.compile(r"#[\w./-]+ [{\[]")
+"""The beginning of the text of a tagged collection."""
 _KEY_FIELDS = (":key", ":k", '"key"')
 _SWAP_FIELDS = ((":from", ":to"), (":old", ":new"), (":expected", ":value"), (":expected", ":new"))
 
@@ -37,7 +42,7 @@ def has_independent_keys(invocations: Sequence[JepsenEvent]) -> bool | None:
         elif name == "cas":
             if not is_pair(value[1]):
                 return False
-            has_keyed_swap = has_keyed_swap or not is_pair(value[0])
+            has_keyed_swap = has_keyed_swap or not (value[0] is None or is_pair(value[0]))
         elif name not in ("read", "write") or is_transaction(value[1]):
             has_others = True
     return True if has_keyed_swap or (has_others and not has_keyless_read) else None
@@ -49,29 +54,67 @@ def has_keys_of_one_kind(calls: Sequence[JepsenCall]) -> bool:
     return all(map(is_pair, values)) and len({is_pair(each[0]) for each in values}) == 1
 
 
-def as_pairs(calls: Sequence[JepsenCall]) -> Sequence[JepsenCall]:
+def has_named_locks(calls: Sequence[JepsenCall]) -> bool:
+    """Whether all calls are of locks, and have a value: the name of a lock, or of its owner."""
+    return bool(calls) and all(
+        function_of(f) in ("acquire", "release")
+        and key is None
+        and value is not None
+        and not is_pair(value)
+        for (_, _, f, key, value, *_), *_ in calls
+    )
+
+
+def as_pairs(
+    calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent] = (), *, is_json: bool = False
+) -> Sequence[JepsenCall]:
     """The calls with ``[key value]`` in place of other ways to write a key; else ``calls``."""
-    first = next((call[0] for call in calls if function_of(call[0][2]) == "write"), None)
+    if has_named_locks(calls):
+        return [(_with_value(it, (it[4], None)), start, ok, end) for it, start, ok, end in calls]
+    first = next(_updates(calls, failed), None)
     if first is None or first[3] is not None:
         return calls
     split: Callable[[Any], Any] = _split_pair
+    spell: Callable[[Any], Any] | None = None
     if type(first[4]) is dict:
-        asked = (call[0][4] for call in calls if _has_argument(call))
-        if (field := _key_field(first[4], next(asked, None))) is None:
+        asked = [call[0][4] for call in calls if _has_argument(call)]
+        field = _key_field(first[4], next(iter(asked), None))
+        if len(first[4]) == 1:
+            spell = (lambda key: json_key(str(content(key)))) if is_json else as_text
+            maps = (each[4] for each in _updates(calls, failed) if type(each[4]) is dict)
+            if not set().union(*maps).isdisjoint(map(spell, asked)):
+                field = ""
+        if field is None:
             return calls
-        split = partial(_split_map, field)
+        split = partial(_split_map, field, is_whole=not asked)
     elif not is_pair(first[4]) or all(e[0][4] is None or is_pair(e[0][4]) for e in calls):
         return calls
-    changed = list(filter(None, (_as_pair(call, split) for call in calls)))
+    changed = list(filter(None, (_as_pair(call, split, spell) for call in calls)))
     return changed if len(changed) == len(calls) else calls
 
 
-def unread_key(calls: Sequence[JepsenCall]) -> JepsenEvent | None:
+def unread_key(
+    calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent] = ()
+) -> JepsenEvent | None:
     """A read with an argument, if collections are written: it may name a part of them."""
-    nested = (call[0] for call in calls if type(call[0][4]) in (tuple, dict))
-    if not any(function_of(each[2]) == "write" and not is_transaction(each[4]) for each in nested):
-        return None
-    return next((call[0] for call in calls if _has_argument(call)), None)
+    found = next((call[0] for call in calls if _has_argument(call)), None)
+    is_nested = found and any(_is_collection(each[4]) for each in _updates(calls, failed))
+    return found if is_nested else None
+
+
+def _updates(calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent]) -> Iterator[JepsenEvent]:
+    """The invocations that show how values are written, the writes first."""
+    for name in ("write", "append", "cas"):
+        for each in chain((call[0] for call in calls), failed):
+            is_plain_swap = name == "cas" and is_pair(each[4]) and not is_pair(each[4][1])
+            if function_of(each[2]) == name and not is_plain_swap:
+                yield each
+
+
+def _is_collection(value: Any) -> bool:
+    if type(value) is str:
+        return _RECORD.match(value) is not None
+    return type(value) in (tuple, dict) and not is_transaction(value)
 
 
 def _has_argument(call: JepsenCall) -> bool:
@@ -93,7 +136,8 @@ def _split_pair(value: Any) -> Any:
     return value if is_pair(value) else None
 
 
-def _split_map(field: str, value: Any) -> tuple[Any, Any] | None:
+def _split_map(field: str, value: Any, *, is_whole: bool) -> tuple[Any, Any] | None:
+    """The key and the value. With ``is_whole``, several other fields together are the value."""
     if type(value) is not dict:
         return None
     if not field:
@@ -104,11 +148,18 @@ def _split_map(field: str, value: Any) -> tuple[Any, Any] | None:
     for names in _SWAP_FIELDS:
         if rest.keys() == set(names):
             return value[field], tuple(map(rest.get, names))
-    return (value[field], next(iter(rest.values()), None)) if len(rest) < 2 else None
+    if len(rest) > 1:
+        return (value[field], rest) if is_whole else None
+    return value[field], next(iter(rest.values()), None)
 
 
-def _as_pair(call: JepsenCall, split: Callable[[Any], Any]) -> JepsenCall | None:
-    """None if it does not fit. A read may have a bare key, and may get a bare value."""
+def _as_pair(
+    call: JepsenCall, split: Callable[[Any], Any], spell: Callable[[Any], Any] | None
+) -> JepsenCall | None:
+    """None if it does not fit. A read may have a bare key, and may get a bare value.
+
+    ``spell`` gives a bare key the form that it has as the key of a map.
+    """
     invocation, invoked, ok, responded = call
     name, value, answer = function_of(invocation[2]), invocation[4], ok and ok[4]
     asked, answered = split(value), split(answer)
@@ -116,7 +167,7 @@ def _as_pair(call: JepsenCall, split: Callable[[Any], Any]) -> JepsenCall | None
         if name not in ("read", "delete") or type(value) is dict:
             return None
         key = value[0] if type(value) is tuple and len(value) == 1 else value
-        asked = None if value is None else (key, None)
+        asked = None if value is None else (spell(key) if spell else key, None)
     if asked and answered and asked[0] != answered[0]:
         return None
     if answered is None:
