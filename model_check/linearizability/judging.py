@@ -14,6 +14,7 @@ from model_check.linearizability.explanation import explain
 from model_check.linearizability.files import LoadedHistory
 from model_check.linearizability.format import AnyOperationLine, StoredValue
 from model_check.linearizability.jepsen.calls import event_error
+from model_check.linearizability.jepsen.keys import has_named_locks
 from model_check.linearizability.stores.check import (
     OrderedLines,
     RefutedLines,
@@ -136,10 +137,12 @@ def _agreed(register: JudgedHistory, keyed: JudgedHistory) -> JudgedHistory:
     """The verdict of both readings. Raises `InputError` if they differ."""
     one, other = (verdict_of(each).replace("-", " ") for each in (register, keyed))
     if one != other:
+        is_lock = has_named_locks(register.history.calls)
+        keys = "name locks, not their owners" if is_lock else "hold keys"
         raise InputError(
             f"the keys are ambiguous: the history is {one} as one register, and {other} if each "
             "value holds a key",
-            "give --independent if the values hold keys, and --no-independent if not",
+            f"give --independent if the values {keys}, and --no-independent if not",
             file=register.history.files[0].name,
         )
     return register

@@ -175,5 +175,15 @@ def test_locks_with_names_have_a_verdict_if_both_readings_agree(read):
 
 @pytest.mark.parametrize("text", ["\x1b[31ma", "a\0b"])
 def test_colours_and_zeros_in_a_string_are_data(read, text):
-    log = columns(*["write 1"] * 9, f'write \x1b[1m"{text}"\x1b[0m')
+    log = columns(*["write 1"] * 9, f'write "{text}"')
     assert read(log).lines()[-1].value == text
+
+
+def test_the_colours_of_a_highlighter_are_no_data(read):
+    log = columns(*["write 1"] * 9, 'write \x1b[1m"\x1b[31ma"\x1b[0m')
+    assert read(log).lines()[-1].value == "a"
+
+
+def test_a_lost_item_is_not_taken_for_another_key(read):
+    with pytest.raises(InputError, match="keys are ambiguous"):
+        judge_history(read(columns("append {:id 1}", "read :log -> ok nil")))

@@ -13,7 +13,7 @@ import msgspec
 
 from model_check.linearizability.jepsen.edn import EdnParser, NotEdn, first_form
 from model_check.linearizability.jepsen.edn_values import as_text, atom, content, double, string
-from raft_ref.files.loggers import cleaned, piece_of_object
+from raft_ref.files.loggers import cleaned, piece_of_object, without_colours
 from raft_ref.files.records import Loose, RecordFormat, Skipped, records
 from raft_ref.files.sources import InputFile, decoded
 
@@ -202,6 +202,8 @@ def _cleaned_around_strings(line: bytes) -> bytes:
     start = found.start() if (found := _EVENT.search(line)) else len(line)
     parts = _STRINGS.split(line[start:])
     parts[0] = line[:start] + parts[0]
+    if any(b"\x1b" in each for each in parts[::2]):  # a highlighter also colours inside strings
+        parts[1::2] = map(without_colours, parts[1::2])
     parts[::2] = [cleaned(each).encode() for each in parts[::2]]
     return b"".join(parts)
 

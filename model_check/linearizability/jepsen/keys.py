@@ -90,6 +90,8 @@ def as_pairs(
     elif not is_pair(first[4]) or all(e[0][4] is None or is_pair(e[0][4]) for e in calls):
         return calls
     changed = list(filter(None, (_as_pair(call, split, spell) for call in calls)))
+    if function_of(first[2]) == "append" and not _keys(changed, "append") & _keys(changed, "read"):
+        return calls  # the reads may name one list, which has lost all its items
     return changed if len(changed) == len(calls) else calls
 
 
@@ -109,6 +111,11 @@ def _updates(calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent]) -> Iter
             is_plain_swap = name == "cas" and is_pair(each[4]) and not is_pair(each[4][1])
             if function_of(each[2]) == name and not is_plain_swap:
                 yield each
+
+
+def _keys(pairs: Sequence[JepsenCall], function: str) -> set[str]:
+    values = (it[4] or (ok and ok[4]) for it, _, ok, _ in pairs if function_of(it[2]) == function)
+    return {as_text(each[0]) for each in values if type(each) is tuple and each}
 
 
 def _is_collection(value: Any) -> bool:
