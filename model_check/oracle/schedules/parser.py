@@ -41,7 +41,8 @@ from spec.observation.observed_step import BARE_ROLES
 CAPACITY = 100_000
 """That of a link, unless the schedule gives one."""
 
-_WORD = re.compile(r'#.*|"(?:[^"\\]++|\\.)*+"?|->|→|[=<>]|(?:(?!->)[^\s"#=<>→])++')
+# Python 3.11.2, which Debian 12 has, ignores a failed lookahead in a possessive group.
+_WORD = re.compile(r'#.*|"(?:[^"\\]++|\\.)*+"?|->|→|[=<>]|\S+?(?=->|[\s"#=<>→]|$)')
 _SERVER = re.compile("[Ss][0-9]+")
 _CHANGE = re.compile(r"(towards )?voters ([\d ]+)(?:outgoing ([\d ]+))?(?:learners ([\d ]+))?")
 _SETTINGS = {
