@@ -36,7 +36,8 @@ HistoryFormat: TypeAlias = Literal["raft-ref", "edn", "edn-in-log", "json", "col
 
 _STORED = ("history.edn", "history.txt", "jepsen.log")
 """The files of a run in Jepsen's store that have its history, the best first."""
-_EDN = re.compile(rb"(?:[\s,\[(]++|;.*+|#[\w.]++)*+\{[\s,]*+:")
+_EDN = re.compile(rb"(?:[\s,\[(]++|;.*+|(?:\^|#(?=\S))[^\s,\[({]*+)*+\{(?:[\s,]++|;.*+)*+:")
+"""A map of keywords, after any brackets, comments, tags and metadata."""
 _SIGNS: Sequence[tuple[HistoryFormat, re.Pattern[bytes]]] = (
     ("raft-ref", re.compile(rb'invoked\\*"\s*:(?!\s*(?:true|false))')),
     (
@@ -296,7 +297,7 @@ def _with_operations(
     if has_keys is None and has_keys_of_one_kind(pairs):
         with suppress(InputError):
             history = history._replace(with_keys=_lines(pairs, True))
-    elif independent is None:
+    if independent is None and not history.with_keys:
         history = history._replace(unread_key=unread_key(calls, failed))
     try:
         return history._replace(parts=[_lines(calls, False)])

@@ -187,3 +187,55 @@ def test_the_colours_of_a_highlighter_are_no_data(read):
 def test_a_lost_item_is_not_taken_for_another_key(read):
     with pytest.raises(InputError, match="keys are ambiguous"):
         judge_history(read(columns("append {:id 1}", "read :log -> ok nil")))
+
+
+@pytest.mark.parametrize(
+    ("shape", "asked"), [("[%d %d]", "1"), ("{%d %d}", "{1 nil}"), ("{:key %d :v %d}", "{:key 1}")]
+)
+def test_a_read_that_gets_another_key_does_not_pass(read, shape, asked):
+    one, two = shape % (1, 5), shape % (2, 6)
+    with pytest.raises(InputError, match="--no-independent"):
+        judge_history(read(columns(f"write {one}", f"write {two}", f"read {asked} -> ok {two}")))
+
+
+@pytest.mark.parametrize("shape", ["[%d %d]", "{:key %d :value %d}"])
+def test_a_read_of_nothing_leaves_the_keys_ambiguous(read, shape):
+    with pytest.raises(InputError, match="keys are ambiguous"):
+        judge_history(read(columns("read nil -> ok nil") + two_keys(shape, "nil")))
+
+
+@pytest.mark.parametrize("prefix", ["#jepsen/op ", "#my-app.Op", "#a/op? ", "^{:line 1} ", "^:a "])
+@pytest.mark.parametrize("dropping", ["; ", "#_"])
+def test_dropped_events_stay_dropped_after_any_tag(read, prefix, dropping):
+    event = prefix + "{:process %d, :type :invoke, :f :write, :value 1}\n"
+    assert len(read(event % 0 + dropping + event % 1).lines()) == 1
+
+
+def test_a_comment_may_begin_the_first_event(read):
+    text = maps(columns("write 1", "read nil -> ok 1")).replace("{", "{ ; first\n", 1)
+    assert verdict_of(judge_history(read(text))) == "linearizable"
+
+
+def test_a_read_may_name_one_register_of_pairs(read):
+    text = columns("write [1 5]", "write [2 6]", "read :x -> ok [2 6]")
+    assert verdict_of(judge_history(read(text))) == "linearizable"
+    with pytest.raises(InputError, match="--no-independent"):
+        read(columns("write [1 5]", "read 1 -> ok [1 5]", "read 2 -> ok [1 5]"))
+
+
+@pytest.mark.parametrize(
+    "calls",
+    [
+        ("write {:id 1 :v 5}", "read {:id 2 :v nil} -> ok {:id 2 :v nil}"),
+        ("write [[1 2] 5]", "write [2 6]", "read nil -> ok [[1 2] 5]"),
+        ("write [[1 2] 5]", "write [[1 3] 6]", "read [1 2] -> ok [[1 2] 5]"),
+    ],
+)
+def test_an_unwritten_key_or_a_key_that_is_a_pair_is_ambiguous(read, calls):
+    with pytest.raises(InputError, match="keys are ambiguous"):
+        judge_history(read(columns(*calls)))
+
+
+def test_a_tab_of_rsyslog_is_data_in_a_string(read):
+    log = columns('write "a#011"').replace("\t", "#011")
+    assert read(log).lines()[0].value == "a#011"

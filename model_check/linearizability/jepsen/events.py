@@ -161,6 +161,7 @@ _MAP = re.compile(rb"\{:(?=.*\btype :(?:invoke|ok|fail|info)\b)")
 
 _EVENT = re.compile(rb"\{:|:(?:invoke|ok|fail|info)\b")
 _STRINGS = re.compile(f"({_STRING})".encode())
+_RSYSLOG_TAB = b"#011"
 _QUOTED = re.compile(rb'(?:^| )msg=("(?:[^"\\]++|\\.)*+")')
 
 
@@ -193,18 +194,19 @@ def _message(line: bytes) -> bytes:
     elif quoted := _QUOTED.search(line):
         with suppress(ValueError):
             line = json.loads(quoted[1]).encode(errors="replace")
-    line = line.replace(b"#011", b"\t")  # as rsyslog writes a tab
-    return _cleaned_around_strings(line) if b"\x1b" in line or b"\0" in line else line
+    is_clean = not (b"\x1b" in line or b"\0" in line or _RSYSLOG_TAB in line)
+    return line if is_clean else _cleaned_around_strings(line)
 
 
 def _cleaned_around_strings(line: bytes) -> bytes:
-    """A line without colours and zeros, except in the event's strings: there they are data."""
+    """A line without colours, zeros and escaped tabs, except in the event's strings: there they
+    are data."""
     start = found.start() if (found := _EVENT.search(line)) else len(line)
     parts = _STRINGS.split(line[start:])
     parts[0] = line[:start] + parts[0]
     if any(b"\x1b" in each for each in parts[::2]):  # a highlighter also colours inside strings
         parts[1::2] = map(without_colours, parts[1::2])
-    parts[::2] = [cleaned(each).encode() for each in parts[::2]]
+    parts[::2] = [cleaned(each).encode().replace(_RSYSLOG_TAB, b"\t") for each in parts[::2]]
     return b"".join(parts)
 
 

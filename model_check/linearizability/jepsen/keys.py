@@ -49,9 +49,17 @@ def has_independent_keys(invocations: Sequence[JepsenEvent]) -> bool | None:
 
 
 def has_keys_of_one_kind(calls: Sequence[JepsenCall]) -> bool:
-    """Whether each answered call has a pair, and all or none of the supposed keys are pairs."""
+    """Whether each answered call has a pair, and a compare-and-set has a key like the others.
+
+    Otherwise it swaps the pairs of one register. Reads of nil count only if no read gets a pair.
+    """
     values: list[Any] = [ok[4] if it[4] is None else it[4] for it, _, ok, _ in calls if ok]
-    return all(map(is_pair, values)) and len({is_pair(each[0]) for each in values}) == 1
+    if any(ok and is_pair(ok[4]) and function_of(it[2]) == "read" for it, _, ok, _ in calls):
+        values = [each for each in values if each is not None]
+    if not values or not all(map(is_pair, values)):
+        return False
+    has_swaps = any(function_of(call[0][2]) == "cas" for call in calls)
+    return not has_swaps or len({is_pair(each[0]) for each in values}) == 1
 
 
 def has_named_locks(calls: Sequence[JepsenCall]) -> bool:
@@ -90,16 +98,29 @@ def as_pairs(
     elif not is_pair(first[4]) or all(e[0][4] is None or is_pair(e[0][4]) for e in calls):
         return calls
     changed = list(filter(None, (_as_pair(call, split, spell) for call in calls)))
-    if function_of(first[2]) == "append" and not _keys(changed, "append") & _keys(changed, "read"):
-        return calls  # the reads may name one list, which has lost all its items
-    return changed if len(changed) == len(calls) else calls
+    is_keyed = len(changed) == len(calls) and not _may_name_the_whole(changed, first)
+    return changed if is_keyed else calls
+
+
+def _may_name_the_whole(pairs: Sequence[JepsenCall], update: JepsenEvent) -> bool:
+    """Whether the supposed keys of reads may be the name of one list, or of one register of pairs.
+
+    No update has such a name. A list is then read without its items, and a register with a pair
+    of another key.
+    """
+    if function_of(update[2]) == "append":
+        return not _keys(pairs, "append") & _keys(pairs, "read")
+    answered = ((it[4], ok[4]) for it, _, ok, _ in pairs if ok and it[4] and is_pair(ok[4]))
+    if all(asked[0] == answer[0] for asked, answer in answered):
+        return False
+    return _keys(pairs, "read").isdisjoint(_keys(pairs, "write") | _keys(pairs, "cas"))
 
 
 def unread_key(
     calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent] = ()
 ) -> JepsenEvent | None:
     """A read with an argument, if collections are written: it may name a part of them."""
-    found = next((call[0] for call in calls if _has_argument(call)), None)
+    found = next((call[0] for call in calls if _has_argument(call) or _has_gap(call[0])), None)
     is_nested = found and any(_is_collection(each[4]) for each in _updates(calls, failed))
     return found if is_nested else None
 
@@ -129,6 +150,13 @@ def _has_argument(call: JepsenCall) -> bool:
     (_, _, f, key, value, *_), _, ok, _ = call
     is_given = key is None and value is not None and ok is not None and value != ok[4]
     return is_given and function_of(f) == "read"
+
+
+def _has_gap(invocation: JepsenEvent) -> bool:
+    """Whether a read is invoked with a map that has a nil, as in ``{:id 1 :value nil}``."""
+    _, _, f, key, value, *_ = invocation
+    is_open = key is None and type(value) is dict and None in value.values()
+    return is_open and function_of(f) == "read"
 
 
 def _key_field(written: dict[str, Any], asked: Any) -> str | None:
@@ -175,7 +203,8 @@ def _as_pair(
             return None
         key = value[0] if type(value) is tuple and len(value) == 1 else value
         asked = None if value is None else (spell(key) if spell else key, None)
-    if asked and answered and asked[0] != answered[0]:
+    # A read that gets another key stays: as one register, a store that ignores keys would pass.
+    if asked and answered and asked[0] != answered[0] and name != "read":
         return None
     if answered is None:
         if name == "read" and type(answer) in (dict, tuple):

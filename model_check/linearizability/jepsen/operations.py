@@ -112,7 +112,8 @@ def _without_key(name: str | None, value: Any, answer: Any) -> tuple[Any, Any, A
     if is_pair(answer) and answer[0] == value[0]:
         return value[0], value[1], answer[1]
     if answer is not None and name in ("read", "txn"):
-        raise _Unfit("it is not completed with its key and a value", "correct the completion")
+        remedy = "correct the completion, or give --no-independent for one register"
+        raise _Unfit("it is not completed with its key and a value", remedy)
     return value[0], value[1], answer if (name, answer) == ("cas", "false") else None
 
 
