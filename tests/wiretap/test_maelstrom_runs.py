@@ -79,6 +79,22 @@ def test_a_node_that_answers_nobody_is_a_hint(tmp_path):
     assert "has answered nobody" in hint
 
 
+@pytest.mark.parametrize(
+    ("answer", "sign"),
+    [({"type": "error", "code": 10}, "errors are 10"), ({"type": "read_ok", "val": 0}, "no value")],
+)
+def test_a_node_whose_reads_get_no_value_is_not_said_to_conform(tmp_path, answer, sign):
+    class CannotRead(StoreNode):
+        def execute(self, op):
+            result = super().execute(op)
+            return answer if result["type"] == "read_ok" else result
+
+    plan = SHORT | {"has_faults": False}
+    (found,) = judged_nodes(tmp_path, plan=plan, node=CannotRead).runs
+    assert (found.verdict, "no read got a value" in found.reason) == ("inconclusive", True)
+    assert sign in " ".join([*found.hints, *found.notes])
+
+
 def test_a_cluster_that_does_not_recover_is_not_said_to_conform(tmp_path):
     report = judged_nodes(tmp_path, plan=SHORT | {"rate": 8, "runs": 2}, node=StandsOnce)
     assert (report.verdict, len(report.runs), report.shown) == ("inconclusive", 2, 0)

@@ -186,6 +186,12 @@ class LinKvClients:
         answered = (each for each in self._calls.values() if each.responded is not None)
         return any(each.body["type"] == "cas" and not each.result for each in answered)
 
+    @property
+    def has_read_value(self) -> bool:
+        """Whether a read has got a value."""
+        calls = self._calls.values()
+        return any(each.body["type"] == "read" and each.result is not None for each in calls)
+
     def refused_but_read(self) -> str:
         """Names a write that the history lacks, and that a client has seen; empty if none."""
         calls = self._calls.values()

@@ -235,7 +235,7 @@ def _hints(cluster: MaelstromCluster) -> Iterator[str]:
     clients = cluster.clients
     if seen := clients.refused_but_read():
         yield seen
-    if not _is_stalled(cluster):
+    if clients.has_read_value and not _is_stalled(cluster):
         return
     for node, count in sorted(cluster.unanswered.items()):
         if count >= MANY:
@@ -270,6 +270,8 @@ def _doubt(run: MaelstromRunPart, cluster: MaelstromCluster) -> str:
             f"nothing unsafe was seen, but no write succeeded in the last {stalled:.0f} s, though "
             "the network was whole"
         )
+    if not cluster.clients.has_read_value:
+        return f"nothing unsafe was seen, but no read got a value in {run.seconds:g} s"
     if run.history.verdict != "linearizable":
         return "the history was not decided in time; give it to raft-ref linearizable"
     if run.wire.verdict != "conforms":
