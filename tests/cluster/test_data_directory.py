@@ -213,3 +213,34 @@ def test_deleting_a_snapshot_spares_a_linked_copy(fresh, tmp_path, monkeypatch, 
     assert outcome(directory) == "whole"
     assert backup.name not in files_of(directory)
     assert backup.read_bytes() == content
+
+
+def test_foreign_files_with_names_of_snapshots_stay_and_stop_nothing(fresh):
+    directory = fresh("stopped")
+    files, folders = {"snapshot-3", "snapshot-20261230"}, {"snapshot-1", "snapshot-20261231"}
+    for name in files:
+        (directory / name).write_text("unknown")
+    assert outcome(directory) == "whole"
+    for name in folders:
+        (directory / name).mkdir()
+    start(directory)[0].close()
+    done = jobs.run_job(jobs.RemoveOlder(write_snapshot(directory, 8)), DirectoryFiles(directory))
+    left = {each.name for each in directory.glob("snapshot-*")}
+    assert (done.result, left) == (None, {*files, *folders, "snapshot-8"})
+
+
+@pytest.mark.parametrize("content", [b"", b"\0\0", bytes(4096)], ids=["empty", "cut", "zeroed"])
+def test_the_remains_of_a_snapshot_still_count_as_one(fresh, content):
+    directory = fresh("stopped")
+    (directory / "snapshot-99").write_bytes(content)
+    assert "before snapshot-99" in outcome(directory)
+    (directory / "snapshot-99").rename(directory / "snapshot-6")
+    jobs.run_job(jobs.RemoveOlder(write_snapshot(directory, 8)), DirectoryFiles(directory))
+    assert [each.name for each in directory.glob("snapshot-*")] == ["snapshot-8"]
+
+
+def test_a_new_server_starts_beside_notes_on_snapshots(tmp_path):
+    (tmp_path / "settings.toml").write_text(SETTINGS.format(1))
+    (tmp_path / "snapshot-notes.txt").write_text("unknown")
+    with closing(start(tmp_path)[0]) as storage:
+        assert storage.persistent.current_term == 0

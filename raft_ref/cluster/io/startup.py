@@ -18,7 +18,7 @@ from raft_ref.cluster.io.snapshot_files import DirectoryFiles, LoadedSnapshot, o
 from raft_ref.cluster.io.sqlite import SqliteStorage
 from raft_ref.cluster.io.storage_errors import REPLACE, damaged
 from raft_ref.cluster.io.wire import MAX_NUMBER
-from raft_ref.cluster.server.jobs import tidy, written_after
+from raft_ref.cluster.server.jobs import snapshot_names, tidy, written_after
 from raft_ref.cluster.server.replication import is_upgraded, replicating, upgraded
 from raft_ref.cluster.server.roster import PROTOCOL_ENTRY
 from raft_ref.cluster.server.server import Server
@@ -161,9 +161,10 @@ def _require_usable(settings: Settings, storage: InspectedDatabase) -> None:
 def _require_no_later_snapshot(settings: Settings, found: InspectedDatabase) -> None:
     """Refuse a database that is older than a snapshot. Earlier formats have no watermark."""
     path, last = settings.database_path, found.persistent.log.last_index
-    later = written_after(last, DirectoryFiles(settings.directory))
+    files = DirectoryFiles(settings.directory)
+    later = written_after(last, files)
     if found.record.epoch == 0 == last:  # it has never run, so it has not received one either
-        later += sorted(each.name for each in settings.directory.glob("snapshot-*"))
+        later += snapshot_names(files)
     if later:
         raise damaged(
             path,
@@ -182,9 +183,11 @@ def _require_database(settings: Settings) -> None:
             f"{database} is a link to {database.readlink()}, which is missing: give the server "
             f"all its latest files, or {REPLACE}"
         )
-    others = [trace] if trace.exists() and trace.stat().st_size > 0 else []
-    for other in (*others, *settings.directory.glob("snapshot-*")):
+    others = [trace.name] if trace.exists() and trace.stat().st_size > 0 else []
+    with suppress(OSError):  # the database reports a directory that it cannot create or use
+        others += snapshot_names(DirectoryFiles(settings.directory))
+    for other in others:
         raise StorageError(
-            f"{database} is missing, but {other.name} is not: the server has lost its vote and its "
+            f"{database} is missing, but {other} is not: the server has lost its vote and its "
             f"log, and must not continue; {REPLACE}"
         )

@@ -27,6 +27,7 @@ from raft_ref.cluster.server.snapshot_format import (
     begins_snapshot,
     blocks_of,
     image_in,
+    may_be_snapshot,
 )
 from raft_ref.cluster.server.state_machine import MachineImage
 from raft_ref.cluster.server.storage import SnapshotFile
@@ -165,6 +166,11 @@ def load(file: SnapshotFile, files: SnapshotFiles) -> MachineImage:
     return image
 
 
+def snapshot_names(files: SnapshotFiles) -> list[str]:
+    """The snapshots that this server has written or received, also in part."""
+    return sorted(name for name, _, _ in _snapshots(files))
+
+
 def written_after(last_index: Index, files: SnapshotFiles) -> list[str]:
     """The snapshots that this server has written of entries after the end of its log.
 
@@ -255,4 +261,13 @@ def _own_name(index: Index) -> str:
 def _snapshots(files: SnapshotFiles) -> list[tuple[str, Index, bool]]:
     """For each snapshot file: its name, its index, and whether it was received."""
     found = filter(None, map(_NAME.fullmatch, files.names()))
-    return [(each[0], int(each[1]), each[2] is not None) for each in found]
+    named = [(each[0], int(each[1]), each[2] is not None) for each in found]
+    return [each for each in named if each[2] or not _is_foreign(each[0], files)]
+
+
+def _is_foreign(name: str, files: SnapshotFiles) -> bool:
+    """Whether a file surely has only the name of a snapshot, as a dated archive may."""
+    try:
+        return not may_be_snapshot(partial(files.read, name))
+    except OSError as error:
+        return isinstance(error, IsADirectoryError)

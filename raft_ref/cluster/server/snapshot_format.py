@@ -89,6 +89,11 @@ def blocks_of(index: Index, image: MachineImage) -> Iterator[bytes]:
         yield _block(_PartsBlock(parts))
 
 
+def may_be_snapshot(read: Callable[[int, int], bytes]) -> bool:
+    """Whether a file may be a snapshot, even a cut or zeroed one; ``read`` as in `image_in`."""
+    return int.from_bytes(read(0, _LENGTH_SIZE), "big") <= MAX_BLOCK
+
+
 def begins_snapshot(index: Index, read: Callable[[int, int], bytes]) -> bool:
     """Whether a file begins as the snapshot at this index does; ``read`` as in `image_in`."""
     length = min(int.from_bytes(read(0, _LENGTH_SIZE), "big"), MAX_BLOCK)
