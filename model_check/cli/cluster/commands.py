@@ -18,6 +18,7 @@ import click
 from model_check.cli.cluster import admin
 from model_check.cli.cluster.errors import complaining
 from model_check.cli.exit_codes import EXIT_CODES, EXIT_USAGE, exit_code
+from model_check.cli.options import usage
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.options.groups import (
     composite_field,
@@ -184,9 +185,11 @@ def run_command(
     """
     with complaining():
         from model_check.cli.cluster.run import watch
-        from raft_ref.cluster.io.local_cluster import LocalCluster
+        from raft_ref.cluster.io.local_cluster import LocalCluster, number_of_founders
 
         options = {**_given(password=password), **limits.given}
+        if not usage.given("servers"):
+            servers = number_of_founders(directory, options) or servers
         watch(LocalCluster(directory, servers, trace=trace, options=options), max_seconds)
     return 0
 

@@ -149,6 +149,18 @@ class Member:
             return lines[-1]
 
 
+def number_of_founders(directory: Path, options: Options) -> int | None:
+    """The number of servers that founded the cluster in a directory; None if none of them is there.
+
+    Raises:
+        SettingsError: if the settings of a server cannot be read.
+    """
+    found = (
+        read_settings(each, options) for each in sorted(directory.glob(f"server-*/{SETTINGS}"))
+    )
+    return next((len(each.servers) for each in found if not each.joins), None)
+
+
 class LocalCluster:
     """The servers of a cluster, each with a directory of its own.
 

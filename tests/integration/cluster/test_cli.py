@@ -109,6 +109,17 @@ def test_a_directory_with_a_cluster_of_another_size_is_refused(
     assert f"{tmp_path} holds a cluster of 3 servers, not 5" in capsys.readouterr().err
 
 
+def test_a_cluster_continues_with_its_own_size(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    second = LocalCluster(tmp_path, 2).members[2]
+    arguments = ["cluster", "run", "--dir", str(tmp_path), "--budget", "6"]
+    assert run(arguments) == 0
+    second.path.unlink()
+    assert run(arguments) == 2
+    assert "servers, not 2" in capsys.readouterr().err
+
+
 @pytest.mark.parametrize("missing", ["hiredis", "prometheus_client"])
 def test_a_missing_extra_is_reported(missing: str) -> None:
     program = (
