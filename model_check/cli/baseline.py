@@ -1,4 +1,4 @@
-"""``--baseline`` and ``--update-baseline``; see `model_check.drive.baseline`."""
+"""``--baseline`` and ``--update-baseline``; see `model_check.findings`."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ import click
 
 from model_check.cli.options.groups import option_field
 from model_check.cli.output import readable, require_writable, usable
-from model_check.drive.baseline.signature import Baseline
+from model_check.findings.baseline_file import NewEntry, extend_baseline, read_baseline
+from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.baseline_file import NewEntry, extend_baseline, read_baseline
 from model_check.oracle.setup import ForeignSetup
 
 _R = TypeVar("_R")

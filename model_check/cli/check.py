@@ -61,7 +61,7 @@ from model_check.ladder.text import (
     describe_core_finding,
     summary_of_core_ladder,
 )
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 from model_check.ladder.watchdog import watchdog
 from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.present.graph import WRITERS, write_graph
@@ -321,7 +321,7 @@ def _check_ladder(options: CheckOptions, setup: Setup) -> int:
     return ladder_exit_code(result)
 
 
-def _show_ladder(result: Climb[CheckResult], show: Rendering) -> None:
+def _show_ladder(result: PlanResult[CheckResult], show: Rendering) -> None:
     click.echo(summary_of_core_ladder(result), err=show != "table")
     for number, fault in enumerate(result.findings):
         finding, words = fault.finding, describe_core_finding(fault.finding, fault.cost)

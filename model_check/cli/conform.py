@@ -48,7 +48,7 @@ from model_check.cli.output import STARTING, live_progress, live_status, require
 from model_check.cli.saving import prepare_saving, save_findings
 from model_check.cli.sinks import Sinks
 from model_check.cli.verbose import verbose_option
-from model_check.drive.baseline.signature import Baseline
+from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import enforced
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
@@ -57,7 +57,7 @@ from model_check.ladder.foreign import ForeignSubject, foreign_subject
 from model_check.ladder.junit import as_junit, error_as_junit
 from model_check.ladder.report import foreign_ladder_report
 from model_check.ladder.text import text_of_foreign_ladder
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.finding import Finding
@@ -297,10 +297,12 @@ def conform_command(options: _ConformOptions, /) -> int:
     return EXIT_CODES["adapter-failed"] if is_broken else ladder_exit_code(result)
 
 
-def _ladder(options: _ConformOptions, setup: ForeignSetup) -> tuple[Climb[Finding], ForeignSubject]:
+def _ladder(
+    options: _ConformOptions, setup: ForeignSetup
+) -> tuple[PlanResult[Finding], ForeignSubject]:
     deadline, plan = deadline_of(options.max_seconds), options.plan
 
-    def check(setup: ForeignSetup) -> tuple[Climb[Finding], ForeignSubject]:
+    def check(setup: ForeignSetup) -> tuple[PlanResult[Finding], ForeignSubject]:
         with ExitStack() as stack:
             with live_status("testing the adapter"):
                 subject = stack.enter_context(foreign_subject(setup, deadline, plan.seed))

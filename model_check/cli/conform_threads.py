@@ -19,11 +19,11 @@ from model_check.cli.options.library import library_command
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.sinks import Sinks
+from model_check.findings.baseline_file import NewEntry, extend_baseline
 from model_check.kernel.deadline import enforced
 from model_check.kernel.machine import cores
 from model_check.ladder.junit import causes_as_junit
-from model_check.oracle.baseline_file import NewEntry, extend_baseline
-from model_check.oracle.libraries.catalogue import LibraryChoice, LibraryError
+from model_check.libraries.catalogue import LibraryChoice, LibraryError
 from model_check.oracle.play.plan import Plan
 from model_check.wiretap.threaded.answer import cause_texts, threaded_answer, threaded_lines
 from model_check.wiretap.threaded.causes import accepts

@@ -24,15 +24,15 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import described_bar, prepare_explorer, require_writable, usable
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose
-from model_check.drive.cost import FailOn
+from model_check.findings.cost import FailOn
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.machine import cores
 from model_check.kernel.means import Means
 from model_check.kernel.worker_processes import collect_garbage_rarely, workers
-from model_check.ladder.climb import Workers, climb
 from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS, MatrixCell
+from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.measure import CellKey, measure_cell, measure_matrix
 from model_check.ladder.plan import ladder
@@ -45,7 +45,7 @@ from model_check.ladder.text import (
     rungs_table,
 )
 from model_check.ladder.variants import with_further_causes
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 from model_check.oracle.play.plan import Plan
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
@@ -116,14 +116,14 @@ def run_ladder(
     *,
     where: Means | Plan,
     profile: Profile | None,
-) -> Climb[F]:
+) -> PlanResult[F]:
     """Run the ladder and find the costs of its findings, with progress on standard error.
 
     ``where`` has the engine and the workers, and ``profile`` is that of ``--profile``.
     """
     subject.fallbacks = fallbacks_for(profile)
     run = partial(
-        climb,
+        run_plan,
         subject,
         ladder(subject.kind, options.depth, subject.features),
         deadline,
@@ -150,7 +150,7 @@ def run_ladder(
 
 
 @contextmanager
-def _progress() -> Iterator[tuple[Callable[[Climb[Any]], None], Callable[[str], None]]]:
+def _progress() -> Iterator[tuple[Callable[[PlanResult[Any]], None], Callable[[str], None]]]:
     """Functions that show a finished rung, and a later phase."""
     if is_verbose():
         say = partial(click.echo, err=True)
@@ -163,7 +163,7 @@ def _progress() -> Iterator[tuple[Callable[[Climb[Any]], None], Callable[[str], 
         )
 
 
-def ladder_exit_code(result: Climb[F]) -> int:
+def ladder_exit_code(result: PlanResult[F]) -> int:
     """The exit code. Findings that ``--fail-on`` tolerates count as none."""
     if result.is_tolerated:
         return exit_code(is_wrong=False, is_unfinished=result.doubt_of_tolerance is not None)

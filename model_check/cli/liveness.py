@@ -30,6 +30,7 @@ from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.kernel.explore import Budget
 from model_check.kernel.option import options_of
+from model_check.libraries.catalogue import arguments_of
 from model_check.liveness import text
 from model_check.liveness.answer import failure_examples, liveness_answer
 from model_check.liveness.assumptions import Assumptions
@@ -53,7 +54,6 @@ from model_check.liveness.variations import variation_cells
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.learn.learner import Learner
-from model_check.oracle.libraries.catalogue import arguments_of
 from model_check.oracle.setup import ForeignSetup
 from model_check.present.json.conform import failure_report
 from model_check.present.text.summary import as_rows

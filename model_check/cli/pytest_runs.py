@@ -28,11 +28,11 @@ from model_check.cli.options.groups import (
     read_options,
 )
 from model_check.compat.command_lines.plugin import parse_plugin_options
+from model_check.findings.baseline_file import read_baseline
+from model_check.libraries.catalogue import arguments_of, libraries
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.baseline_file import read_baseline
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.foreign.fallbacks import accusation_in
-from model_check.oracle.libraries.catalogue import arguments_of, libraries
 from model_check.oracle.play.plan import DEFAULT_KINDS, PlannedRun, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.shortening import confirmed_finding

@@ -86,7 +86,7 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.cover": "model_check.raft.cover",
     "model_check.freest": (
-        "model_check.raft.most_general: * Sent=SentMessage FreestRun=MostGeneralRun "
+        "model_check.raft.most_general: * Sent=MessageOrForged FreestRun=MostGeneralRun "
         "FreestSystem=MostGeneralSystem FreestNode=MostGeneralNode "
         "freest_system=most_general_system"
     ),
@@ -454,4 +454,21 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.oracle.setup": "model_check.drive.configurations: voters_at_start",
     "model_check.wiretap.lab.repeatable": "model_check.oracle.libraries.go_runtime",
+    # --- after e4ae29f ---
+    "model_check.oracle.libraries": "model_check.libraries",
+    "model_check.drive.baseline": "model_check.findings",
+    "model_check.drive.cost": "model_check.findings.cost",
+    "model_check.drive.stall": "model_check.findings.stall",
+    "model_check.drive.situations": "model_check.raft.situations",
+    "model_check.oracle.baseline_file": "model_check.findings.baseline_file",
+    "model_check.wiretap.threaded.rates": "model_check.findings.rates",
+    "model_check.drive.healing.patience": "model_check.drive.healing.limits",
+    "model_check.drive.healing.lack": "model_check.drive.healing.unmet: * Lack=UnmetGoal",
+    "model_check.drive.judge": "model_check.drive.run_checker",
+    "model_check.drive.guided.survey": "model_check.drive.guided.continuing",
+    "model_check.drive.guided.precursors": "model_check.drive.guided.earlier_violations",
+    "model_check.drive.rejuvenation": "model_check.drive.age_reduction",
+    "model_check.drive.retaking": "model_check.drive.move_removal",
+    "model_check.ladder.climb": "model_check.ladder.execution",
+    "model_check.oracle.play.recalling": "model_check.oracle.play.caching",
 }

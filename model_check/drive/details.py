@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Sequence
 
-from model_check.drive.situations import end_of, unmatched
+from model_check.raft.situations import end_of, unmatched
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import Any, Generic
 
-from model_check.drive.run import Run, RunMove, Sending
+from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import M
 from model_check.drive.stabilize import Stabilized, background_work, never, take_moves
 from raft_ref import (
@@ -48,7 +48,7 @@ class RunEnded(Exception):
     """A run cannot go on. The function that takes the moves of a `GoalDriver` raises it."""
 
 
-def content(sending: Sending[Any]) -> object:
+def content(sending: SentMessage[Any]) -> object:
     """A message in the types of the core; of an unknown kind, its arrival."""
     return sending.arrival.message if isinstance(sending.arrival, Receive) else sending.arrival
 
@@ -98,11 +98,11 @@ class GoalDriver(Generic[M]):
             self._take(move)
         self._flush_unless_slow(node)
 
-    def is_under_way(self, sending: Sending[M]) -> bool:
+    def is_under_way(self, sending: SentMessage[M]) -> bool:
         """Whether a message can arrive, perhaps again."""
         return self.run.links.is_pending(sending) or sending in self.run.delivered
 
-    def deliver(self, sending: Sending[M]) -> None:
+    def deliver(self, sending: SentMessage[M]) -> None:
         """Deliver a message. On a link that keeps the order, those before it are lost, or else
         delivered."""
         run, node = self.run, sending.link[1]

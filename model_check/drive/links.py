@@ -18,7 +18,7 @@ from spec.observation.events import ObservedEvent
 
 
 @dataclass(eq=False, slots=True)
-class Sending(Generic[M]):
+class SentMessage(Generic[M]):
     """One sending of a message."""
 
     message: M
@@ -36,19 +36,19 @@ class RunLinks(Generic[M]):
 
     def __init__(self, network: NetworkName, capacity: int) -> None:
         self._network, self._capacity = network, capacity
-        self.pending: list[Sending[M]] = []
+        self.pending: list[SentMessage[M]] = []
         """The messages under way, the oldest first."""
-        self.delayed: list[Sending[M]] = []
+        self.delayed: list[SentMessage[M]] = []
         """The messages that were held back."""
-        self.delivered: list[Sending[M]] = []
+        self.delivered: list[SentMessage[M]] = []
         """On a replayable network, those that may arrive again."""
         self.overflows: list[tuple[NodeId, NodeId]] = []
         """For each message that was lost because its link was full, that link."""
         # A message gets the next rank as it joins a list, so bisection finds it there.
         self._last_rank = 0
-        self._pending_ranks: dict[Sending[M], int] = {}
-        self._delayed_ranks: dict[Sending[M], int] = {}
-        self._queues: dict[tuple[NodeId, NodeId], list[Sending[M]]] = {}
+        self._pending_ranks: dict[SentMessage[M], int] = {}
+        self._delayed_ranks: dict[SentMessage[M], int] = {}
+        self._queues: dict[tuple[NodeId, NodeId], list[SentMessage[M]]] = {}
         """On a ``fifo`` network, the pending messages of each link that has any."""
         self._contents: set[M] = set()
         """On a ``once`` network, the pending and the delayed messages."""
@@ -65,36 +65,36 @@ class RunLinks(Generic[M]):
         other._contents = self._contents.copy()
         return other
 
-    def is_pending(self, sending: Sending[M]) -> bool:
+    def is_pending(self, sending: SentMessage[M]) -> bool:
         """Whether a message is under way."""
         return sending in self._pending_ranks
 
-    def is_delayed(self, sending: Sending[M]) -> bool:
+    def is_delayed(self, sending: SentMessage[M]) -> bool:
         """Whether a message is held back."""
         return sending in self._delayed_ranks
 
-    def ahead_of(self, sending: Sending[M]) -> Sending[M] | None:
+    def ahead_of(self, sending: SentMessage[M]) -> SentMessage[M] | None:
         """The first of the messages that must leave the link before ``sending`` can arrive."""
         if self._network != "fifo" or sending not in self._pending_ranks:
             return None
         head = self._queues[sending.link][0]
         return None if head is sending else head
 
-    def deliverable(self) -> list[Sending[M]]:
+    def deliverable(self) -> list[SentMessage[M]]:
         """The pending messages that no other one is ahead of, the oldest first."""
         if self._network != "fifo":
             return self.pending
         heads = [queue[0] for queue in self._queues.values()]
         return sorted(heads, key=self._pending_ranks.__getitem__)
 
-    def oldest_first(self, after: int = 0) -> Iterator[Sending[M]]:
+    def oldest_first(self, after: int = 0) -> Iterator[SentMessage[M]]:
         """Each pending message once, also while messages are sent and removed."""
         pending, rank_of = self.pending, self._pending_ranks.__getitem__
         while (place := bisect_right(pending, after, key=rank_of)) < len(pending):
             after = rank_of(pending[place])
             yield pending[place]
 
-    def send(self, sending: Sending[M]) -> bool:
+    def send(self, sending: SentMessage[M]) -> bool:
         """Put a message under way. False if its link is full, or already has it ``once``."""
         if self._network == "fifo":
             if len(self._queues.get(sending.link, ())) >= self._capacity:
@@ -109,12 +109,12 @@ class RunLinks(Generic[M]):
         self.pending.append(sending)
         return True
 
-    def consume(self, sending: Sending[M]) -> None:
+    def consume(self, sending: SentMessage[M]) -> None:
         """Note that a move has delivered or lost a message."""
         if self._remove(sending) and self._network == "replayable":
             self.delivered.append(sending)
 
-    def discard(self, sendings: Iterable[Sending[M]]) -> None:
+    def discard(self, sendings: Iterable[SentMessage[M]]) -> None:
         """Forget messages that will never arrive. If links keep the order, a loss needs a move."""
         for sending in [*sendings]:
             self._remove(sending)
@@ -123,7 +123,7 @@ class RunLinks(Generic[M]):
         """Empty the links of a server that has crashed, if they keep the order."""
         self.discard(it for link, queue in self._queues.items() if node in link for it in queue)
 
-    def hold_back(self, sending: Sending[M]) -> None:
+    def hold_back(self, sending: SentMessage[M]) -> None:
         """Take a pending message out of a network that does not keep the order, for later."""
         _delete(sending, self.pending, self._pending_ranks)
         self._delayed_ranks[sending] = self._last_rank = self._last_rank + 1
@@ -144,7 +144,7 @@ class RunLinks(Generic[M]):
             self._pending_ranks[sending] = self._last_rank = self._last_rank + 1
             self.pending.append(sending)
 
-    def _remove(self, sending: Sending[M]) -> bool:
+    def _remove(self, sending: SentMessage[M]) -> bool:
         if sending in self._pending_ranks:
             _delete(sending, self.pending, self._pending_ranks)
         elif sending in self._delayed_ranks:
@@ -161,7 +161,9 @@ class RunLinks(Generic[M]):
         return True
 
 
-def _delete(sending: Sending[M], queue: list[Sending[M]], ranks: dict[Sending[M], int]) -> None:
+def _delete(
+    sending: SentMessage[M], queue: list[SentMessage[M]], ranks: dict[SentMessage[M], int]
+) -> None:
     is_first = queue[0] is sending
     del queue[0 if is_first else bisect_left(queue, ranks[sending], key=ranks.__getitem__)]
     del ranks[sending]

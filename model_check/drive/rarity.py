@@ -8,7 +8,7 @@ from itertools import count
 from math import inf
 from typing import TypeVar
 
-from model_check.drive.situations import Detailed
+from model_check.raft.situations import Detailed
 
 _T = TypeVar("_T")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Generic
 
-from model_check.drive.links import Sending
+from model_check.drive.links import SentMessage
 from model_check.drive.servers import M, Servers
 from raft_ref import (
     ChangeRequest,
@@ -30,7 +30,7 @@ class RequestRecord(Generic[M]):
     """The commands, reads and requests of an operator, and the snapshots that leaders sent."""
 
     def __init__(self) -> None:
-        self.snapshots: dict[tuple[NodeId, NodeId], Sending[M]] = {}
+        self.snapshots: dict[tuple[NodeId, NodeId], SentMessage[M]] = {}
         """By link, the last snapshot that was sent; without any, the last unknown message."""
         self.rounds_begun: dict[tuple[NodeId, ReadId], Term | None] = {}
         """For each read, the term in which its leader sent a new round for it, if it did."""
@@ -73,7 +73,7 @@ class RequestRecord(Generic[M]):
             (it.term for it in sent if isinstance(it, LeaderRequest) and it.round > earlier), None
         )
 
-    def note_sending(self, sending: Sending[M]) -> None:
+    def note_sending(self, sending: SentMessage[M]) -> None:
         """Record a message if it may be a snapshot, even if its link loses it."""
         link, arrival = sending.link, sending.arrival
         if isinstance(arrival, Receive):

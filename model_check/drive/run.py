@@ -8,14 +8,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import takewhile
 from typing import Any, Generic, NamedTuple, TypeVar, cast
 
-from model_check.drive.baseline.signature import Signature
 from model_check.drive.configurations import is_requestable
-from model_check.drive.judge import Judge, PropertyJudge
 from model_check.drive.links import RunLinks
-from model_check.drive.links import Sending as Sending
+from model_check.drive.links import SentMessage as SentMessage
 from model_check.drive.request_record import RequestRecord
+from model_check.drive.run_checker import PropertyChecker, RunChecker
 from model_check.drive.servers import M, Servers, Stepped
-from model_check.drive.stall import PROGRESS, Stall
+from model_check.findings.signature import Signature
+from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.monitor import TOTALITY
 from raft_ref import (
@@ -52,7 +52,7 @@ class RunMove(NamedTuple, Generic[M]):
 
     node: NodeId
     event: EnvironmentEvent | None
-    sending: Sending[M] | None = None
+    sending: SentMessage[M] | None = None
     """Without an event: the message that is delivered or lost."""
     is_loss: bool = False
 
@@ -98,10 +98,10 @@ class Run(Generic[M]):
         self.states = [*servers.initial]
         self.moves: list[RunMove[M]] = []
         self._connect(RunLinks(servers.setup.network, servers.setup.max_in_flight))
-        self.sent: Sequence[Sending[M]] = ()
+        self.sent: Sequence[SentMessage[M]] = ()
         """The messages that the last move has put under way."""
         checks = servers.checks if only is None else servers.checks.only(only)
-        kind = Judge if only is None or only in RULES_BY_ID else PropertyJudge
+        kind = RunChecker if only is None or only in RULES_BY_ID else PropertyChecker
         self.judge = kind(checks, servers.initial)
         self.violated: str | None = None
         self.failure: str | None = None
@@ -120,9 +120,9 @@ class Run(Generic[M]):
 
     def _connect(self, links: RunLinks[M]) -> None:
         self.links: RunLinks[M] = links
-        self.pending: Sequence[Sending[M]] = links.pending
-        self.delayed: Sequence[Sending[M]] = links.delayed
-        self.delivered: Sequence[Sending[M]] = links.delivered
+        self.pending: Sequence[SentMessage[M]] = links.pending
+        self.delayed: Sequence[SentMessage[M]] = links.delayed
+        self.delivered: Sequence[SentMessage[M]] = links.delivered
 
     @classmethod
     def of(
@@ -133,7 +133,7 @@ class Run(Generic[M]):
     ) -> Run[M]:
         """The run of ``actions``, up to the first that is impossible or violates ``only``."""
         run = cls(servers, only).resume()
-        sent = defaultdict[M, deque[Sending[M]]](deque)
+        sent = defaultdict[M, deque[SentMessage[M]]](deque)
         for action in takewhile(lambda _: run.violated is None, actions):
             if isinstance(action, Occur):
                 run.take(RunMove(action.node, action.event))
@@ -145,7 +145,7 @@ class Run(Generic[M]):
                 sent[each.message].append(each)
         return run
 
-    def _first_possible(self, alike: deque[Sending[M]]) -> Sending[M] | None:
+    def _first_possible(self, alike: deque[SentMessage[M]]) -> SentMessage[M] | None:
         """The first of these that is pending, or else one that can arrive again. Those before it
         are removed."""
         while len(alike) > (self.network == "replayable") and not self.links.is_pending(alike[0]):
@@ -204,7 +204,7 @@ class Run(Generic[M]):
 
     # --- what can happen -----------------------------------------------------------------------
 
-    def deliverable(self) -> list[Sending[M]]:
+    def deliverable(self) -> list[SentMessage[M]]:
         """The pending messages that no other one is ahead of. Do not change the list."""
         return self.links.deliverable()
 
@@ -300,9 +300,9 @@ class Run(Generic[M]):
             self.violated = self.judge.wrong_answer(step)
         return step
 
-    def _sending(self, message: M) -> Sending[M]:
+    def _sending(self, message: M) -> SentMessage[M]:
         link, arrival = (message.source, message.destination), self.servers.arrival(message)
-        sending = Sending(message, arrival, link, len(self.moves) - 1)
+        sending = SentMessage(message, arrival, link, len(self.moves) - 1)
         self.requests.note_sending(sending)
         return sending
 

@@ -9,7 +9,7 @@ from itertools import count, filterfalse
 from random import Random
 from typing import Generic, NamedTuple, Protocol, TypeVar
 
-from model_check.drive.baseline.signature import Baseline
+from model_check.findings.signature import Baseline
 from model_check.kernel.actions import Action
 from model_check.raft.age import ClusterAge
 from model_check.raft.check import Setup

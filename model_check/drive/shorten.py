@@ -11,10 +11,10 @@ from itertools import takewhile
 from math import inf
 from typing import Generic
 
+from model_check.drive.age_reduction import AgeReduction
 from model_check.drive.bursts import Burst, units
 from model_check.drive.failures import HANG
-from model_check.drive.rejuvenation import Rejuvenation
-from model_check.drive.retaking import Retaking, moves_before_healing
+from model_check.drive.move_removal import MoveRemoval, moves_before_healing
 from model_check.drive.run import Run
 from model_check.drive.servers import M
 from model_check.kernel.deadline import Deadline
@@ -45,7 +45,7 @@ def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
 
 def shortened_within(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool]:
     """`shortened`, and whether it was completed."""
-    younger = Rejuvenation[M](deadline.check)
+    younger = AgeReduction[M](deadline.check)
     try:
         run, is_minimal = _with_fewest_moves(younger.as_new(run) or run, deadline)
         while not deadline.ended and (other := younger.youngest(run)):
@@ -83,7 +83,7 @@ def _shortened_from_memory(run: Run[M], deadline: Deadline) -> tuple[Run[M], boo
     if shortest is start:
         return None
     with deadline.finishing():
-        repeated = Retaking[M](lambda: None, trusts_fingerprints=False).on(run.servers, shortest)
+        repeated = MoveRemoval[M](lambda: None, trusts_fingerprints=False).on(run.servers, shortest)
     return None if repeated is None else (repeated, is_minimal)
 
 
@@ -102,7 +102,7 @@ class _Shortener(Generic[M]):
         self._first: Run[M] = run
         self._deadline = deadline
         self._most_waste = run.servers.waste + MOST_HANGS * HANG
-        self._retaking: Retaking[M] = Retaking(
+        self._retaking: MoveRemoval[M] = MoveRemoval(
             self._before_move, trusts_fingerprints=trusts_fingerprints
         )
 

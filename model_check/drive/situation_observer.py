@@ -9,17 +9,17 @@ from model_check.drive import details
 from model_check.drive.ages import crossings
 from model_check.drive.rarity import numbered
 from model_check.drive.run import Run, RunMove, RunObserver
-from model_check.drive.situations import Detailed, Stance, situation_of, stance_of
+from model_check.raft.situations import Detailed, ServerStateClass, situation_of, state_class_of
 from raft_ref import Leader, Log, Members, NodeId
 from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
 from spec.observation.events import ObservedEvent
 
 
-def stance_at(run: Run[Any], node: NodeId) -> Stance:
+def stance_at(run: Run[Any], node: NodeId) -> ServerStateClass:
     """The stance of a server."""
     state = run.states[node - 1]
-    return stance_of(state, has_reads=bool(run.servers.reads(state).pending))
+    return state_class_of(state, has_reads=bool(run.servers.reads(state).pending))
 
 
 class SituationObserver(RunObserver):

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from enum import Enum, auto
 from typing import Any
 
-from model_check.drive.run import Run, RunMove, Sending
+from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import M
 from raft_ref import NodeId
 
@@ -31,7 +31,7 @@ def never() -> bool:
     return False
 
 
-def any_message(sending: Sending[Any]) -> bool:
+def any_message(sending: SentMessage[Any]) -> bool:
     """The filter that rejects no message."""
     return True
 
@@ -42,7 +42,7 @@ def stabilize(
     *,
     limit: int,
     until: Callable[[], bool] = never,
-    only: Callable[[Sending[M]], bool] = any_message,
+    only: Callable[[SentMessage[M]], bool] = any_message,
     take: Callable[[RunMove[M]], object] | None = None,
 ) -> Stabilized:
     """Complete writes, apply entries and deliver messages among these servers until none is left.
@@ -77,7 +77,7 @@ def take_moves(
 
 
 def stabilizing(
-    run: Run[M], among: Collection[NodeId], only: Callable[[Sending[M]], bool] = any_message
+    run: Run[M], among: Collection[NodeId], only: Callable[[SentMessage[M]], bool] = any_message
 ) -> Iterator[RunMove[M]]:
     """The moves of `stabilize`, for a chooser. Take each before asking for the next.
 
@@ -98,7 +98,7 @@ def background_work(run: Run[M], among: Iterable[NodeId]) -> Iterator[RunMove[M]
 
 
 def deliveries(
-    run: Run[M], among: Collection[NodeId], only: Callable[[Sending[M]], bool] = any_message
+    run: Run[M], among: Collection[NodeId], only: Callable[[SentMessage[M]], bool] = any_message
 ) -> Iterator[RunMove[M]]:
     """The deliveries among these servers, the oldest message first, and then of the answers.
 

@@ -12,7 +12,7 @@ from model_check.explorer.run import LivePosition, RunPosition
 from model_check.kernel.actions import Lose
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.monitor import Violation
-from model_check.oracle.libraries.catalogue import arguments_of
+from model_check.libraries.catalogue import arguments_of
 from model_check.oracle.schedules.writer import core_schedule_text, schedule_text
 from model_check.present.pytest_file import Redoing, as_foreign_pytest, as_pytest
 from model_check.present.text.runs import as_mermaid

@@ -7,11 +7,11 @@ from dataclasses import replace
 from itertools import filterfalse
 from typing import Any
 
-from model_check.drive.stall import Stall
 from model_check.explorer.address import UNBOUNDED, ClusterAddress, cluster_of
 from model_check.explorer.moves import AddressError
 from model_check.explorer.recordings import setup_for
 from model_check.explorer.run import SubjectAction
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Moment
 from model_check.oracle.adapter import core as mutant_adapter

@@ -2,7 +2,7 @@
 
 No single search finds most bugs. A *ladder* is a fixed list of searches (`plan`), its `rungs`:
 guided random `runs`, which know no particular bug (`guided`), and small exhaustive searches
-(`explorations`, `membership`, `features`). They are spread over workers (`climb`), and run on a
+(`explorations`, `membership`, `features`). They are spread over workers (`run_plan`), and run on a
 `subject`: a core (`core`), or the implementation behind an adapter (`foreign`).
 
 The `verdict` is positive only if the whole plan was done, and all that the subject declares had an

@@ -14,9 +14,9 @@ from itertools import product
 from model_check.drive.ages import without_snapshot
 from model_check.drive.consequences.guides import Following, Guide, guide_for, shape_of
 from model_check.drive.goals import GoalDriver, RunEnded
+from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.guided.extent import extent_of, greatest
 from model_check.drive.guided.large import Stratum
-from model_check.drive.guided.survey import Survey
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import M, Scale, Servers
 from model_check.ladder.features import ALL_FEATURES, features_in
@@ -31,7 +31,7 @@ BOUNDARIES = 2**32, 2**16
 """The first that the servers accept is used."""
 
 
-class AgedSurvey(Survey[M]):
+class OldClusterSearch(ContinuingSearch[M]):
     """Follows the known runs that fit the shape of ``servers`` and these ``features``."""
 
     def __init__(

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 
-from model_check.drive.baseline.signature import Baseline, Signature, covering, widest
-from model_check.drive.cost import Cost
+from model_check.findings.baseline_file import NewEntry
+from model_check.findings.cost import Cost
+from model_check.findings.signature import Baseline, Signature, covering, widest
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.variants import other_variants
-from model_check.ladder.verdict import Climb
-from model_check.oracle.baseline_file import NewEntry
+from model_check.ladder.verdict import PlanResult
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult
 from model_check.oracle.foreign.signatures import signatures_of
 from spec.rules import RULES_BY_ID
 
 
-def entries_of_ladder(result: Climb[Finding], deadline: Deadline) -> list[NewEntry]:
+def entries_of_ladder(result: PlanResult[Finding], deadline: Deadline) -> list[NewEntry]:
     """The entries for the findings of a ladder, and for their variants."""
     faults = *result.findings, *other_variants(result, deadline)
     found = [_entry(it, each.finding, each.cost) for each in faults for it in each.signatures.own]

@@ -16,7 +16,7 @@ from pathlib import Path
 @dataclass(frozen=True)
 class FindingClaims:
     """The claims in a shared ``directory``, as the rung at this ``place`` of the plan sees them.
-    A claim is only a hint: `model_check.ladder.climb` repeats a rung that was misled.
+    A claim is only a hint: `model_check.ladder.execution` repeats a rung that was misled.
     """
 
     directory: Path

@@ -12,7 +12,6 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Any, Generic
 
-from model_check.drive.baseline.signature import covering
 from model_check.drive.consequences.causes import (
     Blame,
     SharedCause,
@@ -28,20 +27,21 @@ from model_check.drive.consequences.causes import (
 from model_check.drive.consequences.culprits import Culprits, violated_by
 from model_check.drive.consequences.guides import ClusterShape, Guide, guide_of
 from model_check.drive.consequences.search import ConsequenceSearch
-from model_check.drive.cost import CONSEQUENCES, DAMAGE, SAFETY, SURVIVED, Cost, FailOn, rank
 from model_check.drive.failures import has_hung, is_failure
-from model_check.drive.guided.precursors import Precursors
+from model_check.drive.guided.earlier_violations import EarlierViolations
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened_within
-from model_check.drive.stall import PROGRESS, Stall
+from model_check.findings.cost import CONSEQUENCES, DAMAGE, SAFETY, SURVIVED, Cost, FailOn, rank
+from model_check.findings.signature import covering
+from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
-from model_check.ladder.climb import Workers
+from model_check.ladder.execution import Workers
 from model_check.ladder.rungs import Depth
 from model_check.ladder.searches import PlannedSearch, Scouts
 from model_check.ladder.subject import F, RungFault, Subject
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 from raft_ref.files.text import printable
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.rules import RULES_BY_ID
@@ -63,15 +63,15 @@ of its steps at most."""
 
 
 def with_costs(
-    result: Climb[F],
+    result: PlanResult[F],
     deadline: Deadline,
     *,
     fail_on: FailOn = "any",
     on_search: Callable[[str], None] = lambda _: None,
     withheld: frozenset[str] = frozenset(),
     workers: Workers | None = None,
-) -> Climb[F]:
-    """``result`` with its `Climb.costed` findings.
+) -> PlanResult[F]:
+    """``result`` with its `PlanResult.costed` findings.
 
     ``on_search`` gets the names of each cause before its search. The known runs of the
     ``withheld`` bugs guide no search. ``workers`` only make it faster.
@@ -137,7 +137,7 @@ class _Costs(Generic[F]):
 
     def __init__(
         self,
-        result: Climb[F],
+        result: PlanResult[F],
         deadline: Deadline,
         workers: Workers | None,
         withheld: frozenset[str],
@@ -149,7 +149,7 @@ class _Costs(Generic[F]):
         self._of_rungs = {name for each in result.faults for name in each.names}
         self._culprits = Culprits(it for each in result.faults for it in each.signatures.own)
         self._routine = frozenset[str]()
-        self._precursors = Precursors.of_all(
+        self._precursors = EarlierViolations.of_all(
             it.reach.precursors for it in result.results if it.reach
         )
         self._scouts = Scouts(result.subject, workers, deadline)

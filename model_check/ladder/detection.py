@@ -14,11 +14,11 @@ from typing import get_args
 
 import msgspec
 
-from model_check.drive.situations import Situation
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.rungs import SubjectKind
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.situations import Situation
 from spec.rules import RULES_BY_ID
 
 KNOWN_BUGS = known_bugs(ALL_FEATURES)

@@ -11,18 +11,18 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Self, cast
 
-from model_check.drive.baseline.signature import Signature, covering
 from model_check.drive.consequences.guides import ClusterShape, shape_of
 from model_check.drive.guided.variants import VariantRun
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened_within
+from model_check.findings.signature import Signature, covering
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.ladder.foreign_results import played_result, rung_fault, rung_result
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.large import smaller
-from model_check.ladder.played import PlayedSurvey
+from model_check.ladder.played import PlayedSearch
 from model_check.ladder.rungs import PlayedRuns, Rung
 from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
@@ -36,9 +36,9 @@ from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.signatures import signatures_of
 from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
 from model_check.oracle.learn.exploration import NEEDED, conform
+from model_check.oracle.play.caching import CachingServers
 from model_check.oracle.play.campaign import player_for, run_campaign
 from model_check.oracle.play.plan import Plan
-from model_check.oracle.play.recalling import RecallingServers
 from model_check.oracle.self_test.checks import SelfTest, self_test
 from model_check.oracle.self_test.recording import RecordedStep
 from model_check.oracle.self_test.visibility import visibility
@@ -285,13 +285,11 @@ class ForeignSubject(Subject[Finding]):
         def fault_of(run: Run[ForeignMessage]) -> RungFault[Finding]:
             return rung_fault(confirmed(setup, run))
 
-        with closing(
-            player_for(setup, RecallingServers if shortcuts else AdapterServers)
-        ) as player:
+        with closing(player_for(setup, CachingServers if shortcuts else AdapterServers)) as player:
             if player.initial_violation:  # a survey checks only steps
                 return played_result(rung, run_campaign(setup, plan, deadline=deadline))
             runs = GuidedRung(self, rung, player.servers, fault_of, deadline)
-            survey = PlayedSurvey(player, plan, deadline, runs.before_each)
+            survey = PlayedSearch(player, plan, deadline, runs.before_each)
             found = runs.surveyed(survey, goes_on=True)
         result = played_result(rung, survey.campaign())
         if survey.witnesses or found.incomplete:  # then no shortfall counts

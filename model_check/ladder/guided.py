@@ -8,14 +8,14 @@ from functools import partial
 from typing import Generic
 
 from model_check.drive.failures import TOO_MANY, is_known
-from model_check.drive.guided.search import GuidedSearch, Reach
-from model_check.drive.guided.survey import Survey
+from model_check.drive.guided.continuing import ContinuingSearch
+from model_check.drive.guided.search import GuidedSearch, SearchCoverage
 from model_check.drive.run import Run
 from model_check.drive.servers import M, Servers
 from model_check.drive.shorten import shortened_within
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
-from model_check.ladder.aged import AgedSurvey
+from model_check.ladder.aged import OldClusterSearch
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
 from spec.rules import RULES_BY_ID
@@ -52,9 +52,9 @@ class GuidedRung(Generic[F, M]):
         """All faults if it ``goes_on``, and otherwise the first."""
         given = self._servers, self._seed, self.before_each
         if self._rung.is_aged:
-            return self.surveyed(AgedSurvey(*given, self._subject.features), goes_on=goes_on)
+            return self.surveyed(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
         if goes_on or self._subject.baseline:  # only a survey goes on after a known finding
-            return self.surveyed(Survey(*given), goes_on=goes_on)
+            return self.surveyed(ContinuingSearch(*given), goes_on=goes_on)
         return self._first()
 
     def _first(self) -> RungResult[F]:
@@ -68,7 +68,7 @@ class GuidedRung(Generic[F, M]):
         self._add([run] if run else [])
         return self._result(search.reach, None)
 
-    def surveyed(self, survey: Survey[M], *, goes_on: bool) -> RungResult[F]:
+    def surveyed(self, survey: ContinuingSearch[M], *, goes_on: bool) -> RungResult[F]:
         """The `result` of the runs of ``survey``."""
         try:
             if self._finds_a_departure(survey, goes_on=goes_on):
@@ -81,7 +81,7 @@ class GuidedRung(Generic[F, M]):
         return replace(result, has_gone_on=goes_on or not result.faults)
 
     @without_garbage_collection()
-    def _finds_a_departure(self, survey: Survey[M], *, goes_on: bool) -> bool:
+    def _finds_a_departure(self, survey: ContinuingSearch[M], *, goes_on: bool) -> bool:
         """Take the runs, unless one needs a fallback: that changes the rules for all of them."""
         subject, deadline = self._subject, self._deadline
         for labels in survey.discoveries(self._rung.steps, self._rung.strata):
@@ -98,7 +98,7 @@ class GuidedRung(Generic[F, M]):
                 self._add_witnesses(survey)
         return False
 
-    def _add_witnesses(self, survey: Survey[M]) -> None:
+    def _add_witnesses(self, survey: ContinuingSearch[M]) -> None:
         """Rules come first, since the finding of a property also stands for a rule in its run."""
         self._add(sorted(survey.witnesses.values(), key=lambda run: run.label not in RULES_BY_ID))
 
@@ -115,7 +115,7 @@ class GuidedRung(Generic[F, M]):
         with self._deadline.finishing():
             return replace(self._confirmed(shortest), is_shortened=is_minimal)
 
-    def _result(self, reach: Reach, incomplete: str | None) -> RungResult[F]:
+    def _result(self, reach: SearchCoverage, incomplete: str | None) -> RungResult[F]:
         return RungResult(
             rung=self._rung,
             faults=(*self._faults.values(),),

@@ -6,10 +6,10 @@ import re
 from collections.abc import Callable, Sequence
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
-from model_check.drive.cost import Cost
+from model_check.findings.cost import Cost
 from model_check.ladder.subject import F, RungFault
 from model_check.ladder.text import notes_on_profile
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.summary import as_rows
 
@@ -18,7 +18,7 @@ _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
 def as_junit(
-    result: Climb[F], describe: Callable[[F, Cost | None], str], error: str | None = None
+    result: PlanResult[F], describe: Callable[[F, Cost | None], str], error: str | None = None
 ) -> str:
     """The XML text; ``error`` is a fault of the adapter."""
     suite = Element("testsuite", name="raft-ref")
@@ -56,7 +56,7 @@ def as_junit(
     return _text(suite)
 
 
-def _with_consequences(result: Climb[F], faults: Sequence[RungFault[F]]) -> list[RungFault[F]]:
+def _with_consequences(result: PlanResult[F], faults: Sequence[RungFault[F]]) -> list[RungFault[F]]:
     """``faults`` with their costs, and the runs that searches for their consequences have found."""
     own = [each for each in result.findings if any(each.finding is it.finding for it in faults)]
     costs = [each.cost for each in own]

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, TypeAlias
 
-from model_check.drive.situations import Situation, situation_of, stance_of
 from model_check.kernel.deadline import INTERRUPT, Deadline
 from model_check.kernel.explore import ignore
 from model_check.ladder.core import CoreSubject
@@ -26,6 +25,7 @@ from model_check.raft.check import CheckResult, Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.situations import Situation, situation_of, state_class_of
 from raft_ref.features import WAYS_TO_SEND
 
 CellKey: TypeAlias = tuple[Rung, str | None]
@@ -64,7 +64,7 @@ def _last_situation(finding: CheckResult | Finding) -> Situation | None:
         *_, step = core_steps(finding.counterexample.moments)
     if step is None:
         return None
-    return situation_of(stance_of(step.before, has_reads=False), step.before, step.event)
+    return situation_of(state_class_of(step.before, has_reads=False), step.before, step.event)
 
 
 def _processor_time() -> float:

@@ -8,8 +8,8 @@ from contextlib import suppress
 from dataclasses import replace
 
 from model_check.drive.goals import RunEnded
+from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.guided.large import Stratum
-from model_check.drive.guided.survey import Survey
 from model_check.drive.run import Run
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
@@ -20,7 +20,7 @@ from model_check.oracle.play.recording import RecordingDriver
 from model_check.oracle.wire.messages import ForeignMessage
 
 
-class PlayedSurvey(Survey[ForeignMessage]):
+class PlayedSearch(ContinuingSearch[ForeignMessage]):
     """A survey of all runs of ``plan``."""
 
     monitor = MemoizedMonitor

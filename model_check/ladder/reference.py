@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from model_check.drive.core import CoreServers, Swarm
 from model_check.drive.guided.search import GuidedSearch
-from model_check.drive.situations import Situation
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.subject import F
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.raft.situations import Situation
 from spec.rules import RULES_BY_ID
 
 SHARE = 0.04
@@ -18,7 +18,7 @@ OFTEN = 3
 """It must reach a situation so often, so that the subject is unlikely to miss it by chance."""
 
 
-def missed_situations(result: Climb[F], deadline: Deadline) -> tuple[Situation, ...]:
+def missed_situations(result: PlanResult[F], deadline: Deadline) -> tuple[Situation, ...]:
     """The situations that the core often reaches with the subject's features, and the subject has
     not reached; the most frequent first.
 

@@ -9,16 +9,16 @@ from typing import Literal, TypeVar
 
 import msgspec
 
-from model_check.drive.cost import Cost, CostKind
 from model_check.drive.guided.extent import RunExtent
+from model_check.findings.cost import Cost, CostKind
 from model_check.kernel.explore import Exploration, Verdict
 from model_check.ladder.detection import Detection
 from model_check.ladder.rungs import Depth
 from model_check.ladder.subject import F, RungResult
 from model_check.ladder.text import CORE_VERDICTS, milestone_names, notes_on_ladder
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
+from model_check.libraries.catalogue import choice_of
 from model_check.oracle.foreign.finding import Finding
-from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
 from model_check.present.json.check import CheckReport, report
@@ -217,7 +217,7 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     baseline: Sequence[KnownPart] = ()
 
 
-def core_ladder_report(result: Climb[CheckResult]) -> CoreLadderReport:
+def core_ladder_report(result: PlanResult[CheckResult]) -> CoreLadderReport:
     """The report of a ladder on a core."""
     findings = _finding_parts(result, report, of_rungs=True)
     return part_from(
@@ -232,7 +232,7 @@ def core_ladder_report(result: Climb[CheckResult]) -> CoreLadderReport:
     )
 
 
-def _largest(result: Climb[CheckResult]) -> CheckResult:
+def _largest(result: PlanResult[CheckResult]) -> CheckResult:
     """The largest exploration, a complete one if there is one; an empty one if none was begun."""
     rungs = result.completed or result.results
     explored = (each.source for each in rungs if isinstance(each.source, CheckResult))
@@ -242,7 +242,7 @@ def _largest(result: Climb[CheckResult]) -> CheckResult:
     return max(explored, key=lambda each: each.exploration.states, default=empty)
 
 
-def foreign_ladder_report(result: Climb[Finding], text: VerdictText) -> ForeignLadderReport:
+def foreign_ladder_report(result: PlanResult[Finding], text: VerdictText) -> ForeignLadderReport:
     """The report of a ladder on an implementation."""
     part_of = partial(finding_part, text.setup)
     return part_from(
@@ -260,7 +260,7 @@ def foreign_ladder_report(result: Climb[Finding], text: VerdictText) -> ForeignL
     )
 
 
-def _played_part(result: Climb[Finding], servers: int) -> PlayedPart:
+def _played_part(result: PlanResult[Finding], servers: int) -> PlayedPart:
     played = [each.source for each in result.results if isinstance(each.source, Campaign)]
     progress = [each.progress for each in played]
     return PlayedPart(
@@ -277,7 +277,7 @@ def _played_part(result: Climb[Finding], servers: int) -> PlayedPart:
     )
 
 
-def _common(result: Climb[F]) -> dict[str, object]:
+def _common(result: PlanResult[F]) -> dict[str, object]:
     return {
         "plan": PlanPart(
             depth=result.depth,
@@ -306,7 +306,9 @@ def _common(result: Climb[F]) -> dict[str, object]:
     }
 
 
-def _finding_parts(result: Climb[F], part_of: Callable[[F], _P], *, of_rungs: bool) -> list[_P]:
+def _finding_parts(
+    result: PlanResult[F], part_of: Callable[[F], _P], *, of_rungs: bool
+) -> list[_P]:
     """The findings ``of_rungs``, or else those of the searches for consequences."""
     parts = []
     for each in result.findings:
@@ -316,7 +318,9 @@ def _finding_parts(result: Climb[F], part_of: Callable[[F], _P], *, of_rungs: bo
     return parts
 
 
-def _cause_part(kind: type[_C], result: Climb[F], cost: Cost, part_of: Callable[[F], _P]) -> _C:
+def _cause_part(
+    kind: type[_C], result: PlanResult[F], cost: Cost, part_of: Callable[[F], _P]
+) -> _C:
     of_rungs = enumerate(filter(result.is_of_rung, result.findings))
     runs = _finding_parts(result, part_of, of_rungs=False)
     return part_from(

@@ -14,13 +14,13 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Any, Generic
 
-from model_check.drive.baseline.signature import Baseline
 from model_check.drive.consequences.guides import ClusterShape, Guide, known_guides
 from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.servers import Servers
+from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
-from model_check.ladder.climb import POLL, Workers
+from model_check.ladder.execution import POLL, Workers
 from model_check.ladder.subject import F, Subject
 
 

@@ -9,15 +9,15 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Self, TypeVar
 
-from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE
-from model_check.drive.baseline.signature import Baseline, RunSignatures, Signature, covering
 from model_check.drive.consequences.guides import ClusterShape
-from model_check.drive.cost import ANSWERS, SPOILS_ANSWERS, Cost, risks_no_data
 from model_check.drive.failures import is_known
-from model_check.drive.guided.search import Reach
+from model_check.drive.guided.search import SearchCoverage
 from model_check.drive.guided.variants import VariantRun
 from model_check.drive.run import Run
 from model_check.drive.servers import Servers
+from model_check.findings.conditions import LEADER_WITHOUT_VOTE
+from model_check.findings.cost import ANSWERS, SPOILS_ANSWERS, Cost, risks_no_data
+from model_check.findings.signature import Baseline, RunSignatures, Signature, covering
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
@@ -98,7 +98,7 @@ class RungResult(Generic[F]):
     size: int = 0
     """The states explored, or the steps taken."""
     reached: Mapping[str, int] = field(default_factory=dict)
-    reach: Reach | None = None
+    reach: SearchCoverage | None = None
     """The coverage of its guided runs."""
     unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     known: frozenset[int] = frozenset()

@@ -10,8 +10,8 @@ from operator import attrgetter
 
 from rich.table import Table
 
-from model_check.drive.baseline.conditions import essential
-from model_check.drive.cost import Cost
+from model_check.findings.conditions import essential
+from model_check.findings.cost import Cost
 from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.detection import KNOWN_BUGS, detection
@@ -20,7 +20,7 @@ from model_check.ladder.foreign import ForeignSubject
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import F, RungResult, Subject
-from model_check.ladder.verdict import Climb, duration_text
+from model_check.ladder.verdict import PlanResult, duration_text
 from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
@@ -67,7 +67,7 @@ def describe_rung(result: RungResult[F]) -> str:
     )
 
 
-def describe_last_rung(so_far: Climb[F]) -> str:
+def describe_last_rung(so_far: PlanResult[F]) -> str:
     """One line of progress, with an estimate of the time that is left."""
     last = so_far.results[-1]
     line = f"[{len(so_far.results)}/{len(so_far.planned)}] {last.rung.name}: {describe_rung(last)}"
@@ -78,11 +78,11 @@ def describe_last_rung(so_far: Climb[F]) -> str:
     return line
 
 
-def _otherwise(result: Climb[F]) -> str:
+def _otherwise(result: PlanResult[F]) -> str:
     return result.doubt or f"no violation in the whole plan of the depth {result.depth}"
 
 
-def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
+def _rows(result: PlanResult[F]) -> Iterator[tuple[str, str]]:
     violated = (name for each in result.findings for name in each.names)
     yield "findings", ", ".join(dict.fromkeys(violated))
     for cost in result.costs if len(result.costs) > 1 else ():
@@ -112,7 +112,7 @@ def _rows(result: Climb[F]) -> Iterator[tuple[str, str]]:
     yield "detection", "" if result.faults else str(result.detection)
 
 
-def _sizes(result: Climb[F]) -> tuple[str, str]:
+def _sizes(result: PlanResult[F]) -> tuple[str, str]:
     """How large the guided runs have become: in full, and in brief."""
     most = result.extent
     voters, term, index = count(most.voters, "voter"), most.highest_term, most.highest_index
@@ -129,7 +129,7 @@ def _magnitude(number: int) -> str:
     return f"{number:,}" if number < 10**6 else f"{number:.1e}".replace("+0", "").replace("+", "")
 
 
-def _name_of_cause(result: Climb[F], cost: Cost) -> str:
+def _name_of_cause(result: PlanResult[F], cost: Cost) -> str:
     """Its rules, or the text of its failure; and the conditions that tell it from other causes."""
     worst = next(each for each in result.costed if each.cost == cost)
     violation, name = result.subject.observed(worst.finding).run.violation, worst.names[0]
@@ -154,13 +154,13 @@ def _names(rungs: Iterable[Rung]) -> str:
     return ", ".join(parts)
 
 
-def milestone_names(result: Climb[F], *, reached: bool) -> list[str]:
+def milestone_names(result: PlanResult[F], *, reached: bool) -> list[str]:
     """The milestones of the subject that were ``reached``, or those that were not."""
     names = (each.name for each in result.subject.milestones)
     return [name for name in names if (name in result.reached) == reached]
 
 
-def _situations(result: Climb[F]) -> str:
+def _situations(result: PlanResult[F]) -> str:
     text, missed = f"{len(result.situations):,} reached", result.missed_situations
     if not missed:
         return text if result.situations else ""
@@ -178,7 +178,7 @@ def describe_core_finding(finding: CheckResult, cost: Cost | None = None) -> str
     return "\n".join([words, *describe_cost(cost)])
 
 
-def summary_of_core_ladder(result: Climb[CheckResult]) -> str:
+def summary_of_core_ladder(result: PlanResult[CheckResult]) -> str:
     """The verdict, the detection power, and the rungs."""
     headline = f"{CORE_VERDICTS[result.outcome]}: {_otherwise(result)}"
     if result.faults:
@@ -189,7 +189,7 @@ def summary_of_core_ladder(result: Climb[CheckResult]) -> str:
     return "\n".join([headline, *as_rows(rows), *notes_on_ladder(result)])
 
 
-def answer_of_core_ladder(result: Climb[CheckResult], name: str) -> ShortAnswer:
+def answer_of_core_ladder(result: PlanResult[CheckResult], name: str) -> ShortAnswer:
     """The default answer on the core with this name."""
     is_pass, worst = result.outcome == "passed", dict[Cost | None, CheckResult]()
     for each in result.findings:
@@ -215,19 +215,19 @@ def answer_of_core_ladder(result: Climb[CheckResult], name: str) -> ShortAnswer:
     return with_core_causes(answer, [(finding, cost) for cost, finding in worst.items()])
 
 
-def _effort(result: Climb[F]) -> str:
+def _effort(result: PlanResult[F]) -> str:
     others = sum(not each.rung.steps for each in result.results)
     steps = f", {result.steps:,} random steps" * bool(result.steps)
     kind = "scripted or exhaustive search"
     return steps + f", {count(others, kind, f'{kind}es')}" * bool(others)
 
 
-def _deeper(result: Climb[F]) -> str:
+def _deeper(result: PlanResult[F]) -> str:
     deeper = DEPTHS[DEPTHS.index(result.depth) + 1 :]
     return f"--depth {deeper[0]} searches longer" if deeper else "another --seed tries other runs"
 
 
-def _limits(result: Climb[F]) -> Iterator[Caveat]:
+def _limits(result: PlanResult[F]) -> Iterator[Caveat]:
     """The power of the search, and each way in which it fell short of its plan."""
     if not result.faults:
         found, missed = len(result.detection.found), len(result.detection.missed)
@@ -250,14 +250,14 @@ def _limits(result: Climb[F]) -> Iterator[Caveat]:
         yield "not judged", f"{runs}: {plain(reason)}", f"{runs} that stalled"
 
 
-def describe_progress(so_far: Climb[F]) -> str:
+def describe_progress(so_far: PlanResult[F]) -> str:
     """The searches that are done, their findings, and the time that is left."""
     found = f", {count(len(so_far.faults), 'finding')}" * bool(so_far.faults)
     left = f", about {duration_text(so_far.seconds_left)} left" * bool(so_far.left)
     return f"{len(so_far.results)} of {len(so_far.planned)} searches done{found}{left}"
 
 
-def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
+def notes_on_ladder(result: PlanResult[F]) -> Iterator[str]:
     """The findings that were not shortened, and the `notes_on_profile`."""
     long = [each.names[0] for each in result.findings if not each.is_shortened]
     if names := ", ".join(dict.fromkeys(long)):
@@ -275,7 +275,7 @@ def notes_on_ladder(result: Climb[F]) -> Iterator[str]:
         yield from notes_on_limits(result.subject.features)
 
 
-def notes_on_profile(result: Climb[F]) -> Iterator[str]:
+def notes_on_profile(result: PlanResult[F]) -> Iterator[str]:
     """The tolerated departures, and why, if the user has not asked for them."""
     harmful = harmful_rules(result.costs)
     for cost in result.costs:
@@ -306,7 +306,7 @@ def notes_on_uncombined(subject: Subject[F], harmful: Collection[str] = ()) -> I
         )
 
 
-def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> VerdictText:
+def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject) -> VerdictText:
     """The verdict, the detection power, the rungs, and every finding."""
     setup, findings = subject.setup, tuple(each.finding for each in result.findings)
     rows = (
@@ -333,7 +333,7 @@ def text_of_foreign_ladder(result: Climb[Finding], subject: ForeignSubject) -> V
     )
 
 
-def _notes(result: Climb[Finding], subject: ForeignSubject) -> Iterator[str]:
+def _notes(result: PlanResult[Finding], subject: ForeignSubject) -> Iterator[str]:
     yield from (f"warning: {each}" for each in subject.tested.warnings)
     if not result.faults and INITIAL_SNAPSHOT not in subject.init.provided:
         yield f"note: no run had high terms or indexes: the adapter lacks {INITIAL_SNAPSHOT}"

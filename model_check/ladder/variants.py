@@ -12,20 +12,20 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
 
-from model_check.drive.baseline.conditions import unusual
-from model_check.drive.baseline.signature import covering
 from model_check.drive.consequences.causes import serve_liveness
 from model_check.drive.guided.variants import VariantRun
+from model_check.findings.conditions import unusual
+from model_check.findings.signature import covering
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.subject import F, RungFault
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 
 MOST_CAUSES, MOST_ENTRIES = 3, 8
 """The variants of one rule that are shortened for a report, and for a baseline."""
 
 
-def with_further_causes(result: Climb[F], deadline: Deadline) -> Climb[F]:
+def with_further_causes(result: PlanResult[F], deadline: Deadline) -> PlanResult[F]:
     """``result`` with a finding for each further cause. A variant that needs fewer conditions than
     a finding replaces it."""
     subject, tried = result.subject, Counter[str]()
@@ -46,7 +46,7 @@ def with_further_causes(result: Climb[F], deadline: Deadline) -> Climb[F]:
     return result
 
 
-def other_variants(result: Climb[F], deadline: Deadline) -> Iterator[RungFault[F]]:
+def other_variants(result: PlanResult[F], deadline: Deadline) -> Iterator[RungFault[F]]:
     """Faults whose signatures, together with those of the findings, cover the variants."""
     known = [it.at_any_step for each in result.findings for it in each.signatures.own]
     tried = Counter[str]()
@@ -68,14 +68,14 @@ def _may_have_own_cause(variant: VariantRun) -> bool:
     return is_unexplained and signature.violates != TOTALITY
 
 
-def _variants(result: Climb[F]) -> list[tuple[int, VariantRun]]:
+def _variants(result: PlanResult[F]) -> list[tuple[int, VariantRun]]:
     """All variants with the places of their rungs, the simplest first."""
     reaches = enumerate(each.reach for each in result.results)
     found = [(place, each) for place, reach in reaches if reach for each in reach.variants.runs]
     return sorted(found, key=lambda each: each[1].order)
 
 
-def _with_fault(result: Climb[F], place: int, new: RungFault[F]) -> Climb[F]:
+def _with_fault(result: PlanResult[F], place: int, new: RungFault[F]) -> PlanResult[F]:
     causes = [each.of_cause for each in new.signatures.own]
 
     def stays(old: RungFault[F]) -> bool:

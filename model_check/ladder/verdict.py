@@ -8,15 +8,15 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Generic, Literal
 
-from model_check.drive.cost import Cost
 from model_check.drive.guided.extent import RunExtent, greatest
 from model_check.drive.healing.healed import Healed
-from model_check.drive.situations import Situation
+from model_check.findings.cost import Cost
 from model_check.ladder.detection import Detection, detection
 from model_check.ladder.plan import cost, ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
 from model_check.raft.bounds import ASYNC_DISK
+from model_check.raft.situations import Situation
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
 from raft_ref import Compact
 from raft_ref.event_kinds import EVENT_KINDS
@@ -31,7 +31,7 @@ EFFECTS: Mapping[str, str] = {
 
 
 @dataclass(frozen=True, kw_only=True)
-class Climb(Generic[F]):
+class PlanResult(Generic[F]):
     """The result of a ladder, so far."""
 
     subject: Subject[F]

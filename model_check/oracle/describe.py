@@ -20,7 +20,7 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.observed import ForeignSend as ForeignSent
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.check import RaftReplay
-from model_check.raft.most_general import Forged, MostGeneralRun, SentMessage
+from model_check.raft.most_general import Forged, MessageOrForged, MostGeneralRun
 from raft_ref import (
     NOOP,
     Appended,
@@ -82,21 +82,21 @@ AnyMessage: TypeAlias = Message | Forged | ForeignMessage
 
 AnyAction: TypeAlias = (
     Action[ServerEvent, Message]
-    | Action[ServerEvent, SentMessage]
+    | Action[ServerEvent, MessageOrForged]
     | Action[ForeignEvent, ForeignMessage]
 )
 
 
 AnyMoment: TypeAlias = (
     Moment[NodeState, ServerEvent, Output, Message]
-    | Moment[NodeState, ServerEvent, Output, SentMessage]
+    | Moment[NodeState, ServerEvent, Output, MessageOrForged]
     | ForeignMoment
 )
 
 
 AnyOutcome: TypeAlias = (
     Outcome[NodeState, Output, Message]
-    | Outcome[NodeState, Output, SentMessage]
+    | Outcome[NodeState, Output, MessageOrForged]
     | Outcome[ObservedState, ForeignOutput, ForeignMessage]
 )
 

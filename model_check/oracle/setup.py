@@ -6,9 +6,9 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
-from model_check.drive.baseline.signature import Baseline
 from model_check.drive.configurations import voters_at_start
-from model_check.drive.stall import Stall
+from model_check.findings.signature import Baseline
+from model_check.findings.stall import Stall
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.declarations import WIDE_LIMITS
 from model_check.oracle.adapter.observed import ForeignReplay

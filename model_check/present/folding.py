@@ -8,7 +8,7 @@ from itertools import pairwise
 from typing import Any, NamedTuple
 
 from model_check.drive.bursts import Burst, bursts_in, units
-from model_check.drive.stall import Stall
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Moment
 from model_check.oracle.describe import AnyMoment, AnyReplay, describe_action

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import raft_ref
 from model_check.drive.bursts import counted_texts, counter_in
-from model_check.drive.stall import Stall
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Action, Occur
 from model_check.kernel.monitor import Violation
 from model_check.raft.check import RaftReplay, Setup

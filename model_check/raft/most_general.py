@@ -53,12 +53,14 @@ class Forged:
         return self.message.destination
 
 
-SentMessage: TypeAlias = Message | Forged
-MostGeneralRun: TypeAlias = Replay[NodeState, ServerEvent, Output, SentMessage]
-MostGeneralSystem: TypeAlias = System[NodeState, ServerEvent, Output, SentMessage, Hashable, Memory]
+MessageOrForged: TypeAlias = Message | Forged
+MostGeneralRun: TypeAlias = Replay[NodeState, ServerEvent, Output, MessageOrForged]
+MostGeneralSystem: TypeAlias = System[
+    NodeState, ServerEvent, Output, MessageOrForged, Hashable, Memory
+]
 
 
-class MostGeneralNode(Node[NodeState, ServerEvent, Output, SentMessage]):
+class MostGeneralNode(Node[NodeState, ServerEvent, Output, MessageOrForged]):
     """Servers that may do whatever the rules allow."""
 
     def __init__(self, scope: Scope, guards: Iterable[Rule] = GUARDS) -> None:
@@ -81,7 +83,7 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, SentMessage]):
 
     def outcomes(
         self, node: NodeId, state: NodeState, event: ServerEvent
-    ) -> tuple[Outcome[NodeState, Output, SentMessage], ...]:
+    ) -> tuple[Outcome[NodeState, Output, MessageOrForged], ...]:
         before = self._known(node, state)
         return tuple(
             Outcome(
@@ -96,7 +98,7 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, SentMessage]):
             for choice in self._server.choices(before, event)
         )
 
-    def is_dead_message(self, state: NodeState, message: SentMessage) -> bool:
+    def is_dead_message(self, state: NodeState, message: MessageOrForged) -> bool:
         said = _said(message)
         return self._server.is_dead_message(self._known(said.destination, state), said)
 
@@ -104,11 +106,11 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, SentMessage]):
         own, less = cast(MonitoredState, state), cast(MonitoredState, other)
         return own.server == less.server and own.evidence.includes(less.evidence)
 
-    def arrival(self, message: SentMessage) -> tuple[NodeId, ServerEvent]:
+    def arrival(self, message: MessageOrForged) -> tuple[NodeId, ServerEvent]:
         said = _said(message)
         return said.destination, Receive(said)
 
-    def sender(self, message: SentMessage) -> NodeId:
+    def sender(self, message: MessageOrForged) -> NodeId:
         return message.sender if isinstance(message, Forged) else message.source
 
     def is_restart(self, event: ServerEvent) -> bool:
@@ -144,17 +146,17 @@ def most_general_system(
     """Most general servers that obey ``guards``, on a network that keeps every message."""
     properties = (*properties, BoundedClockDrift()) if scope.leases else properties
     limits = (ONE_READ,) if scope.rounds else ()
-    watch: PropertyMonitor[NodeState, ServerEvent, Output, SentMessage] = (
+    watch: PropertyMonitor[NodeState, ServerEvent, Output, MessageOrForged] = (
         DiskMonitor(properties, milestones, limits)
         if scope.asynchronous_disks
         else PropertyMonitor(properties, milestones, limits)
     )
-    network = cast("Network[SentMessage, Hashable]", Replayable())
+    network = cast("Network[MessageOrForged, Hashable]", Replayable())
     return System(MostGeneralNode(scope, guards), network, watch)
 
 
 def most_general_steps(
-    moments: Iterable[Moment[NodeState, ServerEvent, Output, SentMessage]],
+    moments: Iterable[Moment[NodeState, ServerEvent, Output, MessageOrForged]],
 ) -> Iterator[MonitoredStep]:
     """The steps of a run of most general servers, whose network loses nothing."""
     for moment in moments:
@@ -168,9 +170,9 @@ def _monitored(server: MonitorState) -> MonitoredState:
     return monitored(state, server.evidence)
 
 
-def _sent(node: NodeId, message: Message) -> SentMessage:
+def _sent(node: NodeId, message: Message) -> MessageOrForged:
     return message if message.source == node else Forged(node, message)
 
 
-def _said(message: SentMessage) -> Message:
+def _said(message: MessageOrForged) -> Message:
     return message.message if isinstance(message, Forged) else message

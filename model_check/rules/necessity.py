@@ -23,7 +23,7 @@ from typing import Literal, TypeAlias
 from model_check.kernel.counterexample import replayed
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore
 from model_check.kernel.means import Means, explore_system
-from model_check.raft.most_general import MostGeneralRun, SentMessage, most_general_system
+from model_check.raft.most_general import MessageOrForged, MostGeneralRun, most_general_system
 from raft_ref import NodeState, Output
 from raft_ref.disk import ServerEvent
 from spec.most_general.scope import Scope
@@ -314,7 +314,7 @@ class Explored:
     """The result of a search."""
 
     search: SearchScope
-    exploration: Exploration[ServerEvent, SentMessage]
+    exploration: Exploration[ServerEvent, MessageOrForged]
     run: MostGeneralRun | None
     """The run to the violation, replayed."""
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from msgspec import structs
 
-from model_check.drive.cost import SAFETY, rank
+from model_check.findings.cost import SAFETY, rank
 from model_check.present.text.advice import next_step
 from model_check.present.text.answer import (
     AnswerCause,

@@ -8,8 +8,8 @@ from dataclasses import replace
 import pytest
 from rich.cells import cell_len
 
-from model_check.drive.baseline.signature import Signature
-from model_check.drive.cost import Cost
+from model_check.findings.cost import Cost
+from model_check.findings.signature import Signature
 from model_check.present.text.allowed import ALLOWED, BUILT_IN, allowed_caveat
 from model_check.present.text.answer import AnswerCause, KeyStep, ShortAnswer
 from model_check.present.text.baseline import baseline_rows

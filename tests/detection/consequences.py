@@ -19,15 +19,15 @@ from unittest.mock import patch
 import click
 import msgspec
 
-from model_check.drive.cost import DAMAGE, SAFETY
+from model_check.findings.cost import DAMAGE, SAFETY
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.climb import climb
 from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS
+from model_check.ladder.execution import run_plan
 from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import Depth
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter import core
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed, AdapterProcess
@@ -87,12 +87,12 @@ def setup_of(**options: str) -> ForeignSetup:
     return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
 
 
-def first_finding(bug: str) -> Climb:
+def first_finding(bug: str) -> PlanResult:
     with foreign_subject(setup_of(mutant=bug), Deadline()) as subject:
         rungs = ladder("adapter", "standard", subject.features)
         # Explorations need the compiled engine, and every bug is found before them.
         runs = [each for each in rungs if not each.is_exploration]
-        return climb(subject, runs, Deadline(), stop_at_first=True)
+        return run_plan(subject, runs, Deadline(), stop_at_first=True)
 
 
 def measured(bug: str) -> ConsequenceLine:

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 import click
 
-from model_check.drive.stall import PROGRESS
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.machine import cores
 from model_check.ladder.core import CoreSubject

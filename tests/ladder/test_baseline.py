@@ -7,11 +7,11 @@ from dataclasses import replace
 import pytest
 
 from model_check.cli.main import run
-from model_check.drive.baseline.conditions import COUNTING
-from model_check.drive.baseline.signature import ENOUGH, Signature
 from model_check.drive.consequences.culprits import Culprits
+from model_check.findings.baseline_file import NewEntry, extend_baseline, read_baseline
+from model_check.findings.conditions import COUNTING
+from model_check.findings.signature import MIN_SAMPLES, Signature
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.baseline_file import NewEntry, extend_baseline, read_baseline
 from model_check.oracle.foreign.failures import failure_label
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref.files.errors import InputError
@@ -45,7 +45,7 @@ def conform(monkeypatch, capsys, known):
     monkeypatch.setattr(Adapter, "start", in_process.start)
     monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
     monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [guided("adapter", 400)])
-    monkeypatch.setattr("model_check.ladder.climb.missed_situations", lambda *_: ())
+    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
     monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 50})
     bugs = "vote-forgets-voted-for", "vote-not-persisted", "truncate-without-conflict"
     runs = {each: recorded_runs()[each] for each in bugs}
@@ -170,7 +170,7 @@ def signature(rule, *needs, **step):
 def test_an_entry_keeps_only_what_many_violations_share():
     found = signature("VOTE-ONCE", event="RequestVote", term="same", entry="equal log")
     other = signature("VOTE-ONCE", event="PreVote", term="same", entry="newer log")
-    many = [replace(other, needs=frozenset({str(each)})) for each in range(ENOUGH)]
+    many = [replace(other, needs=frozenset({str(each)})) for each in range(MIN_SAMPLES)]
     events = {"event": ["PreVote", "RequestVote"]}
     assert found.generalized([other]).step_table == events
     assert found.generalized(many).step_table == events | {"term": ["same"]}
@@ -220,7 +220,7 @@ def test_a_wrong_quorum_of_even_clusters_hides_none_of_odd_clusters():
     found = signature("COMMIT-QUORUM", event="AppendEntriesReply", voters="even")
     many = [
         signature("COMMIT-QUORUM", str(each), event="WriteCompleted", voters="even")
-        for each in range(ENOUGH)
+        for each in range(MIN_SAMPLES)
     ]
     assert found.generalized(many).step_table == {"voters": ["even"]}
 

@@ -17,17 +17,17 @@ from model_check.drive.consequences.causes import blamed, grouped, precursors
 from model_check.drive.consequences.guides import known_guides
 from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.core import CoreServers, Swarm
-from model_check.drive.cost import CONSEQUENCES, DAMAGE, Cost
+from model_check.findings.cost import CONSEQUENCES, DAMAGE, Cost
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.ladder import costs
-from model_check.ladder.climb import Workers, climb
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS
+from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.rungs import DEPTHS
 from model_check.ladder.subject import RungFault, RungResult
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.guided.adapter import AdapterServers
@@ -201,7 +201,7 @@ def test_workers_take_over_the_fruitless_searches_and_change_no_cost(steps, monk
     (tmp_path / "two_faults.py").write_text(TWO_FAULTS)
     monkeypatch.syspath_prepend(tmp_path)
     rung = replace(rung_named("core", "random-1"), steps=400)
-    found, pool = climb(CoreSubject(core="two_faults:step"), [rung], Deadline()), AtOnce()
+    found, pool = run_plan(CoreSubject(core="two_faults:step"), [rung], Deadline()), AtOnce()
     of_rules = (each for each in found.faults if each.names[0].isupper())  # these need a search
     last = sorted(of_rules, key=lambda each: "TERM-ADOPT" in each.names)
     found = replace(found, results=(replace(found.results[0], faults=tuple(last)),))
@@ -268,7 +268,7 @@ def test_a_search_that_is_cut_short_does_not_say_that_there_is_no_consequence():
 
 def first_finding(mutant, steps):
     rung = replace(rung_named("core", "random-1"), steps=steps)
-    return climb(CoreSubject(mutant=mutant), [rung], Deadline(), stop_at_first=True)
+    return run_plan(CoreSubject(mutant=mutant), [rung], Deadline(), stop_at_first=True)
 
 
 def test_nothing_is_called_harmless_if_commits_cannot_be_observed(steps):
@@ -286,7 +286,7 @@ def test_rungs_leave_a_part_of_the_budget_to_the_consequences():
     clock = iter([0, 0])
     deadline = Deadline(0.01, clock=lambda: next(clock, 0.008))
     subject = Prepared({"faults": (RungFault(("VOTE-ONCE",), 1, None),)}, {}, {})
-    result = climb(subject, [replace(each, steps=10**6) for each in PLAIN], deadline)
+    result = run_plan(subject, [replace(each, steps=10**6) for each in PLAIN], deadline)
     assert (len(result.results), deadline.ended) == (1, None)
     assert "the time for consequences" in result.stopped_by
 
@@ -299,7 +299,7 @@ def test_a_rule_that_is_violated_is_not_called_unjudged():
     result = ReplayResult.of(setup, player.reader, played.run, played.breach, unjudged)
     fault = RungFault(("VOTE-SELF",), 1, played.finding)
     rung = RungResult(rung=PLAIN[0], faults=(fault,), unjudged=unjudged)
-    for each in (result, Climb(subject=Prepared(), planned=PLAIN, results=(rung,))):
+    for each in (result, PlanResult(subject=Prepared(), planned=PLAIN, results=(rung,))):
         assert each.unjudged.keys() & unjudged == {"VOTE-ONCE"}
 
 

@@ -18,18 +18,18 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.cli.options.values import DurationOption
-from model_check.drive.guided.search import Reach
+from model_check.drive.guided.search import SearchCoverage
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.engine.prepared import prepare
-from model_check.ladder.climb import Workers, climb
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.detection import MatrixCell, bug_situations, detection, matrix
+from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.features import ALL_FEATURES, features_in, pairs
 from model_check.ladder.measure import measure_matrix
 from model_check.ladder.plan import RUNGS, ladder
 from model_check.ladder.rungs import DEPTHS, Rung, SubjectKind
 from model_check.ladder.subject import RungFault, RungResult, Subject
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
@@ -79,8 +79,8 @@ class Prepared(Subject[str]):
         return any(each.id == finding for each in profile.departures)
 
 
-def climbed(*results: dict[str, Any] | BaseException) -> Climb[str]:
-    return climb(Prepared(*results), PLAIN, Deadline())
+def climbed(*results: dict[str, Any] | BaseException) -> PlanResult[str]:
+    return run_plan(Prepared(*results), PLAIN, Deadline())
 
 
 def test_the_first_finding_is_no_safe_one_if_a_worse_one_is_near() -> None:
@@ -91,7 +91,7 @@ def test_the_first_finding_is_no_safe_one_if_a_worse_one_is_near() -> None:
         ([safe, {}, worse], (2, 2)),
         ([safe], (3, 1)),
     ):
-        found = climb(Prepared(*results), rungs, Deadline(), stop_at_first=True)
+        found = run_plan(Prepared(*results), rungs, Deadline(), stop_at_first=True)
         assert (len(found.results), len(found.faults)) == expected
 
 
@@ -114,7 +114,7 @@ def test_a_plan_that_is_not_completed_is_inconclusive_and_says_what_is_left() ->
 def test_the_depth_that_would_fit_follows_from_the_speed_so_far(budget, advice) -> None:
     rungs = ladder("core", "deep", frozenset())
     half = RungResult(rung=rung_named("core", "random-1"), size=5000, seconds=1, incomplete="cut")
-    result = Climb(
+    result = PlanResult(
         subject=Prepared(),
         planned=rungs,
         depth="deep",
@@ -135,13 +135,13 @@ def test_each_declared_event_and_feature_must_have_an_effect() -> None:
     def doubt(**fields) -> str | None:
         subject = Prepared(fields)
         subject.events, subject.promised = frozenset({Restart}), frozenset({"snapshots"})
-        return climb(subject, PLAIN, Deadline()).doubt
+        return run_plan(subject, PLAIN, Deadline()).doubt
 
     assert doubt() == (
         "no restart had any effect; the feature snapshots had no effect: in no run a server "
         "compacted its log"
     )
-    assert doubt(reach=Reach(effective={Restart}), reached={"compaction": 9}) is None
+    assert doubt(reach=SearchCoverage(effective={Restart}), reached={"compaction": 9}) is None
 
 
 class Copying(Executor):
@@ -168,7 +168,7 @@ def test_workers_give_the_same_result_as_one_process(mutant, outcome) -> None:
 
     def result(workers: Workers | None) -> tuple[object, ...]:
         subject = CoreSubject(mutant=mutant)
-        found = climb(subject, rungs, Deadline(), stop_at_first=True, workers=workers)
+        found = run_plan(subject, rungs, Deadline(), stop_at_first=True, workers=workers)
         return (
             bool(found.faults),
             subject.profile.name,
@@ -188,9 +188,9 @@ def test_an_interrupt_keeps_the_finding_of_a_worker_that_has_overtaken_another(m
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("model_check.ladder.climb.wait", interrupt)
+    monkeypatch.setattr("model_check.ladder.execution.wait", interrupt)
     subject, workers = CoreSubject(mutant="vote-not-persisted"), Workers(Overtaking(), 2)
-    found = climb(subject, PLAIN[1::-1], Deadline(), stop_at_first=True, workers=workers)
+    found = run_plan(subject, PLAIN[1::-1], Deadline(), stop_at_first=True, workers=workers)
     assert (found.outcome, found.results[0].incomplete) == ("failed", "stopped by an interrupt")
 
 
@@ -389,7 +389,7 @@ def test_a_core_gets_the_rungs_and_bugs_of_its_features_alone(declared: tuple[st
     subject = CoreSubject(core="raft_ref:step", declared=frozenset(declared))
     rungs = ladder("core", "deep", subject.features)
     assert {name for each in rungs for name in each.bounds.needed_features} == {*declared}
-    bugs = Climb(subject=subject, planned=rungs).detection.missed
+    bugs = PlanResult(subject=subject, planned=rungs).detection.missed
     assert {name for bug in bugs for name in MUTANTS[bug].bounds.needed_features} == {*declared}
 
 

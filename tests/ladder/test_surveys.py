@@ -16,13 +16,13 @@ from model_check.drive.consequences.causes import (
     single_causes,
 )
 from model_check.drive.failures import TOO_MANY, is_known
-from model_check.drive.guided.precursors import Precursors
-from model_check.drive.guided.survey import Survey
+from model_check.drive.guided.continuing import ContinuingSearch
+from model_check.drive.guided.earlier_violations import EarlierViolations
 from model_check.drive.run import Run, RunMove
 from model_check.kernel.deadline import Deadline, OutOfTime
-from model_check.ladder.climb import Workers, climb
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.costs import with_costs
+from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import DEPTHS
@@ -59,7 +59,7 @@ def with_bugs(monkeypatch, *bugs):
 
 
 def causes_of(subject, *rungs):
-    result = with_costs(climb(subject, rungs, Deadline()), Deadline())
+    result = with_costs(run_plan(subject, rungs, Deadline()), Deadline())
     assert result.left == ()
     return result.costs
 
@@ -86,8 +86,8 @@ def test_a_message_ahead_of_its_write_is_blamed_only_after_a_crash(crashing, cou
 
 def test_a_later_rung_leaves_a_finding_to_an_earlier_rung():
     subject, rungs = CoreSubject(mutant="vote-not-persisted"), [guided("core", 200)] * 2
-    alone = climb(subject, rungs[:1], Deadline()).results[0].violated
-    first, second = climb(subject, rungs, Deadline(), workers=Workers(Copying(), 2)).results
+    alone = run_plan(subject, rungs[:1], Deadline()).results[0].violated
+    first, second = run_plan(subject, rungs, Deadline(), workers=Workers(Copying(), 2)).results
     assert first.violated == alone
     assert (second.violated, "RESTART-VOTE" in second.deferred) == ([], True)
 
@@ -95,7 +95,7 @@ def test_a_later_rung_leaves_a_finding_to_an_earlier_rung():
 def test_a_claim_that_is_not_kept_loses_no_finding(monkeypatch):
     monkeypatch.setattr("model_check.ladder.claims.FindingClaims.is_taken", lambda *_: True)
     subject, workers = CoreSubject(mutant="vote-not-persisted"), Workers(Copying(), 2)
-    found = climb(subject, [guided("core", 200)], Deadline(), workers=workers)
+    found = run_plan(subject, [guided("core", 200)], Deadline(), workers=workers)
     assert "RESTART-VOTE" in found.results[0].violated
 
 
@@ -104,11 +104,11 @@ def test_a_rung_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
         return lambda *arguments: calls.append(method.__name__) or method(*arguments)
 
     calls = []
-    monkeypatch.setattr(Survey, "discoveries", counted(Survey.discoveries))
+    monkeypatch.setattr(ContinuingSearch, "discoveries", counted(ContinuingSearch.discoveries))
     monkeypatch.setattr(GuidedRung, "_fault", counted(GuidedRung._fault))
     subject = with_bugs(monkeypatch, "vote-not-persisted", "vote-without-log-check")
     subject.fallbacks = ()
-    result = climb(subject, [guided("core", 300), guided("core", 100, "random-8")], Deadline())
+    result = run_plan(subject, [guided("core", 300), guided("core", 100, "random-8")], Deadline())
     assert {"RESTART-VOTE", "VOTE-UP-TO-DATE"} <= {*result.results[0].violated}
     assert (calls.count("discoveries"), calls.count("_fault")) == (2, len(result.faults))
 
@@ -118,9 +118,9 @@ def test_the_witnesses_so_far_are_reported_after_an_interrupt(monkeypatch):
         next(filter(None, discoveries(survey, *plan)))
         raise OutOfTime("the budget")
 
-    discoveries = Survey.discoveries
-    monkeypatch.setattr(Survey, "discoveries", interrupted)
-    result = climb(CoreSubject(mutant="commit-on-append"), [guided("core", 400)], Deadline())
+    discoveries = ContinuingSearch.discoveries
+    monkeypatch.setattr(ContinuingSearch, "discoveries", interrupted)
+    result = run_plan(CoreSubject(mutant="commit-on-append"), [guided("core", 400)], Deadline())
     assert (result.faults[0].names, result.faults[0].is_shortened) == (("COMMIT-QUORUM",), False)
     assert result.results[0].incomplete == "stopped by the budget"
 
@@ -158,7 +158,7 @@ def test_rungs_go_on_after_a_failure_and_report_each_kind_once(is_alive, monkeyp
     rungs = [rung_named("adapter", "known-runs"), guided("adapter", 150)]
     with toy(monkeypatch) as subject:
         failing(monkeypatch, {Restart: "no disk 7", ClientRequest: "full"}, is_alive=is_alive)
-        result = with_costs(climb(subject, rungs, Deadline()), Deadline())
+        result = with_costs(run_plan(subject, rungs, Deadline()), Deadline())
     assert {it.failure for it in result.faults} == {"Totality: no disk", "Totality: full"}
     assert ([each.kind for each in result.costs], result.left) == (["failure"] * 2, ())
     assert (len(result.faults), result.steps >= 150) == (2, True)
@@ -167,7 +167,7 @@ def test_rungs_go_on_after_a_failure_and_report_each_kind_once(is_alive, monkeyp
 def test_a_rung_whose_servers_hang_often_is_given_up(monkeypatch):
     with toy(monkeypatch) as subject:
         failing(monkeypatch, {ClientRequest: "no answer in 10 s"}, is_alive=False)
-        (result,) = climb(subject, [guided("adapter", 10**6)], Deadline()).results
+        (result,) = run_plan(subject, [guided("adapter", 10**6)], Deadline()).results
     assert (result.violated, result.incomplete) == (["Totality"], f"stopped by {TOO_MANY}")
 
 
@@ -202,7 +202,7 @@ def test_only_some_kinds_of_failures_are_new():
 
 def test_a_rule_follows_from_one_that_other_runs_have_broken_before_it_too():
     run = breaches((1, 1, "RESTART-VOTE"), (2, 1, "RESTART-LOG"), (5, 1, "VOTE-ONCE"))
-    evidence = Precursors()
+    evidence = EarlierViolations()
     for rules in ({"RESTART-LOG", "VOTE-SELF"}, {"RESTART-LOG", "RESTART-VOTE"}):
         evidence.add("VOTE-ONCE", frozenset(rules))
     assert blamed("VOTE-ONCE", run, (), evidence.sets["VOTE-ONCE"]) == ("RESTART-LOG", "VOTE-ONCE")

@@ -11,10 +11,10 @@ from model_check.drive.choosers import backlogs
 from model_check.drive.choosers.backlogs import BacklogEnvironment, environment_for
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.run import Run
-from model_check.drive.situations import unmatched
 from model_check.oracle.adapter.observed import Arrival, observed_event
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import RELAYED_READ, ForeignMessage
+from model_check.raft.situations import unmatched
 from raft_ref import Receive
 from raft_ref.messages import ReadIndex
 from spec.extensions.disk.evidence import disk_of

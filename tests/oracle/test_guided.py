@@ -18,7 +18,6 @@ from model_check.drive.rarity import Rarity
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import Servers
 from model_check.drive.shorten import shortened
-from model_check.drive.situations import Situation, situation_of, stance_of
 from model_check.kernel.counterexample import replay
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
@@ -30,6 +29,7 @@ from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.situations import Situation, situation_of, state_class_of
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -106,7 +106,7 @@ LEADS = replace(TWO, role=LEADER)
     ],
 )
 def test_a_situation_names_relations_and_no_numbers(state, event, text):
-    assert str(situation_of(stance_of(state, has_reads=False), state, event)) == text
+    assert str(situation_of(state_class_of(state, has_reads=False), state, event)) == text
 
 
 def test_a_situation_includes_one_with_less_that_is_pending():

@@ -15,7 +15,7 @@ import pytest
 from model_check.cli.main import run as command
 from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.healing import goals
-from model_check.drive.healing.patience import PERIODS
+from model_check.drive.healing.limits import PERIODS
 from model_check.drive.healing.phase import TURNS_FAIL, heal, lacking, stalled
 from model_check.drive.run import Run, RunMove
 from model_check.drive.shorten import shortened

@@ -8,7 +8,7 @@ from itertools import islice
 import pytest
 
 from model_check.drive.core import CoreServers, Swarm
-from model_check.drive.healing import patience
+from model_check.drive.healing import limits
 from model_check.drive.healing.phase import LOGS_GROW, STILL_CATCHING_UP, heal
 from model_check.drive.stabilize import deliveries
 from model_check.raft.bounds import Bounds
@@ -21,8 +21,8 @@ from tests.support import unending
 
 @pytest.fixture(autouse=True)
 def _small_logs_count_as_large(monkeypatch):
-    monkeypatch.setattr(patience, "LARGE", 2)
-    monkeypatch.setattr(patience, "PERIODS", 2)
+    monkeypatch.setattr(limits, "LARGE", 2)
+    monkeypatch.setattr(limits, "PERIODS", 2)
 
 
 def behind(entries, mutant=None, *steps):
@@ -43,7 +43,7 @@ def test_a_new_leader_may_go_back_and_forward_by_single_entries(mutant):
 
 def test_a_rejected_request_is_headway_only_at_a_new_index():
     run = behind(9, None, (2, ElectionTimeout(), (1, 2)))
-    waiting, headway = patience.Patience(run), []
+    waiting, headway = limits.RecoveryLimits(run), []
     for move in islice(deliveries(run, (2, 3)), 12):
         step = run.take(move)
         if move.node == 3:
@@ -69,7 +69,7 @@ def test_servers_that_still_catch_up_when_the_steps_run_out_are_not_accused():
 
 
 def test_a_log_that_grows_by_itself_is_a_stall_before_it_is_long(monkeypatch):
-    monkeypatch.setattr(patience, "PERIODS", 200)
+    monkeypatch.setattr(limits, "PERIODS", 200)
     servers = core(
         ["joint_consensus"], required=True, mutant=f"{unending.__file__}:next_by_auto_leave"
     )
@@ -78,8 +78,8 @@ def test_a_log_that_grows_by_itself_is_a_stall_before_it_is_long(monkeypatch):
 
 
 def test_entries_that_clients_have_asked_for_may_come_late(monkeypatch):
-    monkeypatch.setattr(patience, "OWN_ENTRIES", 0)
+    monkeypatch.setattr(limits, "OWN_ENTRIES", 0)
     asked, unasked = behind(0, None, *[(3, COMMAND_1, ())] * 5), behind(0)
-    limits = [patience.Patience(run) for run in (asked, unasked)]
+    both = [limits.RecoveryLimits(run) for run in (asked, unasked)]
     asked.states[0] = unasked.states[0] = behind(5).states[0]
-    assert [each.is_overgrown(0) for each in limits] == [False, True]
+    assert [each.is_overgrown(0) for each in both] == [False, True]

@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.oracle.libraries import build, cache, catalogue
-from model_check.oracle.libraries.build import adapter_variants, built
-from model_check.oracle.libraries.catalogue import LibraryError, choose, libraries
-from model_check.oracle.libraries.checkout import mirror, read_files
-from model_check.oracle.libraries.go import Go
-from model_check.oracle.libraries.toolchain import CompileError
+from model_check.libraries import build, cache, catalogue
+from model_check.libraries.build import adapter_variants, built
+from model_check.libraries.catalogue import LibraryError, choose, libraries
+from model_check.libraries.checkout import mirror, read_files
+from model_check.libraries.go import Go
+from model_check.libraries.toolchain import CompileError
 from spec.monitor.profiles import profile_named
 from tests.oracle.test_conform import TOY
 

@@ -11,7 +11,7 @@ import pytest
 from model_check.drive import shorten as shortening
 from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.healing.phase import heal
-from model_check.drive.retaking import Retaking
+from model_check.drive.move_removal import MoveRemoval
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened_within
 from model_check.kernel.actions import Occur
@@ -96,7 +96,7 @@ def forgotten_vote():
 
 
 def test_moves_without_influence_are_known_without_an_attempt(forgotten_vote):
-    retaking = Retaking(lambda: None, trusts_fingerprints=False)
+    retaking = MoveRemoval(lambda: None, trusts_fingerprints=False)
     run = retaking.on(forgotten_vote.servers, forgotten_vote)
     assert (retaking.irrelevant(run, ()), retaking.irrelevant(run, run.nodes)) == ({0, 1}, {0})
 

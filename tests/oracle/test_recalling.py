@@ -9,8 +9,8 @@ import pytest
 from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.play.caching import CachingServers
 from model_check.oracle.play.campaign import player_for
-from model_check.oracle.play.recalling import RecallingServers
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref import ElectionTimeout, Restart
 from tests.oracle.small import SAMPLE
@@ -23,12 +23,12 @@ def test_the_same_runs_need_fewer_requests(words, conversations):
         with closing(player_for(setup_of(words), kind)) as player:
             return [player.play(recorded_runs()[each], is_known=True) for each in SAMPLE[:4]]
 
-    assert played(AdapterServers) == played(RecallingServers)
+    assert played(AdapterServers) == played(CachingServers)
     assert len(conversations[-1].requests) < len(conversations[0].requests)
 
 
 def test_a_server_that_does_not_return_to_a_recalled_state_is_the_adapters_fault():
-    with closing(player_for(setup_of("misbehaving resets-half"), RecallingServers)) as player:
+    with closing(player_for(setup_of("misbehaving resets-half"), CachingServers)) as player:
         player.take([Occur(1, ElectionTimeout())])
         with pytest.raises(AdapterFailed, match="does not restore its initial state"):
             player.take([Occur(1, Restart())])

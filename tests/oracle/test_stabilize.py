@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from model_check.drive.links import RunLinks, Sending
+from model_check.drive.links import RunLinks, SentMessage
 from model_check.drive.run import Run, RunMove
 from model_check.drive.situation_observer import SituationObserver
 from model_check.drive.stabilize import Stabilized, stabilize, take_moves
@@ -79,7 +79,7 @@ def test_links_agree_with_plain_lists():
     for place in range(2000):
         match chance.choice(["send", "send", "consume", "cut", "release", "copy"]):
             case "send":
-                new = Sending(chance.randrange(30), None, (1, chance.randint(2, 4)), place)
+                new = SentMessage(chance.randrange(30), None, (1, chance.randint(2, 4)), place)
                 is_new = all(each.message != new.message for each in pending + delayed)
                 assert links.send(new) == is_new
                 pending += [new] * is_new

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
 
-from model_check.oracle.libraries.checkout import Files, mirror, read_files
+from model_check.libraries.checkout import Files, mirror, read_files
 from tests.support.libraries import LIBRARIES, project
 
 NAME = "hashicorp-raft"

@@ -17,13 +17,13 @@ from typing import Any
 import pytest
 
 from model_check.cli.main import run
+from model_check.libraries.build import TOOLCHAINS, adapter_variants, built
+from model_check.libraries.cache import BuildCache
+from model_check.libraries.catalogue import LibraryError, choose
+from model_check.libraries.checkout import mirror
+from model_check.libraries.toolchain import Toolchain
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent
-from model_check.oracle.libraries.build import TOOLCHAINS, adapter_variants, built
-from model_check.oracle.libraries.cache import BuildCache
-from model_check.oracle.libraries.catalogue import LibraryError, choose
-from model_check.oracle.libraries.checkout import mirror
-from model_check.oracle.libraries.toolchain import Toolchain
 from model_check.oracle.wire.messages import message_in
 from raft_ref import ApplyTurn, ClientRequest, ElectionTimeout
 from raft_ref.disk import WriteCompleted

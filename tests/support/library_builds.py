@@ -6,9 +6,9 @@ import json
 import re
 from pathlib import Path
 
-from model_check.oracle.libraries.build import adapter_variants
-from model_check.oracle.libraries.catalogue import choose
-from model_check.oracle.libraries.checkout import mirror, read_files
+from model_check.libraries.build import adapter_variants
+from model_check.libraries.catalogue import choose
+from model_check.libraries.checkout import mirror, read_files
 from tests.support.libraries import adapter_command, project, report_on, run_on
 
 PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"

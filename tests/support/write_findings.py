@@ -21,9 +21,9 @@ from model_check.explorer.recordings import DIRECTORY, read_recording, record, s
 from model_check.explorer.run import beginning, moves_for, take
 from model_check.explorer.schedules import on_adapter
 from model_check.explorer.subjects import adapter_subject
+from model_check.libraries.catalogue import choose
 from model_check.oracle.adapter.schedule import Schedule
 from model_check.oracle.learn.learner import Learner
-from model_check.oracle.libraries.catalogue import choose
 from model_check.oracle.schedules.steps import TextSchedule
 from spec.monitor.profiles import PAPER, PROFILES, Profile, profile_named
 from tests.support.libraries import adapter_command

@@ -11,9 +11,9 @@ import pytest
 
 from model_check.cli import conform_threads
 from model_check.cli.main import run
-from model_check.oracle.baseline_file import read_baseline
+from model_check.findings.baseline_file import read_baseline
+from model_check.findings.rates import max_rate
 from model_check.wiretap.threaded import plan
-from model_check.wiretap.threaded.rates import max_rate
 from spec import formats
 from tests.support.answers import flat, replay_in
 from tests.support.recorded_programs import GivenRun, recorded_program, two_leaders

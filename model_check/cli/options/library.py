@@ -11,9 +11,8 @@ import click
 
 from model_check.cli.options.groups import option_field, parameter_field
 from model_check.cli.output import live_status
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.libraries.build import TOOLCHAINS, built
-from model_check.oracle.libraries.catalogue import (
+from model_check.libraries.build import TOOLCHAINS, built
+from model_check.libraries.catalogue import (
     Library,
     LibraryAdapter,
     LibraryChoice,
@@ -21,6 +20,7 @@ from model_check.oracle.libraries.catalogue import (
     choose,
     libraries,
 )
+from model_check.oracle.adapter.cluster import Adapter
 from model_check.present.text.summary import as_rows
 from raft_ref.entry.systems import require
 from spec.monitor.profiles import PAPER, Profile, profile_named

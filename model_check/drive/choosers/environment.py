@@ -15,7 +15,7 @@ from typing import Generic, Self
 from model_check.drive.choosers.rates import AimedMoment, Happening, Rates, Reaction
 from model_check.drive.choosers.requests import KINDS, random_event
 from model_check.drive.rarity import rarest
-from model_check.drive.run import Run, RunMove, Sending
+from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import M
 from model_check.drive.situation_observer import SituationObserver
 from raft_ref import (
@@ -76,7 +76,7 @@ class Environment(Generic[M]):
         self._aimed: tuple[NodeId, Reaction] | None = None
         self._watched: NodeId | None = None
         """The server that has just had a moment, or taken a rare step."""
-        self._resent: tuple[Sending[M], ...] = ()
+        self._resent: tuple[SentMessage[M], ...] = ()
         """Delivered messages that arrive again next."""
         self._paused: RunMove[M] | None = None
         """The move of a disk or an apply thread that does not happen for now."""
@@ -323,7 +323,7 @@ class Environment(Generic[M]):
 
     # --- the network ---------------------------------------------------------------------------
 
-    def _under_way(self) -> list[Sending[M]]:
+    def _under_way(self) -> list[SentMessage[M]]:
         """The messages that can be delivered. Those on a link that is cut are held back."""
         run = self.run
         if not self._cut:
@@ -333,7 +333,7 @@ class Environment(Generic[M]):
         run.links.hold_back_on(self._cut)
         return run.deliverable()
 
-    def _delay(self, sendings: list[Sending[M]]) -> Iterator[RunMove[M]]:
+    def _delay(self, sendings: list[SentMessage[M]]) -> Iterator[RunMove[M]]:
         """Hold these messages back; on links that keep the order, lose them if that is allowed."""
         for sending in sendings:
             if self.run.network != "fifo":
@@ -344,7 +344,7 @@ class Environment(Generic[M]):
     def _old_messages(self, count: int) -> list[RunMove[M]]:
         """Deliveries of messages that were held back or delivered before, mostly recent ones."""
         run, chance = self.run, self._chance
-        drawn: list[Sending[M]] = []
+        drawn: list[SentMessage[M]] = []
         for old in filter(None, (run.delayed, run.delivered or run.deliverable())):
             drawn += chance.choices(old[-chance.choice((6, 20, 60, len(old))) :], k=count // 2)
         return [*map(_delivery, drawn)]
@@ -394,5 +394,5 @@ class Environment(Generic[M]):
             self._aimed = leader, "heartbeat"
 
 
-def _delivery(sending: Sending[M]) -> RunMove[M]:
+def _delivery(sending: SentMessage[M]) -> RunMove[M]:
     return RunMove(sending.link[1], None, sending)

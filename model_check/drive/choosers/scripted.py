@@ -16,7 +16,7 @@ from model_check.drive.choosers.bursts import queued
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.sizes import draw_size
 from model_check.drive.configurations import change_towards, last_members
-from model_check.drive.run import NEW_COMMAND, RunMove, Sending
+from model_check.drive.run import NEW_COMMAND, RunMove, SentMessage
 from model_check.drive.servers import M
 from raft_ref import (
     ApplyTurn,
@@ -253,5 +253,5 @@ class ScriptedEnvironment(Environment[M]):
         return next((it for it in left if type(it.event) is kind and it.node != self._slow), None)
 
 
-def _delivery(sending: Sending[M]) -> RunMove[M]:
+def _delivery(sending: SentMessage[M]) -> RunMove[M]:
     return RunMove(sending.link[1], None, sending)

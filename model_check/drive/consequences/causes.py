@@ -11,12 +11,12 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
-from model_check.drive.consequences.monitor import HarmJudge
-from model_check.drive.cost import ANSWERS, DAMAGE, HARM, SAFETY, rank
+from model_check.drive.consequences.monitor import ConsequenceChecker
 from model_check.drive.goals import GoalDriver, RunEnded
-from model_check.drive.judge import Judge
 from model_check.drive.run import Run, RunMove
+from model_check.drive.run_checker import RunChecker
 from model_check.drive.servers import Checks, M, Servers
+from model_check.findings.cost import ANSWERS, DAMAGE, HARM, SAFETY, rank
 from model_check.kernel.monitor import TOTALITY
 from raft_ref import ClientRequest, NodeState, ReadRequest, Restart
 from spec.monitor.checker import RuleChecker
@@ -29,7 +29,7 @@ def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> froze
     """The rules that are broken while a leader is elected, commits a command and answers a read."""
     run = Run(servers).resume()
     checks = replace(servers.checks, baseline=())
-    judge = run.judge = HarmJudge(checks, servers.initial, frozenset(RULES_BY_ID))
+    judge = run.judge = ConsequenceChecker(checks, servers.initial, frozenset(RULES_BY_ID))
 
     def take(move: RunMove[M]) -> None:
         before_each()
@@ -56,7 +56,7 @@ def earlier_harm(
     routine rule may be to blame for what follows."""
     without_rules = replace(checker, ignored=frozenset(RULES_BY_ID))
     properties = tuple(each for each in PROPERTIES if each.name in HARM)
-    judge = Judge(Checks(checker=without_rules, properties=properties, milestones=()), initial)
+    judge = RunChecker(Checks(checker=without_rules, properties=properties, milestones=()), initial)
     states = [*initial]
     for number, step in enumerate(steps[:-1], start=1):
         if step is not None:

@@ -1,14 +1,14 @@
 """Telling apart the causes that break one rule, and joining the rules that one cause breaks.
 
-Both go by the conditions that shortened runs need (`model_check.drive.baseline.conditions`).
+Both go by the conditions that shortened runs need (`model_check.findings.conditions`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from model_check.drive.baseline.conditions import unusual
-from model_check.drive.baseline.signature import Signature, widest
+from model_check.findings.conditions import unusual
+from model_check.findings.signature import Signature, widest
 from spec.rules import RULES_BY_ID
 
 _MARK = " #"

@@ -14,7 +14,7 @@ from typing import Any, Generic, NamedTuple
 
 from model_check.drive.configurations import voters_at_start
 from model_check.drive.goals import GoalDriver, content
-from model_check.drive.run import Sending
+from model_check.drive.run import SentMessage
 from model_check.drive.servers import M
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.contracts import attempt
@@ -239,7 +239,7 @@ class Following(Generic[M]):
                 driver.end_contact(cue.node)
             driver.deliver(found)
 
-    def _message(self, cue: Cue) -> Sending[M] | None:
+    def _message(self, cue: Cue) -> SentMessage[M] | None:
         """The last of its kind that the same action has made, or else the first after that."""
         run, span = self._driver.run, self._spans[cue.origin]
         possible = [

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from itertools import combinations
 from typing import Generic, NamedTuple, cast
 
-from model_check.drive.consequences.monitor import HarmJudge, Vote
+from model_check.drive.consequences.monitor import ConsequenceChecker, Vote
 from model_check.drive.goals import holds
 from model_check.drive.run import Run
 from model_check.drive.servers import M
@@ -82,7 +82,7 @@ class Outlook(Generic[M]):
 
     def __init__(self, run: Run[M]) -> None:
         self._run: Run[M] = run
-        self.judge = cast(HarmJudge, run.judge)
+        self.judge = cast(ConsequenceChecker, run.judge)
         self._everyone = Members.all_voting(run.nodes)
         self._is_on_apply = "members_on_apply" in run.servers.checks.checker.features
 

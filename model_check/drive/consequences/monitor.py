@@ -6,9 +6,9 @@ from collections.abc import Sequence, Set
 from dataclasses import replace
 from typing import NamedTuple
 
-from model_check.drive.cost import rank
-from model_check.drive.judge import Judge
+from model_check.drive.run_checker import RunChecker
 from model_check.drive.servers import Checks
+from model_check.findings.cost import rank
 from raft_ref import (
     Index,
     Leader,
@@ -41,7 +41,7 @@ class Vote(NamedTuple):
     candidate: NodeId
 
 
-class HarmJudge(Judge):
+class ConsequenceChecker(RunChecker):
     """Counts the steps that violate the ``own`` rules or properties of a cause. It reports the
     ``forbidden`` rules, and each property once."""
 

@@ -9,19 +9,19 @@ from random import Random
 from typing import Generic, cast
 
 from model_check.drive.ages import earlier
-from model_check.drive.baseline.signature import Baseline
 from model_check.drive.consequences.attacks import Attacks
 from model_check.drive.consequences.causes import serve_liveness
 from model_check.drive.consequences.guides import ClusterShape, Following, Guide
 from model_check.drive.consequences.hazards import Hazards, Outlook
-from model_check.drive.consequences.monitor import HarmJudge
+from model_check.drive.consequences.monitor import ConsequenceChecker
 from model_check.drive.consequences.tactics import stressed_by, trigger_of
-from model_check.drive.cost import DAMAGE
 from model_check.drive.goals import GoalDriver, RunEnded
 from model_check.drive.healing.healed import Healed, RunHealer
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import M, Servers
-from model_check.drive.stall import PROGRESS
+from model_check.findings.cost import DAMAGE
+from model_check.findings.signature import Baseline
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from raft_ref import NodeId
 from raft_ref.event_kinds import EnvironmentEvent
@@ -136,7 +136,7 @@ class ConsequenceSearch(Generic[M]):
             servers = servers.aged(earlier(age, chance)) or servers
         run = Run(servers)
         checks = replace(servers.checks, baseline=self.avoided)
-        run.judge = HarmJudge(checks, servers.initial, self._own, self._forbidden)
+        run.judge = ConsequenceChecker(checks, servers.initial, self._own, self._forbidden)
         driver, tactics = self._begin(run, self._slow(run) if is_varied else frozenset(run.nodes))
         is_literal = guide.is_literal and not (is_varied and chance.random() < 0.3)
         following = Following(driver, tactics.order, is_literal=is_literal)
@@ -145,11 +145,11 @@ class ConsequenceSearch(Generic[M]):
         for cue in guide.cues:
             while chance.random() < min(others, 0.6):
                 tactics.prepare()
-            breaches = cast(HarmJudge, driver.run.judge).breaches
+            breaches = cast(ConsequenceChecker, driver.run.judge).breaches
             following.take(cue)
             if cue.elects and chance.random() < requests:
                 tactics.request()
-            if cast(HarmJudge, driver.run.judge).breaches > breaches:
+            if cast(ConsequenceChecker, driver.run.judge).breaches > breaches:
                 self._keep(driver)
         self._keep(driver)
         self._go_on(driver, tactics, chance.randrange(3))
@@ -184,7 +184,11 @@ class ConsequenceSearch(Generic[M]):
 
     def _heals(self, driver: GoalDriver[M]) -> bool:
         """End a run that has only broken the rule with a healing phase, if one is due."""
-        judge, healer, before = cast(HarmJudge, driver.run.judge), self._healer, self._healed.steps
+        judge, healer, before = (
+            cast(ConsequenceChecker, driver.run.judge),
+            self._healer,
+            self._healed.steps,
+        )
         if not judge.breaches or judge.violations or healer.finding or PROGRESS in self.unwanted:
             return False
         healer.offer(driver.run, int(self._taken * (1 if self._serves_liveness else HEALING)))
@@ -194,7 +198,7 @@ class ConsequenceSearch(Generic[M]):
         return self._healed.steps > before
 
     def _take(self, driver: GoalDriver[M], move: RunMove[M]) -> None:
-        run, judge = driver.run, cast(HarmJudge, driver.run.judge)
+        run, judge = driver.run, cast(ConsequenceChecker, driver.run.judge)
         is_long = len(run.moves) - 2 * self._burst >= LONGEST * max(3, len(run.nodes))
         if is_long or self.steps + self.lost >= self._until:
             raise RunEnded

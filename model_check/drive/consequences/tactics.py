@@ -11,10 +11,10 @@ from model_check.drive.configurations import change_towards, last_members
 from model_check.drive.consequences.guides import Guide
 from model_check.drive.consequences.hazards import Outlook
 from model_check.drive.goals import OF_ELECTIONS, GoalDriver
-from model_check.drive.run import RunMove, Sending
+from model_check.drive.run import RunMove, SentMessage
 from model_check.drive.servers import M
 from model_check.drive.situation_observer import stance_at
-from model_check.drive.situations import situation_of
+from model_check.raft.situations import situation_of
 from raft_ref import (
     AppendEntriesReply,
     ChangeRequest,
@@ -294,7 +294,7 @@ class Tactics(Generic[M]):
 
     # --- repeating the misbehaviour ------------------------------------------------------------
 
-    def _recent(self) -> list[Sending[M]]:
+    def _recent(self) -> list[SentMessage[M]]:
         return [*self._run.pending[-RECENT:], *self._run.delivered[-RECENT:]]
 
     def _repeat_message(self) -> None:

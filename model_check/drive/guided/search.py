@@ -14,9 +14,9 @@ from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.rates import draw_rates
 from model_check.drive.choosers.scripted import ScriptedEnvironment
 from model_check.drive.choosers.sizes import draw_size
+from model_check.drive.guided.earlier_violations import EarlierViolations
 from model_check.drive.guided.extent import RunExtent, extent_of, greatest
 from model_check.drive.guided.large import LargeRuns, Stratum
-from model_check.drive.guided.precursors import Precursors
 from model_check.drive.guided.variants import VariantRuns
 from model_check.drive.healing.healed import Healed, RunHealer
 from model_check.drive.healing.phase import lacking
@@ -24,9 +24,9 @@ from model_check.drive.rarity import Rarity
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import M, Servers
 from model_check.drive.situation_observer import SituationObserver
-from model_check.drive.situations import Detailed, Situation
-from model_check.drive.stall import PROGRESS
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.explore import without_garbage_collection
+from model_check.raft.situations import Detailed, Situation
 from raft_ref import (
     ChangeRefused,
     ElectionTimeout,
@@ -66,7 +66,7 @@ _NO_EFFECT = ReadLost, NotLeader, ChangeRefused, Released
 
 
 @dataclass(kw_only=True)
-class Reach:
+class SearchCoverage:
     """The coverage of the runs of a search."""
 
     steps: int = 0
@@ -82,8 +82,9 @@ class Reach:
     """The rules that could not be checked on some step, each with what was not observed."""
     extent: RunExtent = field(default_factory=RunExtent)
     healed: Healed = field(default_factory=Healed)
-    precursors: Precursors = field(default_factory=Precursors)
-    """Only a `model_check.drive.guided.survey.Survey` has these, and the following."""
+    precursors: EarlierViolations = field(default_factory=EarlierViolations)
+    """Only a `model_check.drive.guided.continuing.ContinuingSearch` has these, and the
+    following."""
     variants: VariantRuns = field(default_factory=VariantRuns)
     known: set[int] = field(default_factory=set)
     """The entries of the baseline that have accepted a violation."""
@@ -120,7 +121,7 @@ class GuidedSearch(Generic[M]):
         self._pairs: set[Hashable] = set()
         self._kept: list[tuple[Detailed, Environment[M]]] = []
         """Runs, each with what it was the first to reach."""
-        self.reach = Reach()
+        self.reach = SearchCoverage()
         self._healer: RunHealer[M] | None = None
         if heals and (missing := lacking(servers)):
             self.reach.undecided[PROGRESS] = missing

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from model_check.drive.baseline.signature import Signature
 from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run
 from model_check.drive.servers import M, Servers
+from model_check.findings.signature import Signature
 from model_check.kernel.actions import Action
 from raft_ref import NodeId, NodeState
 from raft_ref.event_kinds import EnvironmentEvent

@@ -11,7 +11,7 @@ from functools import cached_property
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from model_check.drive.configurations import change_towards, last_members
-from model_check.drive.healing.lack import Lack
+from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import Run
 from raft_ref import ChangeRefused, ChangeRequest, Members, NodeId
 from spec.monitor.run import MonitoredStep
@@ -63,7 +63,7 @@ class ChangeGoals:
             if ChangeRefused("unsupported") in step.outputs and not self._has_accepted:
                 self.asked = AskedChanges("done")
 
-    def lacks(self, leader: NodeId, up: frozenset[NodeId]) -> Iterator[Lack]:
+    def lacks(self, leader: NodeId, up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
         """The goal that is not reached, once the members have caught up with ``leader``."""
         if not self._has_operator:
             return
@@ -76,7 +76,7 @@ class ChangeGoals:
             last = self.asked.last
             turn = changes.index(last) + 1 if last in changes else 0
             self.asked = self.asked._replace(members=old, then=then)
-            yield Lack(f"the leader S{leader} {words}", leader, changes[turn % len(changes)])
+            yield UnmetGoal(f"the leader S{leader} {words}", leader, changes[turn % len(changes)])
 
     @cached_property
     def _has_operator(self) -> bool:

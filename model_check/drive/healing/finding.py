@@ -8,7 +8,7 @@ from typing import Generic, NamedTuple
 
 from model_check.drive.run import Run
 from model_check.drive.servers import M
-from model_check.drive.stall import PROGRESS, Stall
+from model_check.findings.stall import PROGRESS, Stall
 from spec.describe import servers_text
 
 SHOWN_PERIODS = 3

@@ -39,9 +39,9 @@ from itertools import chain
 from typing import Generic, NamedTuple
 
 from model_check.drive.healing.changes import ChangeGoals
-from model_check.drive.healing.lack import Lack
 from model_check.drive.healing.reads import ReadGoals
-from model_check.drive.run import NEW_COMMAND, Run, Sending
+from model_check.drive.healing.unmet import UnmetGoal
+from model_check.drive.run import NEW_COMMAND, Run, SentMessage
 from model_check.drive.servers import M
 from raft_ref import (
     AppendEntriesReply,
@@ -158,17 +158,17 @@ class Goals(Generic[M]):
         elif isinstance(step.event, TransferRequest):
             self._asked = asked._replace(target=step.event.target)
 
-    def lack(self) -> Lack | None:
+    def lack(self) -> UnmetGoal | None:
         """The first goal that is not reached; None if all are."""
         leader = self.leader()
         if leader is None:
-            return Lack("no leader is elected")
+            return UnmetGoal("no leader is elected")
         if self._asked.term != self._term(leader):
             self._asked = self._asked._replace(term=self._term(leader), last_index=None)
             self._reads = ReadGoals(self._run)
         if (target := self._asked.target) is not None:  # the last goal
             return None if leader == target else _no_transfer(leader, target)
-        command = Lack(f"the leader S{leader} accepts no command", leader, NEW_COMMAND)
+        command = UnmetGoal(f"the leader S{leader} accepts no command", leader, NEW_COMMAND)
         lacks = chain(
             self._when_idle(leader, command),
             self._reads.lacks(leader, self.members(leader), self.up),
@@ -178,32 +178,32 @@ class Goals(Generic[M]):
         )
         return next(lacks, None)
 
-    def _when_idle(self, leader: NodeId, command: Lack) -> Iterator[Lack]:
+    def _when_idle(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
         state, is_core = self._state(leader), self._run.servers.is_transparent
         log, name = state.log, f"the leader S{leader}"
         assert isinstance(state.role, Leader)
         if state.role.transferee is not None:
-            yield Lack(f"{name} does not end its transfer to S{state.role.transferee}")
+            yield UnmetGoal(f"{name} does not end its transfer to S{state.role.transferee}")
         # Without an entry of its term, a leader commits nothing (§5.4.2).
         has_entry = log.last_index and log.last_term == state.current_term
         if not has_entry and "noop" not in self._checker.features:
             yield from self._lagging(leader) if is_core else ()
             yield command
         if state.commit_index < log.last_index:
-            yield Lack(f"{name} does not commit entry {state.commit_index + 1}")
+            yield UnmetGoal(f"{name} does not commit entry {state.commit_index + 1}")
         yield from self._lagging(leader)
         # etcd drops its own proposal during a transfer, and tries again at the next entry.
         if is_core or TransferRequest not in self._run.requests.accepted:
             yield from self._joint(leader)
 
-    def _lagging(self, leader: NodeId) -> Iterator[Lack]:
+    def _lagging(self, leader: NodeId) -> Iterator[UnmetGoal]:
         committed = self._state(leader).commit_index
         for node in sorted(self.members(leader).servers & self.up):
             if (own := self._state(node).commit_index) < committed:
                 behind = f"it commits {own} of {committed} entries"
-                yield Lack(f"S{node} does not catch up with the leader S{leader}: {behind}")
+                yield UnmetGoal(f"S{node} does not catch up with the leader S{leader}: {behind}")
             if index := self._unapplied(node):
-                yield Lack(f"S{node} does not apply entry {index}")
+                yield UnmetGoal(f"S{node} does not apply entry {index}")
 
     def _unapplied(self, node: NodeId) -> Index | None:
         """The first committed command that a server is known not to have applied."""
@@ -216,21 +216,21 @@ class Goals(Generic[M]):
         waiting = enumerate(state.log.between(first, state.commit_index), start=first + 1)
         return next((index for index, entry in waiting if entry.payload is not None), None)
 
-    def _joint(self, leader: NodeId) -> Iterator[Lack]:
+    def _joint(self, leader: NodeId) -> Iterator[UnmetGoal]:
         if self.members(leader).outgoing and "auto_leave" in self._checker.features:
-            yield Lack(f"the leader S{leader} does not leave its joint configuration")
+            yield UnmetGoal(f"the leader S{leader} does not leave its joint configuration")
 
-    def _with_command(self, leader: NodeId, command: Lack) -> Iterator[Lack]:
+    def _with_command(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
         base, members = self._asked.last_index, self.members(leader).servers & self.up
         if base is None or self._state(leader).log.last_index <= base:
             yield command
             return
         for node in () if "applied" in self._checker.unobserved else sorted(members):
             if max(self._applied[node], self._state(node).log.snapshot_index) <= base:
-                yield Lack(f"S{node} does not apply entry {base + 1}")
+                yield UnmetGoal(f"S{node} does not apply entry {base + 1}")
         yield from self._joint(leader)
 
-    def _transfers(self, leader: NodeId) -> Iterator[Lack]:
+    def _transfers(self, leader: NodeId) -> Iterator[UnmetGoal]:
         """A core that has accepted a transfer before must complete another. A library may refuse
         it for reasons that its adapter does not show."""
         if self._run.servers.is_transparent and TransferRequest in self._run.requests.accepted:
@@ -298,12 +298,12 @@ class Goals(Generic[M]):
         return LOST_SNAPSHOT if may_be_lost and not _is_answered(snapshot, later) else None
 
 
-def _no_transfer(leader: NodeId, target: NodeId) -> Lack:
+def _no_transfer(leader: NodeId, target: NodeId) -> UnmetGoal:
     words = f"the leader S{leader} does not hand over to S{target}, however often it is asked"
-    return Lack(words, leader, TransferRequest(target))
+    return UnmetGoal(words, leader, TransferRequest(target))
 
 
-def _is_answered(snapshot: InstallSnapshot, delivered: Iterable[Sending[M] | None]) -> bool:
+def _is_answered(snapshot: InstallSnapshot, delivered: Iterable[SentMessage[M] | None]) -> bool:
     messages = (it.arrival.message for it in delivered if it and isinstance(it.arrival, Receive))
     return any(
         isinstance(each, AppendEntriesReply)

@@ -23,11 +23,11 @@ from typing import Generic
 
 from model_check.drive.healing.finding import PeriodEnd, with_stall
 from model_check.drive.healing.goals import NO_QUORUM, Goals
-from model_check.drive.healing.patience import Patience
-from model_check.drive.run import Run, RunMove, Sending
+from model_check.drive.healing.limits import RecoveryLimits
+from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import M, Servers
 from model_check.drive.stabilize import Stabilized, stabilize
-from model_check.drive.stall import PROGRESS, Stall
+from model_check.findings.stall import PROGRESS, Stall
 from raft_ref import (
     ContactLost,
     ElectionTimeout,
@@ -145,7 +145,7 @@ class _Healer(Generic[M]):
         self._lack, self._is_endless = "", False
         if run.network != "fifo":
             self._run.links.discard([*run.pending, *run.delayed])
-        self._patience = Patience(self._run)
+        self._patience = RecoveryLimits(self._run)
         self._left, self._periods = self._patience.periods, 0
         self._events = 0
         """The timeouts and requests of the phase so far."""
@@ -304,7 +304,7 @@ class _Healer(Generic[M]):
                 return
         self._take(move)
 
-    def _lose(self, sendings: Iterable[Sending[M]]) -> None:
+    def _lose(self, sendings: Iterable[SentMessage[M]]) -> None:
         run, self._is_endless = self._run, True
         for sending in sendings:
             if run.network != "fifo":

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, NamedTuple, TypeAlias
 
-from model_check.drive.healing.lack import Lack
+from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import Run
 from raft_ref import Members, NodeId, ReadLost, ReadReady, ReadRequest
 from raft_ref.types import ReadId
@@ -52,7 +52,7 @@ class ReadGoals:
                 served |= {reader} if is_optional or isinstance(each, ReadReady) else set()
         self.asked = AskedReads(reader, waiting, served)
 
-    def lacks(self, leader: NodeId, members: Members, up: frozenset[NodeId]) -> Iterator[Lack]:
+    def lacks(self, leader: NodeId, members: Members, up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
         """The goals that are not reached, once the ``members`` have caught up with ``leader``."""
         if ReadRequest not in self._run.servers.events:
             return
@@ -70,22 +70,24 @@ class ReadGoals:
                 self.asked = AskedReads(reader, served=self.asked.served)
             waiting = self.asked.waiting
             words = f"S{node} {'does not end a read' if waiting else 'refuses every read'}"
-            yield Lack(words, node, ReadRequest(0) if len(waiting) < MOST_READS else None)
+            yield UnmetGoal(words, node, ReadRequest(0) if len(waiting) < MOST_READS else None)
 
-    def _unanswered(self, members: set[NodeId], up: frozenset[NodeId]) -> Iterator[Lack]:
+    def _unanswered(self, members: set[NodeId], up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
         run = self._run
         for node in sorted(up.intersection(each for each, _ in run.requests.unanswered)):
             pending = run.servers.reads(run.states[node - 1]).pending
             for read in sorted(read for each, read in run.requests.unanswered if each == node):
                 if read not in pending:
-                    yield Lack(f"S{node} has dropped read {read} without an answer or a refusal")
+                    yield UnmetGoal(
+                        f"S{node} has dropped read {read} without an answer or a refusal"
+                    )
                 elif node in members:
-                    yield Lack(f"S{node} does not end read {read}")
+                    yield UnmetGoal(f"S{node} does not end read {read}")
 
-    def _unconfirmed(self, leader: NodeId) -> Iterator[Lack]:
+    def _unconfirmed(self, leader: NodeId) -> Iterator[UnmetGoal]:
         """An adapter lists the reads that a server *may* still answer. A leader owes those for
         which it has begun a round in its term, as long as it has voters to ask."""
         run, state = self._run, self._run.states[leader - 1]
         for read in sorted(run.servers.reads(state).pending):
             if run.requests.rounds_begun.get((leader, read)) == state.current_term:
-                yield Lack(f"S{leader} does not end read {read}")
+                yield UnmetGoal(f"S{leader} does not end read {read}")

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
-from model_check.drive.baseline.monitor import BaselineMonitor
+from model_check.findings.monitor import BaselineMonitor
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.observed import (
     Arrival,

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TypeVar
 
-from model_check.drive.stall import PROGRESS
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.foreign.finding import Finding, cut_after, monitored_steps
 from model_check.oracle.foreign.result import ReplayResult

@@ -1,11 +1,11 @@
-"""The signatures of a finished run; see `model_check.drive.baseline`."""
+"""The signatures of a finished run; see `model_check.findings`."""
 
 from __future__ import annotations
 
-from model_check.drive.baseline.monitor import BaselineMonitor
-from model_check.drive.baseline.signature import RunSignatures, Signature
 from model_check.drive.consequences.causes import earlier_harm
-from model_check.drive.stall import Stall
+from model_check.findings.monitor import BaselineMonitor
+from model_check.findings.signature import RunSignatures, Signature
+from model_check.findings.stall import Stall
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import local_event

@@ -12,7 +12,7 @@ from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.run import Run
 from model_check.drive.servers import M
 from model_check.drive.shorten import shortened
-from model_check.drive.stall import PROGRESS
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.observed import ForeignReplay

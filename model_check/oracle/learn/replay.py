@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 
-from model_check.drive.stall import Stall
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.observed import ForeignReplay, leaving

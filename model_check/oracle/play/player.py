@@ -9,12 +9,12 @@ from functools import lru_cache, partial
 from itertools import filterfalse
 from typing import TypeAlias, cast
 
-from model_check.drive.baseline.signature import Baseline
 from model_check.drive.choosers.phases.kinds import SeededRun
 from model_check.drive.consequences.guides import Following, guide_for
 from model_check.drive.goals import RunEnded
-from model_check.drive.judge import PropertyJudge
 from model_check.drive.run import Run
+from model_check.drive.run_checker import PropertyChecker
+from model_check.findings.signature import Baseline
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Replay
 from model_check.oracle.adapter.cluster import Adapter
@@ -140,7 +140,7 @@ class Player:
         before_each()
         run, violated = Run(self.servers).resume(), []
         if not self.setup.space.rules:
-            run.judge = PropertyJudge(run.servers.checks, run.servers.initial)
+            run.judge = PropertyChecker(run.servers.checks, run.servers.initial)
         run.violated = self.initial_violation.property if self.initial_violation else None
 
         def goes_on(run: Run[ForeignMessage]) -> bool:

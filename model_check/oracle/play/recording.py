@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import TypeAlias, cast
 
 from model_check.drive.goals import GoalDriver, RunEnded
-from model_check.drive.run import Run, RunMove, Sending
+from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.kernel.actions import Lose, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.oracle.adapter.declarations import EVENT_TYPES
@@ -57,7 +57,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         """Messages outside Figure 2 that were not delivered since they were last sent, oldest
         first. Each has the number of the move that sent it."""
         self._reached_by = reached_by
-        self._sendings: dict[ForeignMessage, Sending[ForeignMessage]] = {}
+        self._sendings: dict[ForeignMessage, SentMessage[ForeignMessage]] = {}
 
     def state(self, node: NodeId) -> ObservedState:
         """The state of a server."""
@@ -72,7 +72,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         for moment in self.moments[start:]:
             yield from () if moment.outcome is None else moment.outcome.messages
 
-    def sending_of(self, message: ForeignMessage) -> Sending[ForeignMessage] | None:
+    def sending_of(self, message: ForeignMessage) -> SentMessage[ForeignMessage] | None:
         """A sending of ``message`` that can still arrive."""
         run = self.run
         if run.network == "fifo":

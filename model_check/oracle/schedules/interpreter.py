@@ -13,7 +13,7 @@ from typing import Literal, TypeAlias
 
 from model_check.drive.goals import RunEnded
 from model_check.drive.run import RunMove
-from model_check.drive.stall import Stall
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message

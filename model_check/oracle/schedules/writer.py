@@ -15,7 +15,7 @@ from typing import cast
 
 from model_check.drive.bursts import bursts_in, counted_texts
 from model_check.drive.configurations import voters_at_start
-from model_check.drive.stall import Stall
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import Arrival, ForeignReplay, ObservedState
 from model_check.oracle.adapter.schedule import ForeignAction, NetworkPart

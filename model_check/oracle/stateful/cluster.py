@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, NamedTuple, cast
 
 from model_check.drive.configurations import change_towards, last_members
-from model_check.drive.run import NEW_COMMAND, Run, RunMove, Sending
+from model_check.drive.run import NEW_COMMAND, Run, RunMove, SentMessage
 from model_check.drive.servers import Servers
 from model_check.drive.stabilize import Stabilized, deliveries, never, take_moves
 from model_check.oracle.adapter.process import AdapterFailed
@@ -112,11 +112,11 @@ class CheckedCluster:
         else:
             self.occur(server, change_towards(goal, log, self._features))
 
-    def deliver(self, sending: Sending[Any]) -> None:
+    def deliver(self, sending: SentMessage[Any]) -> None:
         """Deliver a message, perhaps again."""
         self._take(RunMove(sending.link[1], None, sending))
 
-    def lose(self, sending: Sending[Any]) -> None:
+    def lose(self, sending: SentMessage[Any]) -> None:
         """Lose the first message of a link that keeps the order."""
         self._take(RunMove(sending.link[1], None, sending, is_loss=True))
 
@@ -233,5 +233,5 @@ class CheckedCluster:
         return is_repeated and again.violated not in rules_behind(name, profile)
 
 
-def _is_sent_in(moves: range, sending: Sending[Any]) -> bool:
+def _is_sent_in(moves: range, sending: SentMessage[Any]) -> bool:
     return sending.origin in moves

@@ -8,7 +8,8 @@ from typing import Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
-from model_check.drive.baseline.signature import Baseline
+from model_check.findings.signature import Baseline
+from model_check.libraries.catalogue import LibraryChoice, choice_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import (
     ScheduledAction,
@@ -20,7 +21,6 @@ from model_check.oracle.coverage import Shortfall
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.learn.exploration import Conformance
-from model_check.oracle.libraries.catalogue import LibraryChoice, choice_of
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
 from model_check.oracle.setup import ForeignSetup, schedule_of

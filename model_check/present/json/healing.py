@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from model_check.drive.stall import Stall
+from model_check.findings.stall import Stall
 from model_check.kernel.monitor import Violation
 from model_check.present.json.report import Count, Positive, ReportPart, part_from
 

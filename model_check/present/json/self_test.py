@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
-from model_check.oracle.libraries.catalogue import choice_of
+from model_check.libraries.catalogue import choice_of
 from model_check.oracle.self_test.checks import AdapterCheck, SelfTest, SelfTestVerdict
 from model_check.oracle.self_test.visibility import Visibility
 from model_check.present.json.conform import CheckedLibrary

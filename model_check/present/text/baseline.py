@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
-from model_check.drive.baseline.signature import Baseline, Signature
+from model_check.findings.signature import Baseline, Signature
 from model_check.kernel.monitor import TOTALITY
 from model_check.present.text.answer import Caveat
 from model_check.present.text.summary import count

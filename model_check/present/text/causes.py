@@ -6,9 +6,9 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from model_check.drive.baseline.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
-from model_check.drive.cost import CONSEQUENCES, DAMAGE, SAFETY, THROWS, Cost
-from model_check.drive.stall import Stall
+from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
+from model_check.findings.cost import CONSEQUENCES, DAMAGE, SAFETY, THROWS, Cost
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.describe import AnyMoment, AnyReplay

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from model_check.drive.cost import Cost
+from model_check.findings.cost import Cost
 from model_check.present.json.check import report
 from model_check.present.json.report import as_json
 from model_check.present.text.advice import next_step

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from model_check.libraries.catalogue import arguments_of, choice_of
 from model_check.oracle.adapter.process import STEP_TIMEOUT
-from model_check.oracle.libraries.catalogue import arguments_of, choice_of
 from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup
 from spec.monitor.profiles import PAPER
 from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS

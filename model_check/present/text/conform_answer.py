@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from model_check.drive.cost import Cost, rank
+from model_check.findings.cost import Cost, rank
 from model_check.kernel.actions import Deliver
+from model_check.libraries.catalogue import choice_of
 from model_check.oracle.foreign.finding import Finding, monitored_steps
-from model_check.oracle.libraries.catalogue import choice_of
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.advice import next_step

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 
-from model_check.drive.cost import CONSEQUENCES, SURVIVED, THROWS
 from model_check.drive.failures import NO_ANSWER
+from model_check.findings.cost import CONSEQUENCES, SURVIVED, THROWS
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.foreign.step import kind_of_failure
 

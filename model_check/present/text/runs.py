@@ -10,7 +10,7 @@ from typing import Literal, NamedTuple, TypeAlias
 from rich.table import Table
 from rich.text import Text
 
-from model_check.drive.stall import Stall
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.describe import (
     AnyMessage,

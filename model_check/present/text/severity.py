@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from model_check.drive.cost import SAFETY, risks_no_data
-from model_check.drive.stall import PROGRESS
+from model_check.findings.cost import SAFETY, risks_no_data
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.present.text.answer import AnswerRow, Severity
 from model_check.present.text.worst_cases import at_worst

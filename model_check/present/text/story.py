@@ -13,8 +13,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from string import ascii_lowercase
 from typing import NamedTuple
 
-from model_check.drive.cost import ANSWERS, DAMAGE
-from model_check.drive.stall import Stall
+from model_check.findings.cost import ANSWERS, DAMAGE
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.describe import (
     AnyMessage,

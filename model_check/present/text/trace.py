@@ -6,7 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from model_check.drive.cost import SAFETY
+from model_check.findings.cost import SAFETY
 from model_check.oracle.describe import server_name
 from model_check.oracle.traces.claims import EVENT_NAMES, Claims
 from model_check.oracle.traces.describe import (

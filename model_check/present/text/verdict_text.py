@@ -9,13 +9,13 @@ from itertools import repeat, zip_longest
 
 import click
 
-from model_check.drive.cost import Cost
+from model_check.findings.cost import Cost
+from model_check.libraries.catalogue import arguments_of, choice_of
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import server_name
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult, ReplayResult
-from model_check.oracle.libraries.catalogue import arguments_of, choice_of
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.pytest_file import Redoing, as_foreign_pytest

@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from itertools import islice, product
 
 from model_check.drive.chooser import Chooser
-from model_check.drive.run import Run, RunMove, Sending
+from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.shorten import shortened
 from model_check.drive.stabilize import Stabilized, any_message, stabilizing, take_moves
 from model_check.kernel.monitor import TOTALITY
@@ -194,7 +194,7 @@ class _FewTerms(_ManyTerms):
                 yield from self._exchange(run.nodes)
 
 
-def _is_not_of_leader(sending: Sending[Message]) -> bool:
+def _is_not_of_leader(sending: SentMessage[Message]) -> bool:
     return not isinstance(sending.message, LeaderRequest)
 
 

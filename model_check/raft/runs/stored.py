@@ -12,12 +12,12 @@ from typing import Any, TypeAlias, cast
 
 from model_check.kernel.actions import Action, Deliver, Lose
 from model_check.raft.json_actions import decode_action, encode_action
-from model_check.raft.most_general import Forged, SentMessage
+from model_check.raft.most_general import Forged, MessageOrForged
 from model_check.raft.mutants.catalogue import MUTANTS
 from model_check.raft.system import AnyDiskAction, RaftAction
 from raft_ref.disk import ServerEvent
 
-KeptAction: TypeAlias = Action[ServerEvent, SentMessage]
+KeptAction: TypeAlias = Action[ServerEvent, MessageOrForged]
 
 RUNS = "runs.json"
 """The actions by the id of a mutant or a rule, and by the `fixed_name` of a mutant."""

@@ -22,7 +22,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from model_check.drive.cost import risks_no_data
+from model_check.findings.cost import risks_no_data
 from model_check.kernel.deadline import Deadline
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.elections import FOR_THE_WINNER

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal, TypeAlias
 
-from model_check.oracle.libraries.go_runtime import STEERING, is_of_overlay, virtual_time_flags
+from model_check.libraries.go_runtime import STEERING, is_of_overlay, virtual_time_flags
 from model_check.wiretap.lab.checkout import CALL, HOST, PERSISTER, LabCheckout, LabError, shown
 from model_check.wiretap.lab.edits import HOOK, HOOK_IMPORT, MODULE, RENAMED, BuildKind, hooked
 from model_check.wiretap.lab.go_source import GoEdit, GoFile

@@ -1,6 +1,6 @@
 """Judges a library that owns its threads, and cannot be stepped: ``conform --library``.
 
-The library's harness, in `model_check.oracle.libraries`, makes one run in virtual time. It writes
+The library's harness, in `model_check.libraries`, makes one run in virtual time. It writes
 the wire, the clients' history, and the findings that need a view of the servers' disks.
 
 - `runs`: makes one run, and judges it.

@@ -6,8 +6,8 @@ import shlex
 from collections.abc import Iterator
 from dataclasses import replace
 
-from model_check.drive.cost import CONSEQUENCES
-from model_check.drive.stall import PROGRESS
+from model_check.findings.cost import CONSEQUENCES
+from model_check.findings.stall import PROGRESS
 from model_check.present.text.answer import FIRST_ONLY, AnswerCause, AnswerRow, Caveat, ShortAnswer
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.layout import MOST_FURTHER

@@ -2,7 +2,8 @@
 
 A race shows as almost any violation, so its symptom does not identify it. A finding that shows only
 after one of the `UNUSUAL_WITH_THREADS` conditions is therefore identified by that condition and by
-its `gravity`. Any other is identified by its rule and its detail. Most runs cannot meet a given
+its `severity_class`. Any other is identified by its rule and its detail.
+Most runs cannot meet a given
 unusual condition, so these runs show the bugs that an entry for it would hide. Any entry
 also stops accepting a finding that has become much more frequent; see `rates`.
 """
@@ -15,18 +16,18 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import TypeVar
 
-from model_check.drive.baseline.conditions import UNUSUAL_WITH_THREADS
-from model_check.drive.baseline.signature import ENOUGH, Baseline, Signature
-from model_check.drive.cost import SAFETY, rank, risks_no_data
-from model_check.drive.stall import PROGRESS
+from model_check.findings.conditions import UNUSUAL_WITH_THREADS
+from model_check.findings.cost import SAFETY, rank, risks_no_data
+from model_check.findings.rates import exceeds, max_rate
+from model_check.findings.signature import MIN_SAMPLES, Baseline, Signature
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
-from model_check.wiretap.threaded.rates import exceeds, max_rate
 from model_check.wiretap.threaded.runs import HarnessRun, RunFinding
 
 _K = TypeVar("_K")
 
 
-def gravity(rule: str) -> int:
+def severity_class(rule: str) -> int:
     """0 if data is at risk; then come a crash, a lack of progress, and a rule for liveness."""
     return 3 if risks_no_data(rule) else {TOTALITY: 1, PROGRESS: 2}.get(rule, 0)
 
@@ -37,7 +38,7 @@ def _unusual(signature: Signature) -> frozenset[str]:
 
 def accepts(entry: Signature, found: Signature) -> bool:
     """Whether an entry of a baseline accepts a finding."""
-    is_no_worse = gravity(entry.violates) <= gravity(found.violates)
+    is_no_worse = severity_class(entry.violates) <= severity_class(found.violates)
     follows = bool(_unusual(entry) and _unusual(found)) and entry.needs <= found.needs
     return entry.covers(found) or (follows and is_no_worse)
 
@@ -62,7 +63,7 @@ class FoundCause:
         property, then harm to data, then the most frequent, which is nearest to the defect."""
         rule = self.finding.rule
         ranks = (min(each, len(SAFETY)) for each in (rank(rule), self.severity))
-        return gravity(rule), *ranks, -self.runs
+        return severity_class(rule), *ranks, -self.runs
 
     @property
     def severity(self) -> int:
@@ -75,7 +76,9 @@ class FoundCause:
         if self.exceeded:
             return self.exceeded
         own = replace(self.finding.signature, needs=self.needs)
-        usual = self.needs.difference(UNUSUAL_WITH_THREADS) if self.runs >= ENOUGH else frozenset()
+        usual = (
+            self.needs.difference(UNUSUAL_WITH_THREADS) if self.runs >= MIN_SAMPLES else frozenset()
+        )
         return replace(own, needs=_unusual(own) or usual)
 
     def merged(self, other: FoundCause) -> FoundCause:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from pathlib import Path
 
-from model_check.drive.baseline.signature import Baseline
+from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.wiretap.threaded.causes import FindingTally, FoundCause

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
-from model_check.oracle.libraries.catalogue import LibraryChoice
+from model_check.libraries.catalogue import LibraryChoice
 from model_check.present.json.conform import KnownPart, known_parts
 from model_check.present.json.report import Count, Report, ReportPart
 from model_check.present.text.summary import count

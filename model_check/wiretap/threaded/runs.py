@@ -12,17 +12,17 @@ from typing import Any, Literal, TypeAlias
 
 import msgspec
 
-from model_check.drive.baseline.conditions import UNUSUAL_WITH_THREADS
-from model_check.drive.baseline.signature import Signature
-from model_check.drive.cost import CONSEQUENCES, rank, risks_no_data
-from model_check.drive.stall import PROGRESS
+from model_check.findings.conditions import UNUSUAL_WITH_THREADS
+from model_check.findings.cost import CONSEQUENCES, rank, risks_no_data
+from model_check.findings.signature import Signature
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
+from model_check.libraries.catalogue import LibraryError
 from model_check.linearizability.check import SearchBudget
 from model_check.linearizability.files import HistoryFile, read_history
 from model_check.linearizability.history import Completed
 from model_check.linearizability.judging import JudgedHistory, judge_history, verdict_of
 from model_check.linearizability.stores.check import RefutedLines
-from model_check.oracle.libraries.catalogue import LibraryError
 from model_check.present.text.answer import AnswerCause, KeyStep
 from model_check.present.text.linearizable_answer import history_causes
 from model_check.present.text.severity import rule_row, severity_of

@@ -15,8 +15,8 @@ from model_check.compat.files.vectors import check_earlier_suite, release_of
 from model_check.kernel import checkpoints
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.resuming import Checkpointer
-from model_check.ladder.climb import climb
 from model_check.ladder.core import CoreSubject
+from model_check.ladder.execution import run_plan
 from model_check.ladder.report import core_ladder_report
 from model_check.ladder.rungs import Rung
 from model_check.oracle.adapter.cluster import Adapter
@@ -86,7 +86,7 @@ def test_plain_check_reports_its_finding_as_one_exploration():
 def test_plain_check_reports_its_largest_complete_exploration():
     rungs = [Rung("", "", "plain", Bounds(servers=each, max_log=0)) for each in (1, 2, 1)]
     for some, states in ((rungs, lambda sizes: sizes[1]["size"]), ([], lambda _: 0)):
-        report = json.loads(as_json(core_ladder_report(climb(CoreSubject(), some, Deadline()))))
+        report = json.loads(as_json(core_ladder_report(run_plan(CoreSubject(), some, Deadline()))))
         assert (report["states"], report["violation"]) == (states(report["rungs"]), None)
 
 

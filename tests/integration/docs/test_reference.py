@@ -12,7 +12,7 @@ import click
 import pytest
 
 from model_check.cli.main import cli
-from model_check.drive.cost import CONSEQUENCES, COST_KINDS
+from model_check.findings.cost import CONSEQUENCES, COST_KINDS
 from model_check.oracle.traces import verdict as trace_verdict
 from model_check.present.text.summary import STATEMENTS
 from model_check.wiretap.checks import REASONS

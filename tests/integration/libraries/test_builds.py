@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from model_check.oracle.libraries.catalogue import SHIPPED
+from model_check.libraries.catalogue import SHIPPED
 from tests.integration.packaging.shell import attempt, succeed
 from tests.support.libraries import LIBRARIES, require_tools
 from tests.support.library_builds import BuildTests, lint

@@ -6,9 +6,9 @@ import re
 
 import pytest
 
+from model_check.libraries.catalogue import choose
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.libraries.catalogue import choose
 from tests.support.libraries import LIBRARIES, adapter_command, project, report_on, run_on
 
 NEW, OLD = "etcd-raft@3.7.0", "etcd-raft@3.6.0"

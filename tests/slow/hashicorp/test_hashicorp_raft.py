@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.oracle.libraries.catalogue import choose
+from model_check.libraries.catalogue import choose
 from tests.support.hashicorp import FIXES, MUTANTS, NAME, RELEASE, edited_copy
 from tests.support.libraries import report_on, run_on
 

@@ -12,9 +12,9 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.climb import climb
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.detection import KNOWN_BUGS, matrix
+from model_check.ladder.execution import run_plan
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.measure import is_worth_trying, measure_cell, measure_matrix
 from model_check.ladder.plan import RUNGS, ladder
@@ -84,7 +84,7 @@ def test_a_harmless_change_is_not_accused(control: str) -> None:
         if is_worth_trying(each, control)
         and (each.depth == "quick" or each.is_aged or not each.steps)
     ]
-    result = climb(subject, rungs, Deadline())
+    result = run_plan(subject, rungs, Deadline())
     assert ([each.names for each in result.faults], result.doubt) == ([], DOUBTS.get(control))
 
 
@@ -92,7 +92,7 @@ def test_a_harmless_change_is_not_accused(control: str) -> None:
 def test_a_safe_change_that_stops_progress_violates_nothing_else(control: str) -> None:
     subject = CoreSubject(mutant=control)
     rungs = [each for each in ladder("core", "quick", subject.features) if each.steps]
-    assert [each.names for each in climb(subject, rungs, Deadline()).faults] == [("Progress",)]
+    assert [each.names for each in run_plan(subject, rungs, Deadline()).faults] == [("Progress",)]
 
 
 @pytest.mark.parametrize(
@@ -146,5 +146,5 @@ def test_a_sample_of_the_mechanical_mutants_is_still_found(trial, tmp_path: Path
 def test_a_core_that_commits_by_vote_may_change_members_on_apply() -> None:
     subject = CoreSubject(mutant="commits-by-vote", declared=VARIANT_FEATURES)
     rungs = [rung_named("core", name) for name in ("random-1", "random-4")]
-    assert climb(subject, rungs, Deadline()).faults == ()
+    assert run_plan(subject, rungs, Deadline()).faults == ()
     assert "COMMIT-CLAIMED" in subject.profile.weakened

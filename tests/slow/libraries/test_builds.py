@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from model_check.oracle.libraries.catalogue import libraries
+from model_check.libraries.catalogue import libraries
 from tests.support.libraries import report_on
 from tests.support.library_builds import BuildTests, lint
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from model_check.oracle.libraries.catalogue import choose
-from model_check.oracle.libraries.maven import Maven
+from model_check.libraries.catalogue import choose
+from model_check.libraries.maven import Maven
 from tests.support.libraries import LIBRARIES, adapter_command, answers_of, report_on, run_on
 
 NAME = "microraft"

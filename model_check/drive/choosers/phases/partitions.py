@@ -14,7 +14,7 @@ from itertools import takewhile
 from typing import Generic
 
 from model_check.drive.choosers.scripted import ScriptMoves
-from model_check.drive.run import NEW_COMMAND, Run, RunMove, Sending
+from model_check.drive.run import NEW_COMMAND, Run, RunMove, SentMessage
 from model_check.drive.servers import M
 from model_check.drive.stabilize import any_message, never
 from raft_ref import (
@@ -145,7 +145,9 @@ class PartitionChooser(Generic[M]):
             is_reordered = chance.random() < REORDERED
             yield from self._arrive([chance.choice(found)] if is_reordered else found[:1])
 
-    def _released(self, among: Collection[NodeId]) -> Generator[RunMove[M], None, list[Sending[M]]]:
+    def _released(
+        self, among: Collection[NodeId]
+    ) -> Generator[RunMove[M], None, list[SentMessage[M]]]:
         """Writes and apply turns, until messages can arrive ``among`` these servers; and those."""
         run, chance = self.run, self._chance
         for _ in range(PATIENCE):
@@ -164,13 +166,13 @@ class PartitionChooser(Generic[M]):
         disk = disk_of(self._state(node))
         return disk is not None and any(each.messages for each in disk.writes)
 
-    def _repeat(self, is_wanted: Callable[[Sending[M]], bool], most: int) -> ScriptMoves[M]:
+    def _repeat(self, is_wanted: Callable[[SentMessage[M]], bool], most: int) -> ScriptMoves[M]:
         """Some of the wanted messages arrive, however long ago they were sent."""
         run = self.run
         wanted = [*filter(is_wanted, (*run.delivered, *run.delayed, *run.deliverable()))]
         return self._arrive(self._chance.sample(wanted, min(most, len(wanted))))
 
-    def _arrive(self, sendings: Iterable[Sending[M]]) -> ScriptMoves[M]:
+    def _arrive(self, sendings: Iterable[SentMessage[M]]) -> ScriptMoves[M]:
         return (RunMove(each.link[1], None, each) for each in sendings)
 
     def _cut_off(self) -> ScriptMoves[M]:

@@ -12,7 +12,7 @@ from collections.abc import Collection, Generator
 from model_check.drive.choosers.phases.partitions import PATIENCE, PartitionChooser
 from model_check.drive.choosers.scripted import ScriptMoves
 from model_check.drive.goals import content
-from model_check.drive.run import RunMove, Sending
+from model_check.drive.run import RunMove, SentMessage
 from model_check.drive.servers import M
 from raft_ref import (
     AppendEntries,
@@ -104,7 +104,7 @@ class SnapshotChooser(PartitionChooser[M]):
         again = second if self.run.network == "replayable" else []
         yield from self._arrive([*first, *again, *sent])
 
-    def _sent_to(self, nodes: Collection[NodeId]) -> list[Sending[M]]:
+    def _sent_to(self, nodes: Collection[NodeId]) -> list[SentMessage[M]]:
         """The messages in flight to ``nodes``, which are held back."""
         taken = [each for each in self.run.pending if each.link[1] in nodes]
         for each in taken:
@@ -120,5 +120,5 @@ class SnapshotChooser(PartitionChooser[M]):
             yield from self._cause(node, Compact(self._chance.choice(applied)))
 
 
-def _is_snapshot(sending: Sending[M]) -> bool:
+def _is_snapshot(sending: SentMessage[M]) -> bool:
     return isinstance(content(sending), InstallSnapshot)

@@ -9,7 +9,7 @@ from model_check.drive.choosers.phases.partitions import PartitionChooser
 from model_check.drive.choosers.scripted import ScriptMoves
 from model_check.drive.run import NEW_COMMAND, RunMove
 from model_check.drive.servers import M
-from model_check.drive.situations import Situation, situation_of, stance_of
+from model_check.raft.situations import Situation, situation_of, state_class_of
 from raft_ref import ElectionTimeout, HeartbeatTimeout, Restart
 
 CHOICES = 4
@@ -51,4 +51,4 @@ class WalkChooser(PartitionChooser[M]):
     def _situation(self, move: RunMove[M]) -> Situation:
         state, event = self._state(move.node), move.sending.arrival if move.sending else move.event
         assert event is not None
-        return situation_of(stance_of(state, has_reads=False), state, event)
+        return situation_of(state_class_of(state, has_reads=False), state, event)

@@ -2,7 +2,7 @@
 //
 // It knows the solution only by reflection, and uses no language feature newer than Go 1.13,
 // since it is built under the go.mod of the checkout. It also gets the files of
-// model_check/oracle/libraries/steering.
+// model_check/libraries/steering.
 //
 //	values.go   turns messages into JSON; items.go numbers their entries
 //	calls.go    the moments of a call, for both kinds of run

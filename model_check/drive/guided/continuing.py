@@ -12,16 +12,16 @@ from dataclasses import replace
 from itertools import starmap
 from typing import cast
 
-from model_check.drive.baseline.signature import Signature
 from model_check.drive.choosers.environment import Environment
-from model_check.drive.cost import ANSWERS, HARM
 from model_check.drive.failures import MOST_WASTE, is_known
 from model_check.drive.guided.large import Stratum
 from model_check.drive.guided.search import GuidedSearch
-from model_check.drive.judge import Judge
 from model_check.drive.run import Run
+from model_check.drive.run_checker import RunChecker
 from model_check.drive.servers import M, Servers
-from model_check.drive.situations import Detailed
+from model_check.findings.cost import ANSWERS, HARM
+from model_check.findings.signature import Signature
+from model_check.raft.situations import Detailed
 from raft_ref import NodeState
 from spec.monitor.run import MonitoredStep, RunMonitor
 
@@ -30,7 +30,7 @@ KEPT_AFTER_KNOWN = 0.2
 It is not zero, since a new cause may need the same conditions."""
 
 
-class SurveyJudge(Judge):
+class ContinuingChecker(RunChecker):
     """Reports each property and rule once in a run. It checks the rules that ``servers`` ignore,
     too, since they may explain another violation. It adds each new breach to ``signatures``."""
 
@@ -68,7 +68,7 @@ class SurveyJudge(Judge):
         return next(iter((*self.names, *harm)), None)
 
 
-class Survey(GuidedSearch[M]):
+class ContinuingSearch(GuidedSearch[M]):
     """Keeps a witness of each violation that ``servers`` do not ignore. Until the first violation,
     its runs are those of a `GuidedSearch` that heals."""
 
@@ -111,13 +111,13 @@ class Survey(GuidedSearch[M]):
 
     def _begin(self, servers: Servers[M]) -> Run[M]:
         run = Run(servers)
-        run.judge = SurveyJudge(servers, self.reach.variants.signatures, self.monitor)
+        run.judge = ContinuingChecker(servers, self.reach.variants.signatures, self.monitor)
         return run
 
     def _goes_on_after(self, run: Run[M]) -> bool:
         if run.failure is not None:
             return False
-        judge = cast(SurveyJudge, run.judge)
+        judge = cast(ContinuingChecker, run.judge)
         for name in judge.names:
             run.violated = name
             self._note(run, judge.earlier)
@@ -129,7 +129,7 @@ class Survey(GuidedSearch[M]):
         return True
 
     def _note_end(self, run: Run[M]) -> None:
-        judge = cast(SurveyJudge, run.judge)
+        judge = cast(ContinuingChecker, run.judge)
         if (ending := run.ending) is not None and not judge.known.accepts(ending):
             self._note(run, judge.broken)
             if not judge.is_harmed:

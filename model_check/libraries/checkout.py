@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeAlias
 
-from model_check.oracle.libraries.cache import cache_directory
-from model_check.oracle.libraries.catalogue import LibraryError
+from model_check.libraries.cache import cache_directory
+from model_check.libraries.catalogue import LibraryError
 
 Files: TypeAlias = Mapping[str, bytes]
 """Contents by relative path."""

@@ -28,7 +28,7 @@ from model_check.ladder.claims import FindingClaims
 from model_check.ladder.reference import missed_situations
 from model_check.ladder.rungs import Depth, Rung
 from model_check.ladder.subject import F, RungResult, Subject
-from model_check.ladder.verdict import Climb
+from model_check.ladder.verdict import PlanResult
 
 POLL = 0.2
 """Seconds between two looks at the compiler."""
@@ -48,7 +48,7 @@ class Workers:
     """Whether they share this machine's compiled engine, and its processors with the compiler."""
 
 
-def climb(
+def run_plan(
     subject: Subject[F],
     rungs: Sequence[Rung],
     deadline: Deadline,
@@ -56,11 +56,11 @@ def climb(
     depth: Depth = "standard",
     stop_at_first: bool = False,
     workers: Workers | None = None,
-    on_rung: Callable[[Climb[F]], None] = lambda _: None,
-) -> Climb[F]:
+    on_rung: Callable[[PlanResult[F]], None] = lambda _: None,
+) -> PlanResult[F]:
     """Run ``rungs`` until the deadline or an interrupt; ``on_rung`` is called after each."""
     count = workers.count if workers else 1
-    so_far = Climb(
+    so_far = PlanResult(
         subject=subject, planned=rungs, depth=depth, workers=count, budget=deadline.seconds
     )
     is_needed = any(each.stage == "compiled" for each in rungs)
@@ -96,13 +96,13 @@ def climb(
     return replace(so_far, stopped_by=deadline.ended if so_far.left else None)
 
 
-def _has_first_finding(so_far: Climb[F]) -> bool:
+def _has_first_finding(so_far: PlanResult[F]) -> bool:
     since = itertools.dropwhile(lambda each: not each.faults, so_far.results)
     is_searched = sum(bool(each.rung.steps) for each in since) >= AFTER_SAFE
     return is_searched or not all(each.is_safe for each in so_far.faults)
 
 
-def _must_leave_time(so_far: Climb[F], deadline: Deadline) -> bool:
+def _must_leave_time(so_far: PlanResult[F], deadline: Deadline) -> bool:
     """Whether the other rungs would use up the budget before the findings get their costs."""
     if deadline.left is None or deadline.seconds is None or deadline.ended or not so_far.faults:
         return False
@@ -110,11 +110,11 @@ def _must_leave_time(so_far: Climb[F], deadline: Deadline) -> bool:
     return is_unfinished and deadline.left < min(FOR_COSTS * deadline.seconds, so_far.seconds_left)
 
 
-def _known(so_far: Climb[F]) -> frozenset[str]:
+def _known(so_far: PlanResult[F]) -> frozenset[str]:
     return frozenset(name for each in so_far.faults for name in each.labels)
 
 
-def _with_result(so_far: Climb[F], result: RungResult[F]) -> Climb[F]:
+def _with_result(so_far: PlanResult[F], result: RungResult[F]) -> PlanResult[F]:
     """Another worker may have found the same faults meanwhile."""
     new = (each for each in result.faults if each.is_new(_known(so_far)))
     return replace(so_far, results=(*so_far.results, replace(result, faults=tuple(new))))

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from raft_ref import ChangeRequest, ClientRequest, NodeId, ReadRequest, TransferRequest
 
 
-class Lack(NamedTuple):
+class UnmetGoal(NamedTuple):
     """The first goal that is not reached."""
 
     words: str

@@ -15,8 +15,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from zipfile import ZipFile
 
-from model_check.oracle.libraries.checkout import Files, mirror
-from model_check.oracle.libraries.toolchain import OutputPatterns, Toolchain
+from model_check.libraries.checkout import Files, mirror
+from model_check.libraries.toolchain import OutputPatterns, Toolchain
 
 _COPY_JARS = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies"
 _SOURCES, _RESOURCES = "src/main/java", "src/main/resources"

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator
 from typing import Any
 
-from model_check.drive.run import Run, Sending
+from model_check.drive.run import Run, SentMessage
 from raft_ref import (
     AppendEntries,
     Apply,
@@ -37,7 +37,7 @@ OWN_ENTRIES = 48
 """The entries that servers may append for no reason that a run shows."""
 
 
-class Patience:
+class RecoveryLimits:
     """The limits of the healing phase that ``run`` is about to begin."""
 
     def __init__(self, run: Run[Any]) -> None:
@@ -71,7 +71,7 @@ class Patience:
         new = max(each.log.last_index for each in states) - self._last_index
         return new > 2 * events + OWN_ENTRIES
 
-    def is_headway(self, step: MonitoredStep, sending: Sending[Any] | None) -> bool:
+    def is_headway(self, step: MonitoredStep, sending: SentMessage[Any] | None) -> bool:
         """Whether the step that a large cluster has just taken reaches a new position."""
         if not self._is_large:
             return False
@@ -79,7 +79,9 @@ class Patience:
         self._seen.update(self._positions(step, sending))
         return len(self._seen) > before
 
-    def _positions(self, step: MonitoredStep, sending: Sending[Any] | None) -> Iterator[Hashable]:
+    def _positions(
+        self, step: MonitoredStep, sending: SentMessage[Any] | None
+    ) -> Iterator[Hashable]:
         """Terms and indexes beyond those of the run count as one: a livelock raises them too."""
         node, state, last = step.node, step.after, self._last_index
         yield "term", node, min(state.current_term, self._last_term)

@@ -15,9 +15,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from model_check.oracle.libraries.catalogue import LibraryError
-from model_check.oracle.libraries.checkout import Files, directories, mirror
-from model_check.oracle.libraries.toolchain import DEEPEST_PACKAGE, OutputPatterns, Toolchain
+from model_check.libraries.catalogue import LibraryError
+from model_check.libraries.checkout import Files, directories, mirror
+from model_check.libraries.toolchain import DEEPEST_PACKAGE, OutputPatterns, Toolchain
 
 _MANIFEST = "Cargo.toml"
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from model_check.drive.baseline.conditions import AFTER, RunConditions, of_step
-from model_check.drive.baseline.signature import Baseline, Signature, covering, without_numbers
-from model_check.drive.cost import ANSWERS
-from model_check.drive.stall import PROGRESS, Stall
+from model_check.findings.conditions import AFTER, RunConditions, of_step
+from model_check.findings.cost import ANSWERS
+from model_check.findings.signature import Baseline, Signature, covering, without_numbers
+from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.monitor import TOTALITY
 from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy

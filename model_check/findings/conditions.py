@@ -9,9 +9,9 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
-from model_check.drive.situations import Stance, situation_of
-from model_check.drive.stall import PROGRESS
+from model_check.findings.stall import PROGRESS
 from model_check.raft.age import age_of
+from model_check.raft.situations import ServerStateClass, situation_of
 from raft_ref import (
     Compact,
     InstallSnapshot,
@@ -181,7 +181,7 @@ def of_step(step: MonitoredStep, servers: int) -> frozenset[tuple[str, str]]:
     """The values of `OF_STEPS` for a step in a cluster of this size."""
     state = step.before
     role = role_name(state.role)
-    _, event, term, entry, _ = situation_of(Stance(role, ()), state, step.event)
+    _, event, term, entry, _ = situation_of(ServerStateClass(role, ()), state, step.event)
     if isinstance(step.event, Receive):
         event = type(step.event.message).__name__
     members = state.log.members_at(state.log.last_index)

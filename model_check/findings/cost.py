@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
-from model_check.drive.stall import PROGRESS
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from spec.rules import RULES_BY_ID
 
@@ -96,7 +96,7 @@ class Cost:
     """Why that search was not completed."""
     fail_on: FailOn = "any"
     needs: tuple[str, ...] = ()
-    """The conditions that all its runs have; see `model_check.drive.baseline.conditions`."""
+    """The conditions that all its runs have; see `model_check.findings.conditions`."""
     tolerated: tuple[str, ...] = ()
     """The rules that the run to its worst consequence breaks in a way that the profile allows."""
     hangs: bool = False

@@ -14,14 +14,14 @@ from typing import Generic, TypeAlias
 
 from model_check.drive.bursts import Burst, bursts_in
 from model_check.drive.healing.phase import heal
-from model_check.drive.run import Run, RunMove, Sending
+from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import M, Servers
 from raft_ref import NodeId, NodeState, ReadRequest, Receive
 
 DENSE = 100
 """An attempt can go on from any of so many last moves, without taking earlier ones again."""
 
-_Sent: TypeAlias = Mapping[int, Sequence[Sending[M]]]
+_Sent: TypeAlias = Mapping[int, Sequence[SentMessage[M]]]
 """By the place of a move in the old run, the messages that it has sent in the new one."""
 
 
@@ -35,7 +35,7 @@ class _TakenRun(Generic[M]):
     """The states before each move of a run, the messages of each, and copies before some."""
 
     states: list[tuple[NodeState, ...]] = field(default_factory=list)
-    sent: list[Sequence[Sending[M]]] = field(default_factory=list)
+    sent: list[Sequence[SentMessage[M]]] = field(default_factory=list)
     prefixes: dict[int, Run[M]] = field(default_factory=dict)
 
     def add(self, run: Run[M], *, is_kept: bool) -> None:
@@ -50,7 +50,7 @@ class _TakenRun(Generic[M]):
         return _TakenRun(self.states[:end], self.sent[:end], prefixes)
 
 
-class Retaking(Generic[M]):
+class MoveRemoval(Generic[M]):
     """Takes the shortest run so far again. Each method gives None unless the new run has the same
     violation. ``before_each`` is called before each move; for ``trusts_fingerprints``, see `heal`.
     """
@@ -190,15 +190,15 @@ def _same(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[RunMove[M]]
 
 
 def _closest(
-    run: Run[M], move: RunMove[M], sent: _Sent[M], fits: Callable[[Sending[M]], bool]
+    run: Run[M], move: RunMove[M], sent: _Sent[M], fits: Callable[[SentMessage[M]], bool]
 ) -> Iterator[RunMove[M]]:
     wanted, links = move.sending, run.links
     assert wanted is not None
 
-    def among(sendings: Iterable[Sending[M]]) -> list[Sending[M]]:
+    def among(sendings: Iterable[SentMessage[M]]) -> list[SentMessage[M]]:
         return [each for each in sendings if each.link == wanted.link and fits(each)]
 
-    def merit(each: Sending[M]) -> tuple[bool, bool, int]:
+    def merit(each: SentMessage[M]) -> tuple[bool, bool, int]:
         return each.message == wanted.message, links.is_pending(each), each.origin
 
     possible = among(
@@ -210,7 +210,7 @@ def _closest(
         yield RunMove(move.node, None, max(possible, key=merit), move.is_loss)
 
 
-def kind_of_message(sending: Sending[M]) -> object:
+def kind_of_message(sending: SentMessage[M]) -> object:
     """Its class; for an unknown kind, its arrival."""
     arrival = sending.arrival
     return type(arrival.message) if isinstance(arrival, Receive) else arrival

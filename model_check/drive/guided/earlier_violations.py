@@ -7,13 +7,13 @@ from dataclasses import dataclass, field
 
 
 @dataclass
-class Precursors:
+class EarlierViolations:
     """For each violation, the least sets of rules that some run had broken before it."""
 
     sets: dict[str, list[frozenset[str]]] = field(default_factory=dict)
 
     @classmethod
-    def of_all(cls, parts: Iterable[Precursors]) -> Precursors:
+    def of_all(cls, parts: Iterable[EarlierViolations]) -> EarlierViolations:
         """The evidence of several searches."""
         whole = cls()
         for label, sets in (item for each in parts for item in each.sets.items()):

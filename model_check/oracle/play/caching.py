@@ -32,7 +32,7 @@ class _EventTree:
     )
 
 
-class RecallingServers(AdapterServers):
+class CachingServers(AdapterServers):
     """A server in the process stays behind while its steps are recalled. It forgets nothing, and
     so suits only a few short runs."""
 

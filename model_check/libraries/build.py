@@ -10,14 +10,14 @@ import shutil
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-from model_check.oracle.libraries import go_runtime
-from model_check.oracle.libraries.cache import BuildCache, cache_directory
-from model_check.oracle.libraries.cargo import Cargo
-from model_check.oracle.libraries.catalogue import MANIFEST, Library, LibraryChoice, LibraryError
-from model_check.oracle.libraries.checkout import Checkout, Files, mirror, read_files
-from model_check.oracle.libraries.go import Go
-from model_check.oracle.libraries.maven import Maven
-from model_check.oracle.libraries.toolchain import CompileError, Toolchain
+from model_check.libraries import go_runtime
+from model_check.libraries.cache import BuildCache, cache_directory
+from model_check.libraries.cargo import Cargo
+from model_check.libraries.catalogue import MANIFEST, Library, LibraryChoice, LibraryError
+from model_check.libraries.checkout import Checkout, Files, mirror, read_files
+from model_check.libraries.go import Go
+from model_check.libraries.maven import Maven
+from model_check.libraries.toolchain import CompileError, Toolchain
 from model_check.oracle.skeletons import skeleton_files
 
 TOOLCHAINS: Mapping[str, type[Toolchain]] = {"go": Go, "rust": Cargo, "java": Maven}

@@ -8,9 +8,9 @@ import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from model_check.oracle.libraries.checkout import Files, mirror
-from model_check.oracle.libraries.go_runtime import is_of_overlay, virtual_time_flags
-from model_check.oracle.libraries.toolchain import CompileError, OutputPatterns, Toolchain
+from model_check.libraries.checkout import Files, mirror
+from model_check.libraries.go_runtime import is_of_overlay, virtual_time_flags
+from model_check.libraries.toolchain import CompileError, OutputPatterns, Toolchain
 
 
 class Go(Toolchain):

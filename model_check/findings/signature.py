@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import NamedTuple, TypeAlias
 
-from model_check.drive.baseline.conditions import (
+from model_check.findings.conditions import (
     CHANGE,
     OF_ELECTIONS,
     OF_STEPS,
@@ -22,7 +22,7 @@ from model_check.drive.baseline.conditions import (
 from model_check.kernel.monitor import TOTALITY
 from spec.monitor.run import RuleViolation
 
-ENOUGH = 12
+MIN_SAMPLES = 12
 """A kind of step counts as a condition once violations with this many histories all had it."""
 MOST_VALUES = 2
 """A violation that occurs in more roles, or on more kinds of events, is taken to occur in any."""
@@ -32,7 +32,7 @@ _NON_LEADERS = frozenset(("role", each) for each in ("follower", "pre_candidate"
 
 @dataclass(frozen=True)
 class Signature:
-    """A violation without its numbers; see `model_check.drive.baseline`."""
+    """A violation without its numbers; see `model_check.findings`."""
 
     violates: str
     """The name of a rule or a property."""
@@ -104,7 +104,7 @@ class Signature:
 
     def _common_step(self, similar: Collection[Signature]) -> frozenset[tuple[str, str]]:
         most = {"role": MOST_VALUES, "event": MOST_VALUES}
-        is_frequent = len({each.needs - {OLD_CLUSTER} for each in similar}) >= ENOUGH
+        is_frequent = len({each.needs - {OLD_CLUSTER} for each in similar}) >= MIN_SAMPLES
         if unusual(self.needs) or (self.violates == TOTALITY and essential(self.needs)):
             most = {}  # the entry is narrow already
         elif is_frequent:

@@ -64,14 +64,14 @@ Detailed: TypeAlias = tuple[Situation, tuple[Hashable, ...]]
 """A situation with its `model_check.drive.details`."""
 
 
-class Stance(NamedTuple):
+class ServerStateClass(NamedTuple):
     """The part of a situation that depends on the server alone."""
 
     role: str
     pending: tuple[str, ...]
 
 
-def stance_of(state: NodeState, *, has_reads: bool) -> Stance:
+def state_class_of(state: NodeState, *, has_reads: bool) -> ServerStateClass:
     """The stance of a server; ``has_reads`` says whether reads wait at it."""
     role, log, committed, disk = state.role, state.log, state.commit_index, disk_of(state)
     has_change = bool(log.snapshot_members) and log.configuration_index(log.last_index) > committed
@@ -83,11 +83,13 @@ def stance_of(state: NodeState, *, has_reads: bool) -> Stance:
 
 
 @cache
-def _stance(role: str, *has: bool) -> Stance:
-    return Stance(role, tuple(compress(("read", "change", "transfer", "write", "snapshot"), has)))
+def _stance(role: str, *has: bool) -> ServerStateClass:
+    return ServerStateClass(
+        role, tuple(compress(("read", "change", "transfer", "write", "snapshot"), has))
+    )
 
 
-def situation_of(stance: Stance, state: NodeState, event: ObservedEvent) -> Situation:
+def situation_of(stance: ServerStateClass, state: NodeState, event: ObservedEvent) -> Situation:
     """The situation of ``event`` at a server in ``state``."""
     term = entry = ""
     if isinstance(event, Receive):

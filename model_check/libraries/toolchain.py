@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import ClassVar
 
-from model_check.oracle.libraries.catalogue import Library, LibraryChoice, LibraryError
-from model_check.oracle.libraries.checkout import Checkout, Files, directories, read_files
+from model_check.libraries.catalogue import Library, LibraryChoice, LibraryError
+from model_check.libraries.checkout import Checkout, Files, directories, read_files
 from raft_ref.files.text import abridged, listed
 
 DEEPEST_PACKAGE = 3

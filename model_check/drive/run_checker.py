@@ -6,9 +6,9 @@ from collections.abc import Hashable, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, cast
 
-from model_check.drive.baseline.monitor import BaselineMonitor
-from model_check.drive.cost import ANSWERS, SPOILS_ANSWERS
 from model_check.drive.servers import Checks
+from model_check.findings.cost import ANSWERS, SPOILS_ANSWERS
+from model_check.findings.monitor import BaselineMonitor
 from raft_ref import NodeState
 from spec.extensions.disk.evidence import from_durable_state
 from spec.monitor.run import MonitoredStep
@@ -18,7 +18,7 @@ from spec.properties.changes import Changes, changes_in, is_affected
 from spec.property_forms import HistoryProperty, PairProperty, Property, StepProperty
 
 
-class Judge:
+class RunChecker:
     """The monitors of one run. Unlike `model_check.kernel.monitor.PropertyMonitor`, it evaluates a
     property only if the step has changed something that the property observes."""
 
@@ -30,7 +30,7 @@ class Judge:
         self.rules = checks.monitor(initial, checks.checker)
         self.known = BaselineMonitor(checks.baseline, len(initial))
 
-    def copy(self) -> Judge:
+    def copy(self) -> RunChecker:
         """A judge that knows the same, for another continuation of the run."""
         other = shallow_copy(self)
         other._memories, other.rules = {**self._memories}, self.rules.copy()
@@ -100,7 +100,7 @@ class Judge:
         return None
 
 
-class PropertyJudge(Judge):
+class PropertyChecker(RunChecker):
     """Checks no rule, and so need not collect evidence, which takes most of the time."""
 
     def _broken_rules(self, step: MonitoredStep) -> list[str]:

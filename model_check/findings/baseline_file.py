@@ -16,7 +16,7 @@ from typing import Annotated, NamedTuple
 
 import msgspec
 
-from model_check.drive.baseline.conditions import (
+from model_check.findings.conditions import (
     AFTER,
     DUPLICATE,
     OF_RUNS,
@@ -24,13 +24,14 @@ from model_check.drive.baseline.conditions import (
     STORE_ERROR,
     UNUSUAL_WITH_THREADS,
 )
-from model_check.drive.baseline.signature import Baseline, Signature
-from model_check.drive.stall import PROGRESS
+from model_check.findings.signature import Baseline, Signature
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.wire.messages import MESSAGE_TYPES
+from raft_ref import Message
 from raft_ref.files.documents import read_text, read_toml
 from raft_ref.files.errors import InputError
 from raft_ref.files.text import abridged, printable
+from raft_ref.schema import members_of
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
@@ -48,7 +49,7 @@ _NEEDS = (
     *UNUSUAL_WITH_THREADS,
     STORE_ERROR,
     *(AFTER + each for each in RULES_BY_ID),
-    *(DUPLICATE + each.removeprefix("raft.") for each in MESSAGE_TYPES),
+    *(DUPLICATE + kind.__name__ for kind in members_of(Message)),
 )
 
 

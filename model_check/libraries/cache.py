@@ -14,7 +14,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from model_check.kernel.user_cache import user_cache
-from model_check.oracle.libraries.catalogue import LibraryError
+from model_check.libraries.catalogue import LibraryError
 
 KEPT_BUILDS = 8
 """For each library, besides those in use."""

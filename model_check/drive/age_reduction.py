@@ -12,8 +12,8 @@ from typing import Generic
 
 from model_check.drive.ages import distance, younger
 from model_check.drive.healing.phase import heal
-from model_check.drive.retaking import kind_of_message, moves_before_healing
-from model_check.drive.run import Run, RunMove, Sending
+from model_check.drive.move_removal import kind_of_message, moves_before_healing
+from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import M
 from model_check.drive.stabilize import stabilizing, take_moves
 from model_check.raft.age import ClusterAge
@@ -36,7 +36,7 @@ PRELUDE = 60
 """The most moves for each server in which a new cluster gets its first snapshot."""
 
 
-class Rejuvenation(Generic[M]):
+class AgeReduction(Generic[M]):
     """Each method gives a run with the same violation, or None. ``before_each`` is called before
     each move, and may raise an exception."""
 
@@ -129,7 +129,7 @@ def _shifted(run: Run[M], old: Run[M], without: Collection[int]) -> Iterator[Run
     then, now = old.servers.initial[0], run.states[0]
     by_index = 0 if without else now.log.last_index - then.log.last_index
     by_term = 0 if without else now.current_term - then.current_term
-    sent: dict[int, Sequence[Sending[M]]] = {}
+    sent: dict[int, Sequence[SentMessage[M]]] = {}
     for place, move in enumerate(moves_before_healing(old)):
         if place not in without:
             for each in _counterparts(run, move, sent, by_index, by_term):
@@ -138,7 +138,7 @@ def _shifted(run: Run[M], old: Run[M], without: Collection[int]) -> Iterator[Run
 
 
 def _counterparts(
-    run: Run[M], move: RunMove[M], sent: dict[int, Sequence[Sending[M]]], *shifts: int
+    run: Run[M], move: RunMove[M], sent: dict[int, Sequence[SentMessage[M]]], *shifts: int
 ) -> Iterator[RunMove[M]]:
     node, event, wanted, is_loss = move
     if isinstance(event, Compact):
@@ -156,7 +156,9 @@ def _counterparts(
             yield RunMove(node, None, closest, is_loss)
 
 
-def _like(wanted: Sending[M], run: Run[M], sendings: Sequence[Sending[M]]) -> list[Sending[M]]:
+def _like(
+    wanted: SentMessage[M], run: Run[M], sendings: Sequence[SentMessage[M]]
+) -> list[SentMessage[M]]:
     """Those of the same link and kind that can arrive now."""
     links, kind = run.links, kind_of_message(wanted)
     return [
@@ -168,7 +170,7 @@ def _like(wanted: Sending[M], run: Run[M], sendings: Sequence[Sending[M]]) -> li
     ]
 
 
-def _agreement(new: Sending[M], old: Sending[M], shifts: Collection[int]) -> int:
+def _agreement(new: SentMessage[M], old: SentMessage[M], shifts: Collection[int]) -> int:
     """The number of fields in which two messages of one kind agree, but for the ``shifts``."""
     if not (isinstance(new.arrival, Receive) and isinstance(old.arrival, Receive)):
         return 0
