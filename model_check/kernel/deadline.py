@@ -16,7 +16,9 @@ from threading import current_thread, main_thread
 from time import monotonic
 from types import FrameType
 
-INTERRUPT = "an interrupt"
+from model_check.kernel.stop_reason import StopReason
+
+INTERRUPT = StopReason("interrupt", "an interrupt")
 """The reason to give for an interrupt without a message, such as Ctrl-C."""
 
 COMPILING = "compiling the engine (only once, about half a minute)"
@@ -95,14 +97,15 @@ class Deadline:
         over = self._clock() - self._started - self.seconds
         if over >= (-max(spare, self._spare) if extra is None else extra):
             phase = f", while {': '.join(self._phases)}" if self._phases else ""
-            raise OutOfTime(f"the budget of {self.seconds:g} seconds{phase}")
+            raise OutOfTime(StopReason("time", f"the budget of {self.seconds:g} seconds{phase}"))
 
     def interrupted(self, interrupt: KeyboardInterrupt) -> str:
         """Record that ``interrupt`` ended some of the work, so that no further work begins.
 
         Returns the reason to report, which is that of the first interrupt.
         """
-        self.ended = self.ended or str(interrupt) or INTERRUPT
+        typed = (reason for reason in interrupt.args if isinstance(reason, StopReason))
+        self.ended = self.ended or next(typed, str(interrupt)) or INTERRUPT
         return self.ended
 
     @contextmanager

@@ -29,6 +29,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
+from model_check.kernel.stop_reason import out_of_states
 from model_check.kernel.system import State, Successor, System
 from spec.property_forms import E, H, O, S
 
@@ -292,7 +293,7 @@ def _breadth_first(
                     return
                 if violation is None and after is not state and after not in parents:
                     if len(parents) == budget.max_states:
-                        found.stopped_by = f"the budget of {budget.max_states} states"
+                        found.stopped_by = out_of_states(budget.max_states)
                         return
                     parents[after] = state
                     discovered.append(after)

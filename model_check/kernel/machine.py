@@ -8,6 +8,8 @@ from pathlib import Path
 
 import psutil
 
+from model_check.kernel.stop_reason import StopReason
+
 SHARE_OF_MEMORY = 0.75
 """The share of the free memory that is used by default."""
 
@@ -40,7 +42,7 @@ def address_space_left() -> int | None:
 
 def describe_memory_limit(limit: int) -> str:
     """The reason to give when ``limit`` is reached, as in "stopped by ..."."""
-    return f"the budget of {limit / 2**30:.3g} GiB of memory"
+    return StopReason("memory", f"the budget of {limit / 2**30:.3g} GiB of memory")
 
 
 def memory_used() -> int:

@@ -41,6 +41,7 @@ from model_check.kernel.explore import (
 from model_check.kernel.machine import cores
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
+from model_check.kernel.stop_reason import StopReason, out_of_states
 from model_check.kernel.system import System
 from model_check.kernel.worker_processes import LOSS, WorkerLost
 from spec.property_forms import E, H, O, S
@@ -175,7 +176,9 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             with self._deadline.finishing():
                 self._checkpointer.save()
         if self._at.skipped and found.stopped_by is None and not self._at.is_violated:
-            found.stopped_by = f"the width of the beam, which skipped {self._at.skipped:,} states"
+            found.stopped_by = StopReason(
+                "beam", f"the width of the beam, which skipped {self._at.skipped:,} states"
+            )
         if self._at.is_violated:
             with self._deadline.finishing():
                 rank, number = self._at.violation
@@ -322,7 +325,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             self.found.stopped_by = self._workers.exhausted()
         else:
             is_spent = sum(self._stored()) >= most
-            self.found.stopped_by = f"the budget of {most} states" if is_spent else why_full
+            self.found.stopped_by = out_of_states(most) if is_spent else why_full
 
     def _update_figures(self) -> None:
         found, partitions = self.found, self.partitions

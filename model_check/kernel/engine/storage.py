@@ -25,6 +25,7 @@ from model_check.kernel.engine.layout import NO_PARENT, Buffers
 from model_check.kernel.engine.packing import PackedRows, pack, unpack
 from model_check.kernel.explore import Budget
 from model_check.kernel.machine import describe_memory_limit, memory_limit, memory_used, reservable
+from model_check.kernel.stop_reason import StopReason
 
 SPARE_DISK = 1 << 28
 """The bytes that are left free on a disk."""
@@ -200,7 +201,7 @@ class StorageBudget:
     def why_full(self, partitions: Sequence[StatePartition], owners: int) -> str:
         """Why a partition has no room for a row, as in "stopped by ..."."""
         if any(each.stored == HIGHEST_NUMBER // owners for each in partitions):
-            return "the limit of 2**32 stored states"
+            return StopReason("states", "the limit of 2**32 stored states")
         return self._of_rows
 
     def exhausted(self, partitions: Sequence[StatePartition]) -> str | None:

@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.kernel.interning import Numbering
+from model_check.kernel.stop_reason import StopReason
 
 V = TypeVar("V", bound=Hashable)
 
@@ -102,7 +103,7 @@ def explore_graph(
         while source < len(states):
             deadline.check()
             if budget.max_states is not None and len(states) > budget.max_states:
-                stopped_by = f"the limit of {budget.max_states:,} states"
+                stopped_by = StopReason("states", f"the limit of {budget.max_states:,} states")
                 break
             if len(edges) > 3 * max_edges:
                 stopped_by = f"the limit of {max_edges:,} edges"

@@ -26,6 +26,7 @@ from model_check.kernel.machine import describe_memory_limit, memory_limit, memo
 from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Network, Q
 from model_check.kernel.node import M
+from model_check.kernel.stop_reason import out_of_states
 from model_check.kernel.symbolic.control import (
     MOST_SYMBOLIC_NODES,
     ControlGraph,
@@ -127,7 +128,7 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
         except KeyboardInterrupt as interrupt:
             found.stopped_by = self._deadline.interrupted(interrupt)
         except _BudgetExhausted as exhausted:
-            found.stopped_by = str(exhausted)
+            (found.stopped_by,) = exhausted.args
         with self._deadline.finishing():
             self._update_figures()
             found.verdict = verdict(found)
@@ -151,7 +152,7 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
         stored = self._stored.get(control)
         if stored is None:
             if len(self._stored) == self._budget.max_states:
-                raise _BudgetExhausted(f"the budget of {len(self._stored)} states")
+                raise _BudgetExhausted(out_of_states(len(self._stored)))
             depth = 0 if source is None else self._stored[source].depth + 1
             stored = self._stored[control] = _StoredControl(depth)
             self._found.depth = max(self._found.depth, depth)

@@ -17,6 +17,7 @@ from model_check.kernel.explore import Beam, Exploration
 from model_check.kernel.means import EngineName
 from model_check.kernel.node import M
 from model_check.kernel.option import options_of
+from model_check.kernel.stop_reason import StopReason
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from raft_ref.files.text import printable_json
 from spec.milestones import MILESTONES, RaftMilestone
@@ -57,10 +58,15 @@ def part_from(kind: type[P], source: object, **others: object) -> P:
 
 def as_json(report: Report, change: Callable[[dict[str, Any]], dict[str, Any]] = dict) -> str:
     """``report`` as JSON text, after a ``change`` of its data."""
-    data = msgspec.to_builtins(report, enc_hook=msgspec.json.decode)  # for `msgspec.Raw`
+    data = msgspec.to_builtins(report, enc_hook=_as_builtin)
     add_deprecated_fields(data)
     data = change(data)
     return printable_json(data, indent=2) + "\n"
+
+
+def _as_builtin(value: StopReason | msgspec.Raw) -> object:
+    """Return the JSON value of an object that msgspec cannot convert by itself."""
+    return str(value) if isinstance(value, StopReason) else msgspec.json.decode(value)
 
 
 # --- bounds --------------------------------------------------------------------------------------

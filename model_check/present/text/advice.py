@@ -1,9 +1,26 @@
-"""The next step after an inconclusive verdict."""
+"""Advice on what to do after a check that was stopped before it reached a verdict."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+
+from model_check.kernel.stop_reason import StopLimit, limit_of
+
+_ADVICE_BY_LIMIT: Mapping[StopLimit | None, str] = {
+    "time": "run it again with a larger --budget",
+    "interrupt": "run it again, and let it finish",
+}
+
+
+def advice_after_stop(stopped_by: str | None, otherwise: str) -> str:
+    """Return the advice for a check that ran out of time or was interrupted, else ``otherwise``.
+
+    ``stopped_by`` is the reason as the search or its deadline gave it. A sentence that only quotes
+    the reason does not carry its limit.
+    """
+    return _ADVICE_BY_LIMIT.get(limit_of(stopped_by), otherwise)
+
 
 _OF_STOPS = {
     r"the budget of \S+ seconds": "run it again with a larger --budget",
