@@ -23,7 +23,6 @@ include_patterns = [
     "docs/**.md",
     "model_check/README.md",
     "spec/formats/*.md",
-    "tests/libraries/**.md",
     "tests/peers/**.md",
 ]
 myst_enable_extensions = ["colon_fence"]

@@ -3,6 +3,7 @@
 `transforms`    changes the Markdown pages: links to sources, rules and mutants; diagrams
 `browser`       the explorer, with a Python that runs in the reader's browser
 `source_pages`  a page for each file and directory that is linked to
+`redirects`     the root, and the old addresses of moved pages
 `links`         finds every link of the built site that leads nowhere
 """
 
@@ -17,6 +18,7 @@ from sphinx.util.logging import getLogger
 from docs.site import transforms
 from docs.site.browser import write_explorer
 from docs.site.links import broken_links
+from docs.site.redirects import write_redirects
 from docs.site.source_pages import write_sources
 from model_check.explorer.address import cluster_of
 from model_check.explorer.answers import ExplorerPages
@@ -38,11 +40,7 @@ def _finish(app: Sphinx, error: Exception | None) -> None:
         return
     write_explorer(root, site, with_python=app.config.with_python)
     write_sources(root, site)
-    (site / "index.html").write_text(
-        '<!DOCTYPE html><html lang="en"><title>raft-ref</title><link rel="icon" href="data:,">'
-        '<meta http-equiv="refresh" content="0; url=docs/index.html">'
-        '<a href="docs/index.html">raft-ref</a></html>\n'
-    )
+    write_redirects(site)
     for link in broken_links(site):
         _fail(app, f"broken link in {link}")
 

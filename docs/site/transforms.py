@@ -103,7 +103,7 @@ class FindingDiagrams(SphinxPostTransform):
 
     def run(self, **_: object) -> None:
         """Replace the diagrams of one page."""
-        name = self.env.docname.removeprefix("tests/peers/findings/")
+        name = self.env.docname.removeprefix("docs/findings/")
         if name not in finding_files():
             return
         for block in [*self.document.findall(nodes.literal_block)]:

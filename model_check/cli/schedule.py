@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
@@ -20,6 +21,8 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import readable
 from model_check.cli.sinks import Sinks
 from model_check.cli.verbose import verbose_option
+from model_check.libraries.catalogue import LibraryChoice
+from model_check.libraries.known_bugs import shipped_schedules
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
@@ -75,7 +78,7 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
     Exit codes: 0 it was played to its end, 1 a property, a rule or an expectation is violated,
     2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken.
     """
-    schedule = read_schedule(path)
+    schedule = read_schedule(schedule_path(path, judged.adapter.library))
     if judged.adapter.has_adapter:
         refuse(given("mutant"), "changes the core: leave it out, or the adapter")
         return _play(judged, schedule, judged.setup_within(Bounds()))
@@ -102,10 +105,13 @@ def conform_replay_command(judged: JudgeOptions, /, *, path: Path) -> int:
     report. COMMAND starts an adapter, as for raft-ref conform. An --option given here replaces the
     one in the schedule. If the run has several findings, the saved one is shown.
 
+    With --library, FILE may also be the name of a known bug; --library list shows the names.
+
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.
     """
-    return _play(judged, read_schedule(path), judged.setup_within(Bounds()))
+    schedule = read_schedule(schedule_path(path, judged.adapter.library))
+    return _play(judged, schedule, judged.setup_within(Bounds()))
 
 
 def _play(judged: JudgeOptions, schedule: Schedule | TextSchedule, named: ForeignSetup) -> int:
@@ -145,6 +151,23 @@ def _show_played(played: PlayedSchedule, text: VerdictText, rendering: Rendering
 def _show_replay(redone: ReplayResult, sinks: Sinks) -> int:
     sinks.show(partial(conform_replay_report, redone), text_of_replay(redone), show_replay)
     return 0 if redone.verdict is None else EXIT_CODES[redone.verdict]
+
+
+def schedule_path(argument: Path, choice: LibraryChoice | None) -> Path:
+    """Return the file that ``argument`` names: the user's, or else a schedule of the library.
+
+    Raises:
+        click.ClickException: if it is a bare name of neither. The message lists the schedules.
+    """
+    name = str(argument)
+    shipped = {} if choice is None else shipped_schedules(choice.library)
+    is_path = name == "-" or name != argument.name or os.path.lexists(name)
+    if choice is None or not shipped or is_path:
+        return argument
+    if name not in shipped:
+        problem = f"{name!r} is neither a file nor a known bug of {choice.name}"
+        raise click.ClickException(f"{problem}: give a file, or one of {', '.join(shipped)}")
+    return shipped[name]
 
 
 def read_schedule(path: Path) -> Schedule | TextSchedule:

@@ -21,7 +21,7 @@ from raft_ref import Leader
 from spec.rules import FEATURE_RULES
 from tests.core.test_paper_figures import FOLLOWERS, LEADER
 from tests.support.explorer import PAGES, position_of
-from tests.support.paths import PEERS
+from tests.support.paths import FINDINGS
 from tests.support.write_findings import page_of
 
 ELECTED = "timeout-1.deliver-1.deliver-3"
@@ -53,7 +53,15 @@ def test_the_core_refuses_the_vote_that_servers_without_the_rule_grant() -> None
     assert "vote_refused_for_log" in page.core.position.reached
 
 
-@pytest.mark.parametrize("name", sorted(each.stem for each in PEERS.glob("findings/*.md")))
+UNRECORDED = {
+    "hashicorp-raft",
+    "microraft-waits-for-a-snapshot-that-nobody-sends",
+    "openraft-removed-leader-restarts",
+}
+"""The pages without a run in the explorer: a library with threads, and two stalls."""
+
+
+@pytest.mark.parametrize("name", sorted({page.stem for page in FINDINGS.glob("*.md")} - UNRECORDED))
 def test_each_finding_opens_at_what_its_page_names(name: str) -> None:
     assert name in finding_files(), "record it: see docs/how-to/change-the-code.md"
     last, text = PAGES.page(PAGES.opened(name)).here.alarms, page_of(name)

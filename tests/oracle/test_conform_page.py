@@ -18,7 +18,7 @@ from model_check.pages.verdict import write_verdict
 from spec.rules import RULES_BY_ID
 from tests.oracle.small import SAMPLE, escalating
 from tests.support.page import Page
-from tests.support.paths import SUPPORT, TESTS
+from tests.support.paths import ROOT, SUPPORT, TESTS
 
 TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
 MISBEHAVING = (sys.executable, str(SUPPORT / "misbehaving.py"))
@@ -275,7 +275,7 @@ def test_a_command_line_with_any_bytes_can_be_shown(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "task", [["explore"], ["replay", str(TESTS / "schedules/outdated-candidate.txt")], []]
+    "task", [["explore"], ["replay", str(ROOT / "docs/how-to/outdated-candidate.txt")], []]
 )
 def test_a_path_that_cannot_be_written_is_reported_before_the_work(
     task: list[str], capsys: pytest.CaptureFixture[str]

@@ -195,3 +195,23 @@ def test_printed_commands_name_the_library(compiled, capsys):
     assert "'--library', 'toy', '--source', 'fork'" in test
     assert ".txt --library toy --source fork" in page
     assert str(cache.cache_directory()) not in test + summary + page
+
+
+@pytest.mark.parametrize("command", ["conform replay", "schedule"])
+def test_a_shipped_schedule_is_found_by_name_unless_it_is_a_file(compiled, capsys, command):
+    schedules = {"forgets.txt": b"option bug=forgets-vote\ntimeout 1\ncrash 1\n", "other.txt": b""}
+    mirror(schedules, Path("shipped/toy/findings"))
+    assert run(f"{command} forget --library toy".split()) == 2
+    assert capsys.readouterr().err.endswith("or one of forgets, other\n")
+    assert run(f"{command} runs/forgets --library toy".split()) == 2
+    assert "cannot read runs/forgets" in capsys.readouterr().err
+    assert compiled == []
+    assert run(f"{command} forgets --library toy".split()) == 1
+    Path("forgets").write_text("timeout 1\n")
+    assert run(f"{command} forgets --library toy".split()) == 0
+
+
+def test_a_new_schedule_causes_no_build(compiled):
+    first = of_fork()
+    mirror({"new.txt": b"timeout 1\n"}, Path("shipped/toy/findings"))
+    assert of_fork() == first

@@ -16,13 +16,13 @@ from model_check.oracle.adapter.observed import ForeignMoment
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import schedule_text
 from spec import formats
-from tests.support.paths import PEERS, SUPPORT, TESTS
+from tests.support.paths import PEERS, ROOT, SUPPORT
 from tests.support.schedules import played
 
 TOY = (sys.executable, str(PEERS / "toy/adapter.py"))
 PRE_VOTE = (sys.executable, str(PEERS / "toy_prevote/adapter.py"))
 CARELESS = (sys.executable, str(SUPPORT / "careless_adapter.py"))
-OUTDATED = TESTS / "schedules/outdated-candidate.txt"
+OUTDATED = ROOT / "docs/how-to/outdated-candidate.txt"
 THREE = "timeout 1; settle; request 1 x3"
 
 

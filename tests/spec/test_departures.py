@@ -27,7 +27,7 @@ from spec.rules.vote import vote_once
 from tests.support.locks import explored_scopes, implies
 from tests.support.markdown import FENCED
 from tests.support.observed_steps import LEADER, A, append, request_vote, server, step
-from tests.support.paths import PEERS, TESTS
+from tests.support.paths import PEERS, ROOT
 from tests.support.schedules import played
 
 ((_, _, EXAMPLE),) = FENCED.findall(formats.page("departures"))
@@ -192,7 +192,7 @@ def test_every_quantity_is_on_the_page() -> None:
 def test_a_file_counts_only_with_its_lock(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path, schedule = tmp_path / "raft-ref.toml", TESTS / "schedules/outdated-candidate.txt"
+    path, schedule = tmp_path / "raft-ref.toml", ROOT / "docs/how-to/outdated-candidate.txt"
     command = ["schedule", str(schedule), "--profile", str(path), "--", *TOY]
     path.write_text(RA.replace("A follower stores", "It stores"))
     assert run(command) == 2

@@ -29,7 +29,7 @@ from raft_ref import ApplyTurn, ClientRequest, ElectionTimeout
 from raft_ref.disk import WriteCompleted
 
 LIBRARIES = Path(__file__).parents[1] / "libraries"
-"""The schedules and native tests, in a directory for each library."""
+"""Native tests, and the schedules that only tests play, in a directory for each library."""
 
 
 def require_tools(library: str) -> None:

@@ -3,7 +3,7 @@
     python -m tests.support.record_traces NAME COMMAND...
 
 writes ``tests/traces/NAME.ndjson``: the trace of a random walk of the servers behind the adapter.
-It conforms, or breaks a rule that a finding in ``tests/peers/findings/`` describes.
+It conforms, or breaks a rule that a finding in ``docs/findings/`` describes.
 """
 
 from __future__ import annotations

@@ -2,9 +2,9 @@
 
     python -m tests.support.write_findings NAME [SCHEDULE]
 
-builds the implementation as ``tests/peers/findings/NAME.md`` says, and plays on it the file that
+builds the implementation as ``docs/findings/NAME.md`` says, and plays on it the file that
 ``raft-ref conform --save-schedule`` has written; by default, the recorded schedule. If the page
-replays a file with ``--library``, that is the default.
+replays a schedule with ``--library``, that is the default.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from model_check.cli.schedule import read_schedule
+from model_check.cli.schedule import read_schedule, schedule_path
 from model_check.explorer.exports import replay_of
 from model_check.explorer.recordings import DIRECTORY, read_recording, record, setup_for
 from model_check.explorer.run import beginning, moves_for, take
@@ -27,11 +27,11 @@ from model_check.oracle.learn.learner import Learner
 from model_check.oracle.schedules.steps import TextSchedule
 from spec.monitor.profiles import PAPER, PROFILES, Profile, profile_named
 from tests.support.libraries import adapter_command
-from tests.support.paths import PEERS, ROOT
+from tests.support.paths import FINDINGS, PEERS
 
 
 def page_of(name: str) -> str:
-    return (PEERS / f"findings/{name}.md").read_text("utf-8")
+    return (FINDINGS / f"{name}.md").read_text("utf-8")
 
 
 def peer_of(name: str) -> tuple[str, ...]:
@@ -43,7 +43,9 @@ def peer_of(name: str) -> tuple[str, ...]:
 def replayed_by(name: str) -> tuple[Path, str] | None:
     """The schedule and the library, if the page uses a shipped adapter and no peer."""
     found = re.search(r"conform replay (\S+) .*--library ([\w@.-]+)", page_of(name))
-    return (ROOT / found[1], found[2]) if found and "/build DIR" not in page_of(name) else None
+    if not found or "/build DIR" in page_of(name):
+        return None
+    return schedule_path(Path(found[1]), choose(found[2])), found[2]
 
 
 def library_recording_of(name: str, file: Path, library: str) -> bytes:

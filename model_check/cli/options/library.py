@@ -20,6 +20,7 @@ from model_check.libraries.catalogue import (
     choose,
     libraries,
 )
+from model_check.libraries.known_bugs import shipped_schedules
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.present.text.summary import as_rows
 from raft_ref.entry.systems import require
@@ -49,6 +50,8 @@ def _described(library: Library) -> str:
     else:
         rows += ("profile", library.profile), ("network", library.network)
         rows += (("--option", f"{name}: {values}") for name, values in library.options.items())
+        if schedules := shipped_schedules(library):
+            rows.append(("known bugs", ", ".join(schedules)))
         rows.append(("adapter", str(library.directory)))
     return "\n".join([library.name, *as_rows(rows)])
 

@@ -17,6 +17,7 @@ from model_check.compat.command_lines.forms import (
     WithoutEffect,
 )
 from model_check.compat.command_lines.line import Token
+from model_check.compat.command_lines.moved_schedules import MovedSchedule
 from model_check.compat.renamed_ids import RENAMED_INVARIANTS, RENAMED_MUTANTS
 
 _ENGINE = RenamedValues("--engine", {"auto": "compiled"}, ("auto", "compiled", "reference"))
@@ -58,6 +59,7 @@ OLD_FORMS: Mapping[str, Sequence[OldForm]] = {
     "conform": (
         NowSubcommand("--explore", "conform explore", takes_along=_OF_EXPLORATION),
         NowSubcommand("--replay", "conform replay", FILE),
+        MovedSchedule("conform replay"),
         MaxSeconds(),
         _SHOW,
         _ENGINE,
@@ -71,8 +73,9 @@ OLD_FORMS: Mapping[str, Sequence[OldForm]] = {
     ),
     "conform play": (_PROFILE,),
     "conform explore": (_PROFILE,),
-    "conform replay": (_PROFILE,),
-    "schedule": (_MUTANT, _PROFILE),
+    "conform replay": (MovedSchedule("conform replay"), _PROFILE),
+    "schedule": (MovedSchedule("schedule"), _MUTANT, _PROFILE),
+    "explore": (MovedSchedule("explore", "--replay"),),
     "trace": (MaxSeconds(), _PROFILE_CHOICES),
     "linearizable": (MaxSeconds(),),
     "mutants": (

@@ -1,4 +1,4 @@
-"""The README's finding in raft-rs. Unlike its other examples, it needs Cargo and a clone."""
+"""The README's finding in raft-rs. Unlike its other examples, it needs Cargo."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ PAGE = README.read_text("utf-8")
 
 def test_the_replay_prints_what_the_readme_shows(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("RAFT_REF_VERBOSE", raising=False)
-    ((path, library),) = re.findall(r"raft-ref conform replay (\S+) --library (\S+)", PAGE)
-    done = run_on(library, "conform", "replay", ROOT / path)
+    ((name, library),) = re.findall(r"raft-ref conform replay (\S+) --library (\S+)", PAGE)
+    done = run_on(library, "conform", "replay", name)
     assert shown(f"replay\n{OUTPUT}", None).problem(done) == ""
 
 

@@ -13,6 +13,8 @@ import pytest
 
 from model_check.cli.main import cli
 from model_check.findings.cost import CONSEQUENCES, COST_KINDS
+from model_check.libraries.catalogue import libraries
+from model_check.libraries.known_bugs import shipped_schedules
 from model_check.oracle.traces import verdict as trace_verdict
 from model_check.present.text.summary import STATEMENTS
 from model_check.wiretap.checks import REASONS
@@ -20,8 +22,8 @@ from raft_ref.cluster.io.settings import read_settings
 from spec.monitor.profiles import PROFILES
 from spec.properties.progress import PROGRESS
 from spec.rules import FEATURE_RULES, RULES, RULES_BY_ID
-from tests.support.markdown import CURRENT, FENCED, README, name_of
-from tests.support.paths import ROOT
+from tests.support.markdown import CURRENT, DOCS, FENCED, README, name_of
+from tests.support.paths import FINDINGS, ROOT
 
 REFERENCE = ROOT / "docs/reference"
 COMMAND = re.compile(r"`raft-ref\s([^`]+)`|^(?:\$ | {4}| *- run: )raft-ref (.*)$", re.MULTILINE)
@@ -137,5 +139,13 @@ def test_the_readme_counts_the_rules_and_findings() -> None:
     readme = " ".join(README.read_text("utf-8").split())
     assert f"{len(RULES)} rules" in readme
     assert f"Another {len(FEATURE_RULES)} " in readme
-    pages = [*ROOT.glob("tests/peers/findings/*.md"), *ROOT.glob("tests/libraries/*/*.md")]
-    assert f"{sum(page.name != 'README.md' for page in pages)} bugs" in readme
+    pages = [page for page in FINDINGS.glob("*.md") if page.stem not in libraries()]
+    assert f"{len(pages)} bugs" in readme
+
+
+def test_each_schedule_that_a_page_replays_by_name_is_shipped() -> None:
+    text = "\n".join(page.read_text("utf-8") for page in DOCS)
+    replayed = re.findall(r"conform replay ([a-z-]+) --library ([\w-]+)", text)
+    assert replayed
+    for name, library in replayed:
+        assert name in shipped_schedules(libraries()[library])

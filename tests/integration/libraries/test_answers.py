@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.answers import flat
-from tests.support.libraries import LIBRARIES, run_on
+from tests.support.libraries import run_on
 
 
 @pytest.fixture(autouse=True)
@@ -25,8 +25,7 @@ def test_the_steps_lead_from_the_harmful_breach_to_the_harm() -> None:
 
 
 def test_reads_and_old_messages_are_told_apart() -> None:
-    path = LIBRARIES / "raft_rs/repeated-read.txt"
-    text = flat(run_on("raft-rs", "conform", "replay", path).stdout)
+    text = flat(run_on("raft-rs", "conform", "replay", "repeated-read").stdout)
     assert "S2 gets read 1a" in text
     assert "again (a duplicate, sent in step 27)" in text
     assert "(delayed since step 29), answers read 1b" in text

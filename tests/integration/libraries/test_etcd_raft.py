@@ -72,12 +72,12 @@ def test_a_wrong_option_is_named(options: dict[str, str]) -> None:
     ],
 )
 def test_a_schedule_shows_its_bug(library: str, name: str, violated: str, rule: str) -> None:
-    finding = report_on(library, "conform", "replay", FILES / f"{name}.txt")["finding"]
+    finding = report_on(library, "conform", "replay", name)["finding"]
     assert (finding["property"], finding["first_breach"]["rule"]) == (violated, rule)
 
 
 def test_a_change_that_does_not_fit_a_later_snapshot_panics() -> None:
-    report = report_on(NEW, "conform", "replay", FILES / "change-after-joint-snapshot.txt")
+    report = report_on(NEW, "conform", "replay", "change-after-joint-snapshot")
     assert "config is already joint" in report["finding"]["explanation"]
 
 
@@ -92,7 +92,7 @@ def test_a_change_that_does_not_fit_a_later_snapshot_panics() -> None:
     ],
 )
 def test_a_remedy_removes_the_finding(name: str, option: str, verdict: str) -> None:
-    report = report_on(NEW, "conform", "replay", FILES / f"{name}.txt", f"--option={option}=true")
+    report = report_on(NEW, "conform", "replay", name, f"--option={option}=true")
     assert (report["verdict"], report["finding"]) == (verdict, None)
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from model_check.oracle.adapter.cluster import Adapter
@@ -11,8 +13,8 @@ from tests.support.libraries import LIBRARIES, adapter_command, project, run_on
 FILES = LIBRARIES / "raft_rs"
 
 
-def replayed(name: str, *options: str) -> tuple[int, str]:
-    done = run_on("raft-rs", "conform", "replay", FILES / f"{name}.txt", *options)
+def replayed(schedule: str | Path, *options: str) -> tuple[int, str]:
+    done = run_on("raft-rs", "conform", "replay", schedule, *options)
     return done.returncode, " ".join((done.stdout + done.stderr).split())
 
 
@@ -39,11 +41,11 @@ def test_an_unknown_switch_is_named() -> None:
         ("panics-at-a-removed-leader", "raft.rs:943: called `Option::unwrap()` on a `None` value"),
         ("campaigns-during-a-snapshot", "unexpected error getting unapplied entries"),
         ("sole-voter-with-unwritten-entry", "raft.rs:1214: assertion"),
-        ("forwarded-command", "violates: READ-REPLY"),
+        (FILES / "forwarded-command.txt", "violates: READ-REPLY"),
         ("auto-leave-during-a-transfer", "at worst, the transfer fails"),
     ],
 )
-def test_a_schedule_shows_its_finding(name: str, finding: str) -> None:
+def test_a_schedule_shows_its_finding(name: str | Path, finding: str) -> None:
     code, text = replayed(name)
     assert (code, finding in text) == (1, True), text
 
@@ -54,8 +56,9 @@ def test_deposing_a_removed_leader_avoids_its_bugs(name: str) -> None:
 
 
 def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
-    assert replayed("commits-by-pre-vote")[0] == 0
-    assert "violates: COMMIT-CLAIMED" in replayed("commits-by-pre-vote", "--profile=paper")[1]
+    schedule = FILES / "commits-by-pre-vote.txt"
+    assert replayed(schedule)[0] == 0
+    assert "violates: COMMIT-CLAIMED" in replayed(schedule, "--profile=paper")[1]
 
 
 def test_the_bugs_show_without_raft_ref() -> None:

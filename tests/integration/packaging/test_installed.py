@@ -145,6 +145,8 @@ def test_a_library_is_built_from_the_wheel_and_from_a_git_url(environment, tool,
         variables = {"PATH": path, "XDG_CACHE_HOME": tmp_path / name, "GOCACHE": go_cache}
         printed = succeed("raft-ref adapter test --library etcd-raft", tmp_path, **variables)
         assert printed.startswith("passed")
+        replay = "raft-ref conform replay lease-read --library etcd-raft"
+        assert attempt(replay, tmp_path, **variables).stdout.startswith("violates")
 
 
 def test_the_wheel_works_in_the_directory_of_such_a_project(environment, project):

@@ -6,7 +6,7 @@ import pytest
 
 from model_check.raft.bounds import Bounds
 from spec.monitor.profiles import PROFILES, profile_named
-from tests.support.paths import PEERS
+from tests.support.paths import FINDINGS
 from tests.support.peers import PRE_VOTE, Build, explore, play
 from tests.support.record_traces import trace_of
 from tests.support.schedules import played
@@ -74,6 +74,6 @@ def test_the_features_of_canonical_raft(steps: str, rule: str | None, build: Bui
 
 
 def test_canonical_raft_votes_twice_during_a_transfer(build: Build) -> None:
-    text = (PEERS / "canonical_raft/votes-twice.txt").read_text("utf-8")
+    text = (FINDINGS / "schedules/canonical-raft-votes-twice.txt").read_text("utf-8")
     (finding,) = played(text, build("canonical_raft")).replay.findings
     assert finding.violation.property == "VoteOncePerTerm"

@@ -24,7 +24,7 @@ var bugs = []string{forgottenVote, lostEntry, freeVotes, falseAcks, earlyCommits
 var bug string
 
 // slowDisks lets leaders crash, and the disk of each new leader take up to 400 ms for its first entry.
-// This finds a bug of the library itself; see ../findings.
+// This finds a bug of the library itself; see docs/findings.
 var slowDisks bool
 
 // snapshotThreshold is the number of new entries after which a server takes a snapshot; 0 for never.

@@ -13,7 +13,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
 from spec.monitor.profiles import PROFILES
-from tests.support.paths import PEERS
+from tests.support.paths import FINDINGS, PEERS
 from tests.support.peers import assert_reduced_alike
 from tests.support.schedules import played
 
@@ -33,7 +33,7 @@ def test_the_adapter_passes_its_self_test(ra: str) -> None:
 
 
 def test_its_bug_needs_a_whole_batch(ra: str) -> None:
-    text = (PEERS / "ra/conflicting-suffix.txt").read_text("utf-8")
+    text = (FINDINGS / "schedules/ra-conflicting-suffix.txt").read_text("utf-8")
     (finding,) = played(text, (ra,), PROFILES["ra"]).replay.findings
     assert (finding.violation.property, len(finding.run.moments)) == ("StateMachineSafety", 546)
     assert played(text.replace("x127", "x126").replace("129", "128"), (ra,)).verdict == "played"
@@ -72,7 +72,7 @@ def test_each_departure_is_needed(rule: str, ra: str) -> None:
 
 
 def test_a_read_at_a_new_leader_waits_for_ever(ra: str) -> None:
-    text = (PEERS / "ra/read-waits.txt").read_text("utf-8")
+    text = (FINDINGS / "schedules/ra-read-waits.txt").read_text("utf-8")
     assert played(text, (ra,), PROFILES["ra"]).verdict == "played"
 
 
@@ -87,7 +87,7 @@ def test_the_plain_command_finds_its_bug(ra: str, capsys: pytest.CaptureFixture[
 
 
 def test_exploration_finds_its_bug_and_nothing_else(ra: str, tmp_path: Path) -> None:
-    page = (PEERS / "findings/ra-applies-a-conflicting-suffix.md").read_text("utf-8")
+    page = (FINDINGS / "ra-applies-a-conflicting-suffix.md").read_text("utf-8")
     (line,) = (each for each in page.splitlines() if "raft-ref conform explore" in each)
     report, saved = tmp_path / "report.json", str(tmp_path / "run.txt")
     outputs = ["--json", str(report), "--save-schedule", saved]

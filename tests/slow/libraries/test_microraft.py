@@ -9,11 +9,13 @@ from pathlib import Path
 import pytest
 
 from model_check.libraries.catalogue import choose
+from model_check.libraries.known_bugs import shipped_schedules
 from model_check.libraries.maven import Maven
 from tests.support.libraries import LIBRARIES, adapter_command, answers_of, report_on, run_on
 
 NAME = "microraft"
 FILES = LIBRARIES / NAME
+KNOWN_BUGS = shipped_schedules(choose(NAME).library)
 FEATURES = ("transfer", "snapshots", "membership", "reads", "slow_disk")
 
 
@@ -30,7 +32,7 @@ def test_a_bad_value_is_refused(option: str) -> None:
     assert f"option {option} must be" in done.stdout + done.stderr
 
 
-@pytest.mark.parametrize("schedule", sorted(FILES.glob("*.txt")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("schedule", KNOWN_BUGS.values(), ids=KNOWN_BUGS)
 def test_a_schedule_shows_the_finding_that_it_names(schedule: Path) -> None:
     named = schedule.read_text("utf-8").removeprefix("# ").partition(":")[0]
     assert report_on(NAME, "conform", "replay", schedule)["finding"]["property"] == named
@@ -102,7 +104,7 @@ def test_an_exception_that_only_the_executor_gets_fails_the_step(tmp_path: Path)
 
 
 def test_a_chunk_of_a_former_leader_is_no_contact(tmp_path: Path) -> None:
-    text = (FILES / "gets-a-chunk-without-a-leader.txt").read_text("utf-8")
+    text = KNOWN_BUGS["gets-a-chunk-without-a-leader"].read_text("utf-8")
     (schedule := tmp_path / "run.txt").write_text(
         text.replace("timeout 3", "contact-lost 3") + "timeout 2\nsettle 2 3\nexpect leader 2\n"
     )

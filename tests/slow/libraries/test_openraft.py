@@ -34,7 +34,7 @@ def test_the_adapter_passes_its_self_test(off: tuple[str, ...]) -> None:
     ],
 )
 def test_a_known_bug_is_replayed(name: str, finding: str) -> None:
-    done = run_on("openraft", "conform", "replay", RUNS / f"{name}.txt")
+    done = run_on("openraft", "conform", "replay", name)
     assert done.returncode == 1, done.stderr
     assert finding in done.stdout
 
@@ -59,8 +59,7 @@ def test_an_odd_but_correct_run_is_not_reported(name: str) -> None:
 
 
 def test_save_committed_prevents_the_stale_read() -> None:
-    run = RUNS / "read-after-restart.txt"
-    report = report_on("openraft", "schedule", run, "--option=save_committed=true")
+    report = report_on("openraft", "schedule", "read-after-restart", "--option=save_committed=true")
     assert report["verdict"] == "played"
 
 

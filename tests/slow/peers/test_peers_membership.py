@@ -19,7 +19,7 @@ from model_check.oracle.self_test.checks import self_test
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Setup
 from spec.monitor.profiles import ETCD
-from tests.support.paths import PEERS
+from tests.support.paths import FINDINGS, PEERS
 from tests.support.peers import OF_MEMBERSHIP, Build, diagnoses, explore, options_in, play
 from tests.support.record_traces import trace_of
 from tests.support.schedules import played
@@ -157,7 +157,7 @@ def test_etcd_hands_over_to_a_learner_but_not_to_a_removed_server(build: Build) 
 
 @pytest.mark.parametrize("members", ["voters 2", "voters 2 learners 1"])
 def test_a_leader_without_a_vote_answers_a_stale_read(members: str, build: Build) -> None:
-    text = (PEERS / "etcd/removed-leader-reads.txt").read_text("utf-8")
+    text = (FINDINGS / "schedules/etcd-removed-leader-reads.txt").read_text("utf-8")
     (finding,) = played(text.replace("voters 2", members), build("etcd"), ETCD).replay.findings
     assert finding.violation.property == "LinearizableReads"
 

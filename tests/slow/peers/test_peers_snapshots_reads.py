@@ -10,7 +10,7 @@ from model_check.oracle.play.plan import ScheduleKind
 from model_check.oracle.self_test.checks import self_test
 from model_check.raft.bounds import Bounds
 from spec.monitor.profiles import PROFILES
-from tests.support.paths import PEERS
+from tests.support.paths import FINDINGS, PEERS
 from tests.support.peers import (
     OF_READS,
     OF_SNAPSHOTS,
@@ -120,7 +120,7 @@ def test_an_exploration_finds_the_stale_read(mutant: str, rule: str, build: Buil
 
 
 def test_etcd_answers_a_stale_read_only_if_a_forwarded_one_arrives_twice(build: Build) -> None:
-    text = (PEERS / "etcd/stale-read.txt").read_text("utf-8")
+    text = (FINDINGS / "schedules/etcd-stale-read.txt").read_text("utf-8")
     (finding,) = played(text, build("etcd"), PROFILES["etcd"]).replay.findings
     assert finding.violation.property == "LinearizableReads"
     once = text.replace("redeliver", "# redeliver")

@@ -16,6 +16,7 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from docs.site.browser import TOOLS
+from docs.site.redirects import redirects
 from model_check.explorer.recordings import finding_files
 from model_check.explorer.scenarios import SCENARIOS
 from model_check.raft.mutants import MUTANTS
@@ -30,7 +31,7 @@ KINDS = {
     "tables": "docs/reference/rules.html",
     "api": "docs/reference/python-api.html",
     "gallery": "docs/gallery.html",
-    "finding": "tests/peers/findings/raftos-forgets-its-vote.html",
+    "finding": "docs/findings/raftos-forgets-its-vote.html",
     "mutants": "gallery/index.html",
     "mutant": "gallery/commit-by-half.html",
     "rules": "gallery/rules.html",
@@ -83,10 +84,17 @@ def test_without_pyodide_a_diagram_leads_to_its_rule_and_that_to_the_source(page
         page.wait_for_load_state()
 
 
+def test_the_old_address_of_a_finding_leads_to_its_page(page: Page, site: str) -> None:
+    page.goto(f"{site}tests/peers/findings/raftos-forgets-its-vote.html")
+    expect(page).to_have_url(site + KINDS["finding"])
+
+
 def test_every_page_loads_quietly_and_fits_a_phone(page: Page, site: str) -> None:
     page.set_viewport_size({"width": 400, "height": 800})
     too_wide, sources = [], set(SITE.glob("source/*/*/**/*.html"))  # all of one template
-    for path in sorted(set(SITE.rglob("*.html")) - sources - {SITE / "index.html"}):
+    for path in sorted(
+        set(SITE.rglob("*.html")) - sources - {SITE / address for address in redirects(SITE)}
+    ):
         page.goto(f"{site}{path.relative_to(SITE)}")
         if page.evaluate("document.documentElement.scrollWidth") > 400:
             too_wide.append(path.name)
