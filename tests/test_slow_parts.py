@@ -1,45 +1,126 @@
 """``.ci/slow`` chooses the right parts, and every slow test is in one."""
 
-import runpy
+import subprocess
 import sys
+from argparse import ArgumentTypeError
+from functools import cache
+from unittest.mock import Mock
 
 import pytest
 
 from raft_ref.entry import OURS
+from slow_checks.changes import GitError, project_files
+from slow_checks.cli import main
+from slow_checks.distance import Dependencies, Distance, Link, is_below
+from slow_checks.parts import Part, read_parts
+from slow_checks.planning import BUDGET, Planner, nearest_first, nights, within_budget
+from slow_checks.record import Record
 from tests.mutation.packages import PACKAGES
+from tests.slow import conftest as sharding
 from tests.support.paths import ROOT
 
-SLOW = runpy.run_path(str(ROOT / ".ci/slow"))
-PARTS = SLOW["read_parts"]()
-CHECKS = {name: part for name, part in PARTS.items() if not part.benchmark}
+PARTS = read_parts(ROOT)
+CHECKS = [part for part in PARTS if not part.benchmark]
+RECORD = Record(ROOT)
+EXEMPT = {"*/py.typed": "an empty marker, which only type checkers read"}
+"""The files of the product that no part has to list, each with the reason."""
+
+
+@cache
+def files():
+    try:
+        return project_files(ROOT)
+    except GitError:
+        pytest.skip("needs git and a clone")
+
+
+@cache
+def dependencies():
+    return Dependencies(ROOT, files())
+
+
+def ranked(file):
+    distances = {part: found for part in CHECKS if (found := dependencies().distance(part, file))}
+    return list(nearest_first({file: distances}, RECORD))
 
 
 def touched_by(file):
-    return {name for name, part in CHECKS.items() if part.depends_on([file])}
+    return {part.table for part in ranked(file)}
 
 
 def test_every_folder_of_slow_tests_is_a_part_and_every_part_does_something():
     folders = {path.relative_to(ROOT).parts[2] for path in ROOT.glob("tests/slow/**/test_*.py")}
-    assert folders <= PARTS.keys()
-    assert [name for name, part in PARTS.items() if not part.commands and name not in folders] == []
+    assert folders <= {part.table for part in PARTS}
+    without_tests = [part for part in PARTS if part.table not in folders]
+    assert [part.name for part in without_tests if not part.commands or part.shards > 1] == []
 
 
 def test_every_source_of_a_part_exists():
-    sources = {source for part in PARTS.values() for source in part.sources}
+    sources = {source for part in PARTS for source in part.sources}
     assert [source for source in sources if not any(ROOT.glob(source))] == []
 
 
-def test_every_module_is_a_source_of_some_part():
-    """Except the code for earlier releases, all of whose tests run on each commit."""
-    sources = [source for part in CHECKS.values() for source in part.sources]
-    paths = (path for package in OURS for path in (ROOT / package).rglob("[!_]*.py"))
-    files = [path.relative_to(ROOT).as_posix() for path in paths]
-    left = (file for file in files if not any(SLOW["_is_below"](file, each) for each in sources))
-    assert [file for file in left if "/compat/" not in file] == []
+@pytest.mark.parametrize("package", OURS)
+def test_every_file_of_the_product_is_listed_by_a_part_or_exempt(package):
+    """An import is not enough: the file would select nothing once it is loaded in another way."""
+    all_parts = Part("all", "", sources=[*{path for part in CHECKS for path in part.sources}])
+    own = [file for file in files() if is_below(file, package)]
+    unlisted = [file for file in own if dependencies().distance(all_parts, file) is None]
+    assert own
+    assert unlisted == [file for file in own if any(is_below(file, path) for path in EXEMPT)]
+
+
+def test_every_part_fits_into_the_budget():
+    """So a file's nearest part always runs. Give a longer part more shards in parts.toml."""
+    assert [part.name for part in CHECKS if not within_budget([part], BUDGET, RECORD)] == []
+
+
+def test_every_part_has_recorded_minutes_or_an_estimate():
+    assert [
+        part.name for part in PARTS if RECORD.measured(part) is None and not part.estimate
+    ] == []
+
+
+@pytest.mark.parametrize(
+    ("file", "nearest"),
+    [
+        ("model_check/wiretap/lab/hook/new.go", "lab"),
+        ("model_check/wiretap/threaded/runs.py", "hashicorp"),
+        ("model_check/libraries/hashicorp_raft/findings/new.json", "hashicorp"),
+        ("model_check/libraries/raft_rs/Cargo.lock", "libraries"),
+        ("model_check/kernel/distributed/driver.py", "ray"),
+        ("spec/proof/guards/__init__.py", "diff_rules guards"),
+        ("docs/findings/new.md", "docs site"),
+        ("tests/support/cluster_attack.py", "attack"),
+    ],
+)
+def test_the_part_that_is_meant_for_a_file_comes_first(file, nearest):
+    expected = set(nearest.split())
+    assert {part.table for part in ranked(file)[: len(expected)]} == expected
+
+
+def test_the_code_for_earlier_releases_selects_what_the_core_selects():
+    assert ranked("raft_ref/compat/new.py") == ranked("raft_ref/node.py")
+    assert touched_by("raft_ref/compat/__init__.py") >= touched_by("raft_ref/election.py")
+
+
+def test_each_file_gets_its_nearest_part_before_any_gets_a_second():
+    own, narrow, wide, direct, indirect = (Part("part", "", minutes) for minutes in (9, 8, 3, 7, 2))
+    distances = {
+        "a": {
+            wide: Distance(Link.LISTED, 50),
+            narrow: Distance(Link.LISTED, 5),
+            own: Distance(Link.OWN),
+        },
+        "b": {indirect: Distance(Link.IMPORTED, 2), direct: Distance(Link.IMPORTED, 1)},
+    }
+    order = list(nearest_first(distances, RECORD))
+    assert order == [own, direct, narrow, indirect, wide]
+    assert within_budget(order, 20, RECORD) == [own, direct, indirect]
 
 
 def test_every_package_with_a_mutation_score_is_in_one_part():
-    commands = (command for part in PARTS.values() for command in part.commands)
+    commands = (command for part in PARTS for command in part.commands)
     named = [each.split()[3:] for each in commands if "tests.mutation.recorded " in each]
     assert sorted(name for names in named for name in names) == sorted(PACKAGES)
 
@@ -63,7 +144,6 @@ def test_a_change_touches_the_parts_whose_tests_or_commands_import_it():
 
 
 def test_imports_are_not_followed_through_the_command_line():
-    assert SLOW["_imports_of"]("model_check/cli/check.py") == set()
     assert touched_by("model_check/symbolic/machine.py") == {"proofs", "prover"}
 
 
@@ -79,34 +159,37 @@ def test_a_change_of_a_script_touches_the_parts_that_run_it():
 
 
 def test_the_committed_record_names_only_parts():
-    assert SLOW["read_record"]().keys() <= PARTS.keys()
+    assert RECORD.entries.keys() <= {part.name for part in PARTS}
 
 
-def test_the_nights_run_every_part_but_the_benchmarks_once_and_take_about_an_hour():
-    nights = SLOW["nights"](PARTS.values())
-    assert sorted(part.name for night in nights for part in night) == sorted({*PARTS} - {"bench"})
-    assert all(40 <= sum(part.minutes for part in night) <= 70 for night in nights)
+def test_the_nights_run_every_part_once_and_take_about_an_hour():
+    rotation = nights(CHECKS, RECORD)
+    assert sorted((part for night in rotation for part in night), key=CHECKS.index) == CHECKS
+    assert all(40 <= RECORD.total(night) <= 70 for night in rotation)
 
 
 def listed(monkeypatch, capsys, *words):
-    monkeypatch.setitem(SLOW["main"].__globals__, "read_record", dict)
-    monkeypatch.setattr(sys, "argv", [".ci/slow", "--list", *words])
-    assert SLOW["main"]() == 0
+    monkeypatch.setattr(Planner, "state", lambda *_: (True, ""))
+    assert main(ROOT, ["--list", *words]) == 0
     return [line.split()[0] for line in capsys.readouterr().out.splitlines()[:-1]]
 
 
 def test_the_tiers(monkeypatch, capsys):
-    assert listed(monkeypatch, capsys, "--release") == list(PARTS)
+    assert listed(monkeypatch, capsys, "--release") == [part.name for part in PARTS]
     assert listed(monkeypatch, capsys, "site", "ray") == ["site", "ray"]
-    first, second = (listed(monkeypatch, capsys, "--nightly", night) for night in "01")
-    assert first
-    assert set(first).isdisjoint(second)
+    numbers = map(str, range(len(nights(CHECKS, RECORD))))
+    nightly = [
+        name for night in numbers for name in listed(monkeypatch, capsys, "--nightly", night)
+    ]
+    assert sorted(nightly) == sorted(part.name for part in CHECKS)
 
 
 @pytest.mark.parametrize(
     ("words", "complaint"),
     [
         (["peers", "nonsense"], "no part nonsense; there are: kernel "),
+        (["--budget", "5m"], "--budget needs --changed"),
+        (["--changed", "--budget", "5"], "write it like 45m"),
         (["peers", "--release"], "parts or a tier"),
         (["--changed", "no-such-commit"], "cannot compare with no-such-commit"),
     ],
@@ -117,18 +200,22 @@ def test_a_usage_error_runs_nothing(words, complaint, monkeypatch, capsys):
     assert complaint in capsys.readouterr().err
 
 
-def test_a_part_that_fails_is_reported_and_does_not_stop_the_next(monkeypatch, capsys):
-    ran = []
+def test_the_script_needs_no_installed_package():
+    command = [sys.executable, "-S", ROOT / ".ci/slow", "--help"]
+    assert "--budget TIME" in subprocess.check_output(command, text=True)  # noqa: S603
 
-    def call(command, **_):
-        ran.append(command[-1])
-        return int(command[-1] == "false")
 
-    monkeypatch.setattr("subprocess.call", call)
-    parts = [SLOW["Part"](name, "", 1, commands=[name]) for name in ("false", "true")]
-    assert not SLOW["run"](parts)
-    assert ran[1:] == ["false", "true"]
-    first, second = capsys.readouterr().out.splitlines()[-2:]
-    assert first.endswith("FAILED: false")
-    assert second.endswith("passed")
-    assert SLOW["run"](parts[1:])
+def test_the_shards_run_each_test_once_in_whatever_order_they_collect():
+    def chosen(shard, names):
+        items = [Mock(nodeid=name) for name in names]
+        config = Mock(getoption=lambda *_: sharding.parse_shard(shard))
+        sharding.pytest_collection_modifyitems(config, items)
+        return "".join(item.nodeid for item in items)
+
+    assert (chosen("1/2", "abcde"), chosen("2/2", "daceb")) == ("ace", "db")
+
+
+@pytest.mark.parametrize("text", ["0/2", "3/2", "1"])
+def test_an_impossible_shard_is_refused(text):
+    with pytest.raises(ArgumentTypeError, match="is not a shard"):
+        sharding.parse_shard(text)

@@ -1,7 +1,6 @@
-"""``.ci/slow`` records its results, and a release resumes from them."""
+"""``.ci/slow`` in a small repository: it keeps its budget, records results, and resumes."""
 
 import os
-import runpy
 import shutil
 import subprocess
 import sys
@@ -9,12 +8,12 @@ import tomllib
 
 import pytest
 
-from tests.support.paths import ROOT
+from slow_checks.cli import main
 
 pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")
 
 NAMES = ["one", "two"]
-TABLE = '[{0}]\nwhat = "a part"\nminutes = 3\nsources = ["{0}"]\ncommands = ["{0}"]\n'
+TABLE = '[{0}]\nwhat = "a part"\nestimate = 3\nsources = ["{0}"]\ncommands = ["{0}"]\n'
 
 
 class Clone:
@@ -26,12 +25,12 @@ class Clone:
         self.write(".ci/parts.toml", "".join(map(TABLE.format, NAMES)))
         self.write("pyproject.toml", '[project]\nversion = "1"\ndependencies = ["click"]\n')
         self.write("one/source", "old")
-        self._main = runpy.run_path(shutil.copy(ROOT / ".ci/slow", root / ".ci"))["main"]
+        self.write("one/code.py", "x = 1")
         self.git("init")
         self.first = self.commit()
 
     def write(self, file, text=""):
-        (self.root / file).parent.mkdir(exist_ok=True)
+        (self.root / file).parent.mkdir(parents=True, exist_ok=True)
         (self.root / file).write_text(text, "utf-8")
 
     def git(self, *words):
@@ -52,9 +51,8 @@ class Clone:
             return int(commands.get(command[-1], int)() == 1)
 
         self._monkeypatch.setattr(subprocess, "call", call)
-        self._monkeypatch.setattr(sys, "argv", [".ci/slow", *words])
         with pytest.raises(SystemExit) as ended:
-            sys.exit(self._main())
+            sys.exit(main(self.root, words))
         assert ended.value.code == code
         return ran[1:]
 
@@ -99,8 +97,10 @@ def test_a_named_part_always_runs_and_its_failure_replaces_a_pass(clone):
     ("file", "old", "new", "again"),
     [
         ("one/source", "old", "new", ["one"]),
+        ("one/code.py", "1", "2", ["one"]),
+        ("one/code.py", "1", "(1)  # why", []),
         (".ci/parts.toml", 'commands = ["two"]', 'commands = ["other"]', ["other"]),
-        (".ci/parts.toml", "minutes = 3", "minutes = 4", []),
+        (".ci/parts.toml", "estimate = 3", "estimate = 4", []),
         ("pyproject.toml", "click", "click>=9", NAMES),
         ("pyproject.toml", '"1"', '"2"', []),
     ],
@@ -142,7 +142,7 @@ def test_a_part_is_unfinished_if_the_source_changes_while_it_runs(clone):
 
 def test_a_night_neither_skips_nor_records(clone):
     clone.slow("one")
-    assert clone.slow("--nightly") == NAMES
+    assert sorted(clone.slow("--nightly")) == NAMES
     assert clone.recorded() == {"one": "passed"}
 
 
@@ -153,9 +153,9 @@ def test_the_list_shows_each_state_and_the_minutes_left(clone, capsys):
     assert clone.slow("--list") == []
     passed = f"passed at {clone.first} in 2.5 min"
     assert capsys.readouterr().out.splitlines() == [
-        f"one              done  a part [{passed}]",
-        f"two             3 min  a part [{passed}, but two/new file has changed]",
-        "in all          3 min",
+        f"one                   done  a part [{passed}]",
+        f"two                2.5 min  a part [{passed}, but two/new file has changed]",
+        "in all             2.5 min",
     ]
 
 
@@ -175,3 +175,74 @@ def test_a_damaged_record_is_refused_and_left_untouched(clone, damaged, capsys):
     assert clone.slow(code=2) == []
     assert ".ci/results.toml is damaged: " in capsys.readouterr().err
     assert clone.record.read_bytes() == damaged
+
+
+@pytest.mark.parametrize("table", ["[", "[one]", "[one]\nwhat = ''\nshards = 0"])
+def test_a_damaged_table_of_parts_is_refused(clone, table, capsys):
+    clone.write(".ci/parts.toml", table)
+    assert clone.slow(code=2) == []
+    assert ".ci/parts.toml is damaged: " in capsys.readouterr().err
+
+
+def test_a_failure_does_not_stop_the_next_part_and_keeps_the_minutes_of_the_last_pass(
+    clone, capsys
+):
+    clone.record.write_text('one = { commit = "0123456", minutes = 18, result = "passed" }')
+    assert clone.slow(one=lambda: 1, code=1) == NAMES
+    assert "FAILED: one" in capsys.readouterr().out
+    assert clone.recorded("minutes")["one"] == 18
+
+
+def test_a_change_defers_the_parts_beyond_the_budget_by_their_recorded_minutes(clone, capsys):
+    clone.write("one/source", "new")
+    clone.write("two/source", "new")
+    assert clone.slow("--changed", "HEAD") == ["two", "one"]
+    assert "deferred" not in capsys.readouterr().out
+    clone.record.write_text('one = { commit = "0123456", minutes = 17.1, result = "passed" }')
+    assert clone.slow("--changed", "HEAD") == ["two"]
+    assert capsys.readouterr().out.splitlines()[-3:] == [
+        "== deferred: 17.1 min beyond the budget of 20 min",
+        "one               17.1 min  [lists one/source, as 1 of 2]",
+        "To run them: .ci/slow one",
+    ]
+    for budget in ("20.1m", "1h", "all"):
+        assert clone.slow("--changed", "HEAD", "--budget", budget) == ["two", "one"]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda path: path.unlink(),
+        lambda path: path.chmod(0o755),
+        lambda path: path.with_name("__init__.py").touch(),
+        lambda path: path.rename(path.parents[1] / "moved.py"),
+    ],
+    ids=["deleted", "executable", "new", "moved"],
+)
+def test_a_change_of_no_line_selects_too(clone, change):
+    change(clone.root / "one/code.py")
+    assert clone.slow("--changed", "HEAD") == ["one"]
+
+
+def test_a_deleted_module_selects_the_parts_that_still_import_it(clone):
+    clone.write("tests/slow/two/test_it.py", "from spec import gone")
+    clone.write("spec/gone.py")
+    clone.commit()
+    clone.git("rm", "spec/gone.py")
+    assert clone.slow("--changed", "HEAD")[-1] == "two"
+
+
+def test_the_printed_command_runs_exactly_the_deferred_shards(clone, capsys):
+    clone.write(".ci/parts.toml", TABLE.format("one") + "shards = 3")
+    clone.write("tests/slow/one/test_it.py")
+    clone.commit()
+    ran = clone.slow("--changed", clone.first, "--budget", "1m")
+    ran += clone.slow(*capsys.readouterr().out.rpartition(".ci/slow ")[2].split())
+    assert [step.split()[-1] for step in ran] == [
+        "--shard=1/3",
+        "one",
+        "--shard=2/3",
+        "--shard=3/3",
+    ]
+    assert clone.recorded() == {"one-2of3": "passed", "one-3of3": "passed"}
+    assert clone.slow("one") == ran

@@ -36,6 +36,8 @@ OWNERS: dict[str, str | None] = {
     "spec/most_general": "most_general",
     "model_check/raft/most_general.py": "most_general",
     "model_check/drive": "playing",
+    "model_check/findings": "playing",
+    "model_check/libraries": "playing",
     "model_check/oracle": "playing",
     "model_check/oracle/foreign": "learning",
     **{f"model_check/oracle/foreign/{name}.py": "confirming" for name in _FINDINGS},
