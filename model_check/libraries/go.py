@@ -5,12 +5,122 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Iterator, Mapping
+import shutil
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
+from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.checkout import Files, mirror
-from model_check.libraries.go_runtime import is_of_overlay, virtual_time_flags
+from model_check.libraries.go_runtime import build_in_virtual_time
+from model_check.libraries.processes import run_tool
 from model_check.libraries.toolchain import CompileError, OutputPatterns, Toolchain
+
+OLDEST_MINOR = 16
+"""The oldest usable minor version of Go 1: the first whose ``go env`` prints its version."""
+
+
+class GoUnusable(LibraryError):
+    """No working Go is installed."""
+
+    def __init__(self, message: str, details: Sequence[str] = ()) -> None:
+        super().__init__(message)
+        self.details = tuple(details)
+        """The lines that Go has printed."""
+
+
+@dataclass(frozen=True)
+class GoInstallation:
+    """An installed Go, as ``go env`` describes it."""
+
+    program: Path
+    root: Path
+    """The GOROOT, which has the sources of the standard library."""
+    version: str
+    """The name of the release, such as ``go1.22.3``."""
+    host_os: str
+    host_arch: str
+
+    @property
+    def minor(self) -> int:
+        """The minor version: 22 for ``go1.22.3``."""
+        return minor_in(self.version) or 0
+
+    def is_standard(self, path: str) -> bool:
+        """Return whether an import path names a package of the standard library."""
+        return path == "C" or (not path.startswith(".") and (self.root / "src" / path).is_dir())
+
+    def environment(self, flags: str = "", *, allows_cgo: bool = False) -> dict[str, str]:
+        """Return the environment variables for building a program that runs on this machine.
+
+        The user's proxies and caches stay. Flags, workspace and target platform are replaced.
+        """
+        # No value may be empty: Go would then use the one that "go env -w" has stored.
+        settings = {
+            "GOFLAGS": flags or " ",
+            "GOWORK": "off",
+            "GO111MODULE": "on",
+            "GOOS": self.host_os,
+            "GOARCH": self.host_arch,
+        }
+        # With cgo, the runtime never finds all threads asleep, and virtual time stands still.
+        if not allows_cgo:
+            settings["CGO_ENABLED"] = "0"
+        return os.environ | settings
+
+    def run(self, arguments: Sequence[str | Path], directory: Path) -> None:
+        """Run exactly this Go in ``directory``, whichever version the ``go.mod`` there asks for.
+
+        Raises:
+            CompileError: if the command fails.
+        """
+        environment = self.environment() | {"GOTOOLCHAIN": "local", "GOROOT": str(self.root)}
+        exit_code, output = run_tool([self.program, *arguments], directory, environment)
+        if exit_code:
+            raise CompileError(f"go {arguments[0]} has failed", output)
+
+
+def minor_in(text: str) -> int | None:
+    """Return the minor version of Go in the name of a release, or in the text of a ``go.mod``.
+
+    >>> minor_in("go1.22.3"), minor_in("go 1.15"), minor_in("module lab")
+    (22, 15, None)
+    """
+    found = re.search(r"\bgo[ \t]*1\.(\d+)", text)
+    return int(found[1]) if found else None
+
+
+def find_go(directory: Path, *, may_switch: bool = True) -> GoInstallation:
+    """Return the Go that ``go test`` would use in ``directory``.
+
+    A ``go.mod`` there may switch to another version. If that fails, or without ``may_switch``, the
+    result is the Go on the PATH.
+
+    Raises:
+        GoUnusable: if there is none, or if it is too old.
+    """
+    if (program := shutil.which("go")) is None:
+        raise GoUnusable(f"there is no go on the PATH: {Go.remedy}")
+    program = os.path.abspath(program)
+    names = "GOROOT", "GOVERSION", "GOHOSTOS", "GOHOSTARCH"
+    local = os.environ | {"GOTOOLCHAIN": "local", "GOWORK": "off", "GOFLAGS": " "}
+    lines: list[str] = []
+    for environment in [dict(os.environ), local] if may_switch else [local]:
+        try:
+            exit_code, output = run_tool([program, "env", *names], directory, environment)
+        except OSError as error:
+            raise GoUnusable(f"cannot start {program}: {error.strerror}") from None
+        lines = output.splitlines()
+        if exit_code or len(lines) < len(names):
+            continue
+        root, version, host_os, host_arch = lines[-len(names) :]  # warnings come first
+        if (minor_in(version) or 0) >= OLDEST_MINOR:
+            in_root = Path(root, "bin", "go")
+            chosen = in_root if in_root.exists() else Path(program)
+            return GoInstallation(chosen, Path(root), version, host_os, host_arch)
+    problem = f"{program} does not work, or is older than 1.{OLDEST_MINOR}"
+    raise GoUnusable(f"{problem}: install a newer Go", lines)
 
 
 class Go(Toolchain):
@@ -37,21 +147,15 @@ class Go(Toolchain):
         found = re.search(r'^\s*module[\s("]+([^\s"]+)', text, re.MULTILINE)
         return found[1] if found else None
 
+    @cached_property
+    def _installation(self) -> GoInstallation:
+        """The Go on the PATH. During the build, it may hand over to a newer one for ``go.mod``."""
+        return find_go(self.work, may_switch=False)
+
     def environment(self) -> Mapping[str, str]:
-        """Proxies and caches stay; flags, workspaces and other platforms do not."""
-        # With cgo, the runtime never finds all threads asleep, and virtual time stands still.
-        without_cgo = {"CGO_ENABLED": "0"} if self.choice.library.has_threads else {}
-        return (
-            os.environ
-            | without_cgo
-            | {
-                "GOFLAGS": "-mod=mod -trimpath -buildvcs=false",
-                "GOWORK": "off",
-                "GO111MODULE": "on",
-                "GOOS": "",
-                "GOARCH": "",
-            }
-        )
+        """Return the build's environment variables, which let Go update ``go.mod``."""
+        flags = "-mod=mod -trimpath -buildvcs=false"
+        return self._installation.environment(flags, allows_cgo=not self.choice.library.has_threads)
 
     def compile(self, files: Files, output: Path) -> None:
         """Point ``go.mod`` at the release or the checkout, and build."""
@@ -72,13 +176,9 @@ class Go(Toolchain):
             self.run("go", "build", *target)
             return
         root = Path(self.run("go", "env", "GOROOT").splitlines()[-1])
-        repeatable, plain = virtual_time_flags(root, self.work)
-        try:
-            self.run("go", "build", *repeatable, *target)
-        except CompileError as error:
-            if not is_of_overlay(error.output):
-                raise
-            self.run("go", "build", *plain, *target)
+        build_in_virtual_time(
+            root, self.work, lambda flags: self.run("go", "build", *flags, *target)
+        )
 
     def _replacements(self, module: str, directory: Path) -> Iterator[str]:
         """The checkout's own are repeated, since Go obeys only those of the main module."""

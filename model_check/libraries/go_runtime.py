@@ -11,7 +11,10 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Callable
 from pathlib import Path
+
+from model_check.libraries.toolchain import CompileError
 
 STEERING = Path(__file__).parent / "steering"
 """The Go files that record a run and inject its faults."""
@@ -47,15 +50,21 @@ func raftrefOrder() uint64 {
 """By file: a pattern that must match once, its replacement, and what to append."""
 
 
-def virtual_time_flags(root: Path, place: Path) -> tuple[list[str], list[str]]:
-    """The flags of a build by the Go in ``root``: with the overlay, whose files go to ``place``,
-    and without it."""
-    return ["-tags=faketime", *_overlay_flags(root, place)], ["-tags=faketime"]
+def build_in_virtual_time(root: Path, place: Path, build: Callable[[list[str]], object]) -> None:
+    """Call ``build`` with the flags for ``go build`` that give virtual time and repeatable runs.
 
+    ``root`` is the GOROOT, and the overlay's files go to ``place``. If this Go refuses the overlay,
+    ``build`` is called again without it.
 
-def is_of_overlay(errors: str) -> bool:
-    """Whether a build has failed because of the overlay."""
-    return bool(re.search(r"^(# runtime$|go: .*overlay)", errors, re.MULTILINE))
+    Raises:
+        CompileError: if ``build`` raises it for another reason.
+    """
+    try:
+        build(["-tags=faketime", *_overlay_flags(root, place)])
+    except CompileError as error:
+        if not re.search(r"^(# runtime$|go: .*overlay)", error.output, re.MULTILINE):
+            raise
+        build(["-tags=faketime"])
 
 
 def _overlay_flags(root: Path, place: Path) -> list[str]:

@@ -5,17 +5,15 @@ from __future__ import annotations
 import os
 import re
 import shutil
-import signal
-import subprocess
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import ClassVar
 
 from model_check.libraries.catalogue import Library, LibraryChoice, LibraryError
 from model_check.libraries.checkout import Checkout, Files, directories, read_files
+from model_check.libraries.processes import run_tool
 from raft_ref.files.text import abridged, listed
 
 DEEPEST_PACKAGE = 3
@@ -136,25 +134,13 @@ class Toolchain(ABC):
         Raises:
             LibraryError: if it fails.
         """
-        with subprocess.Popen(  # noqa: S603 - the language's own tool
-            [self.find_tool(tool), *arguments],
-            cwd=self.work / "adapter",
-            env=self.environment(),
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            pass_fds=[self.lock],
-            start_new_session=True,
-        ) as process:
-            try:
-                output = process.communicate()[0].decode(errors="replace")
-            except BaseException:
-                with suppress(ProcessLookupError):
-                    os.killpg(process.pid, signal.SIGKILL)
-                raise
-        if process.returncode < 0:
-            raise self._interrupted(tool, f"signal {-process.returncode}")
-        if process.returncode:
+        command = self.find_tool(tool), *arguments
+        exit_code, output = run_tool(
+            command, self.work / "adapter", self.environment(), [self.lock]
+        )
+        if exit_code < 0:
+            raise self._interrupted(tool, f"signal {-exit_code}")
+        if exit_code:
             raise self.failure(tool, output)
         if downloaded := re.findall(self.patterns.download, output, re.MULTILINE):
             self.say(f"{tool} downloaded {listed(downloaded, 8)}")

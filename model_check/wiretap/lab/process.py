@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import signal
@@ -14,8 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from threading import Event
 
+from model_check.libraries.processes import kill_group
 from model_check.wiretap.lab.program import LabProgram
-from model_check.wiretap.lab.toolchain import started
 
 STANDSTILL = 10.0
 """Seconds without a new line of the wire, after which a virtual clock is taken to stand still."""
@@ -92,9 +93,20 @@ def run_once(
         (directory / folder).mkdir()
     with (
         printed.open("wb") as output,
-        started(command, directory, environment, output) as process,
+        subprocess.Popen(  # noqa: S603 - the program that was built for this
+            command,
+            cwd=directory,
+            env=os.environ | environment,
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=subprocess.STDOUT,
+            process_group=0,
+        ) as process,
     ):
-        stopped_by = _watch(process, wire if program.kind.is_virtual else None, printed, stop)
+        try:
+            stopped_by = _watch(process, wire if program.kind.is_virtual else None, printed, stop)
+        finally:
+            kill_group(process)
     shutil.rmtree(directory, ignore_errors=True)
     found = defaultdict(list)
     for line in notes.read_text("utf-8", "replace").splitlines():

@@ -10,11 +10,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal, TypeAlias
 
-from model_check.libraries.go_runtime import STEERING, is_of_overlay, virtual_time_flags
+from model_check.libraries.go import GoInstallation, minor_in
+from model_check.libraries.go_runtime import STEERING, build_in_virtual_time
+from model_check.libraries.toolchain import CompileError
 from model_check.wiretap.lab.checkout import CALL, HOST, PERSISTER, LabCheckout, LabError, shown
 from model_check.wiretap.lab.edits import HOOK, HOOK_IMPORT, MODULE, RENAMED, BuildKind, hooked
 from model_check.wiretap.lab.go_source import GoEdit, GoFile
-from model_check.wiretap.lab.toolchain import GoToolchain, minor_in
 
 _LOOP_VARIABLES = 22
 """The minor version of Go that gave each turn of a loop its own variables."""
@@ -44,7 +45,7 @@ class LabProgram:
     """The paths of the files that are no part of the harness."""
 
 
-def build(checkout: LabCheckout, go: GoToolchain, kind: BuildKind, place: Path) -> LabProgram:
+def build(checkout: LabCheckout, go: GoInstallation, kind: BuildKind, place: Path) -> LabProgram:
     """Build a copy in the new directory ``place``.
 
     Raises:
@@ -89,7 +90,12 @@ class _ModuleCopy:
     """The packages that a Raft needs, side by side in one module."""
 
     def __init__(
-        self, checkout: LabCheckout, go: GoToolchain, kind: BuildKind, root: Path, extent: _Extent
+        self,
+        checkout: LabCheckout,
+        go: GoInstallation,
+        kind: BuildKind,
+        root: Path,
+        extent: _Extent,
     ) -> None:
         self._checkout, self._go, self._kind, self._root = checkout, go, kind, root
         self._is_slim, self._has_timeline = extent == "no tester", extent != "no timeline"
@@ -119,26 +125,24 @@ class _ModuleCopy:
 
     def build(self) -> list[str] | None:
         """None, or the errors."""
-        if not self._kind.is_virtual:
-            return self._build([])
-        repeatable, plain = virtual_time_flags(self._go.root, self._root.parent)
-        errors = self._build(repeatable)
-        return self._build(plain) if errors and is_of_overlay("\n".join(errors)) else errors
+        try:
+            if self._kind.is_virtual:
+                build_in_virtual_time(self._go.root, self._root.parent, self._compile)
+            else:
+                self._compile([])
+        except CompileError as error:
+            return error.output.splitlines()
+        return None
 
-    def _build(self, flags: list[str]) -> list[str] | None:
+    def _compile(self, flags: list[str]) -> None:
         flags += ["-ldflags=-s -w"]
         flags += [] if (self._root / "vendor").exists() else ["-mod=mod"]
         for each in self._daemons:
             source = Path("main", each.path.name)
-            if errors := self._go.run(
-                ["build", *flags, "-o", source.with_suffix(""), source], self._root
-            ):
-                return errors
+            self._go.run(["build", *flags, "-o", source.with_suffix(""), source], self._root)
         command = ["test", "-c", "-vet=off"] if self._kind.is_test else ["build"]
         package = self._names[self._checkout.raft] if self._kind.is_test else _DRIVER
-        return self._go.run(
-            [*command, *flags, "-o", self.program.binary, f"./{package}"], self._root
-        )
+        self._go.run([*command, *flags, "-o", self.program.binary, f"./{package}"], self._root)
 
     def _add_ours(self, folder: Path, name: str) -> None:
         for source in folder.iterdir():
