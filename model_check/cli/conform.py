@@ -250,8 +250,8 @@ def conform_command(options: _ConformOptions, /) -> int:
     """Check an implementation of Raft: search for runs that break a property or a rule.
 
     COMMAND starts an adapter, a program that drives the servers of the implementation; raft-ref
-    adapter new writes one. For etcd raft, raft-rs, MicroRaft and openraft, --library builds one.
-    hashicorp/raft cannot be stepped: --library makes and judges random runs on its own threads.
+    adapter new writes one. --library builds the adapter for a known library. A library that owns
+    its threads cannot be stepped: --library then checks random runs on those threads.
 
     The adapter is tested first. Then follows a fixed plan: scripted runs that expose known bugs,
     random runs, and small exhaustive searches. The worst finding is shown with a run to it and its

@@ -1,15 +1,21 @@
-"""The adapters that are shipped for real libraries, one directory each, and their builds.
+"""The adapters that raft-ref ships for real Raft libraries, and the code that builds them.
 
-`catalogue` reads the manifests. `build` compiles an adapter with the `toolchain` of its language,
-against a release or a `checkout`, and keeps the result in the `cache`.
+An adapter is a small program that links a Raft library, and lets the checker feed its servers one
+event at a time. Each library has a folder here, with its adapter's sources and a manifest,
+``library.toml``. `catalogue` reads the manifests. `build` compiles an adapter with the `toolchain`
+of its language (`go`, `cargo` or `maven`), against a release or a user's `checkout`, and keeps the
+result in the `cache`. `known_bugs` finds the saved runs that reproduce a library's bugs.
 
 To add a library:
 
-1. Put its adapter, build file and ``library.toml`` into a new directory here. The build adds the
-   skeleton's protocol file.
+1. Put its adapter, build file and ``library.toml`` into a new folder, named as the library with
+   ``_`` for ``-``. The build adds the protocol file that ``raft-ref adapter new`` writes.
 2. Put files that differ between versions into ``api/VERSION/``. The newest that compiles is used.
-3. Add its name to ``tests/slow/libraries/test_builds.py`` and ``tests/support/library_builds.py``.
+3. Put the schedules of its known bugs, if any, into ``findings/``.
+4. Write ``tests/libraries/FOLDER/fork.toml``. ``.ci/slow libraries`` then builds and checks it.
+5. Name it in ``README.md`` and ``docs/how-to/check-a-library.md``.
 
-A library that owns its threads has a harness instead, which is built with ``steering/`` and the
-`go_runtime`, and judged by `model_check.wiretap.threaded`.
+A library that starts its own threads cannot be fed single events. It has a harness instead: a
+program that runs a whole cluster under random faults, and records the messages. The harness is
+built with ``steering/`` and the `go_runtime`, and `model_check.wiretap.threaded` checks its runs.
 """

@@ -4,21 +4,19 @@ from __future__ import annotations
 
 import json
 import re
+import tomllib
 from pathlib import Path
 
 from model_check.libraries.build import adapter_variants
-from model_check.libraries.catalogue import choose
+from model_check.libraries.catalogue import choose, libraries
 from model_check.libraries.checkout import mirror, read_files
-from tests.support.libraries import adapter_command, project, report_on, run_on
+from tests.support.libraries import LIBRARIES, adapter_command, project, report_on, run_on
 
 PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
-MESSAGES = {
-    "etcd-raft": b"cannot use none as id",
-    "raft-rs": b"invalid node id",
-    "microraft": b"We are the LEADER",
-    "openraft": b"try to get log at index",
-}
-"""A text in each library's source that ends up in the build."""
+BUILT_ON_EACH_COMMIT = ("etcd-raft", "raft-rs")
+LINTED_ON_EACH_COMMIT = (*BUILT_ON_EACH_COMMIT, "microraft")
+"""The slow tests build and lint all other libraries."""
+STEPPED = tuple(name for name, library in libraries().items() if not library.has_threads)
 EDITED = b"edited in the fork"
 
 
@@ -26,6 +24,8 @@ def fork_of(name: str, directory: Path) -> dict[str, bytes]:
     """The source of the default release, with another name and one edited message."""
     library = choose(name).library
     package, version = library.package, library.versions[0]
+    settings = (LIBRARIES / library.directory.name / "fork.toml").read_text("utf-8")
+    message = tomllib.loads(settings)["message"].encode()
     with project(name, {}) as tools:
         if library.language == "go":
             root = json.loads(tools.run("go", "mod", "download", "-json", package))["Dir"]
@@ -40,7 +40,7 @@ def fork_of(name: str, directory: Path) -> dict[str, bytes]:
             jar = f"-Dartifact={package}:{version}:jar:sources"
             tools.run("mvn", f"{PLUGIN}:unpack", jar, f"-DoutputDirectory={root}/src/main/java")
     return {
-        path: re.sub(old.encode(), new.encode(), content).replace(MESSAGES[name], EDITED)
+        path: re.sub(old.encode(), new.encode(), content).replace(message, EDITED)
         for path, content in read_files(Path(root)).items()
     }
 

@@ -65,8 +65,9 @@ class LibraryOptions:
         metavar="NAME[@VERSION]",
         is_eager=True,
         callback=_on_library,
-        help="Instead of a command: build the adapter that is shipped for this library, and use "
-        "its profile and network by default. --library list shows the libraries and their options.",
+        help=f"Instead of a command: one of {', '.join(libraries())}. Build the adapter that is "
+        "shipped for this library, and use its profile and network by default. --library list "
+        "shows their versions, options and known bugs.",
     )
     source: Path | None = option_field(
         "--source",

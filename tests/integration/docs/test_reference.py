@@ -149,3 +149,10 @@ def test_each_schedule_that_a_page_replays_by_name_is_shipped() -> None:
     assert replayed
     for name, library in replayed:
         assert name in shipped_schedules(libraries()[library])
+
+
+def test_the_readme_and_the_guide_name_each_library() -> None:
+    guide = (ROOT / "docs/how-to/check-a-library.md").read_text("utf-8")
+    for name, library in libraries().items():
+        assert f"`{name}`" in README.read_text("utf-8")
+        assert re.search(rf"^\| `{name}` \|.*`{re.escape(library.package)}`", guide, re.MULTILINE)

@@ -9,15 +9,20 @@ import pytest
 from model_check.libraries.catalogue import SHIPPED
 from tests.integration.packaging.shell import attempt, succeed
 from tests.support.libraries import LIBRARIES, require_tools
-from tests.support.library_builds import BuildTests, lint
+from tests.support.library_builds import (
+    BUILT_ON_EACH_COMMIT,
+    LINTED_ON_EACH_COMMIT,
+    BuildTests,
+    lint,
+)
 
 
-@pytest.mark.parametrize("name", ["etcd-raft", "raft-rs"])
+@pytest.mark.parametrize("name", BUILT_ON_EACH_COMMIT)
 class TestBuilds(BuildTests):
     pass
 
 
-@pytest.mark.parametrize("name", ["etcd-raft", "raft-rs", "microraft"])
+@pytest.mark.parametrize("name", LINTED_ON_EACH_COMMIT)
 def test_the_linter_finds_nothing(name):
     lint(name)
 

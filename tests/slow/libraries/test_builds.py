@@ -8,20 +8,26 @@ import pytest
 
 from model_check.libraries.catalogue import libraries
 from tests.support.libraries import report_on
-from tests.support.library_builds import BuildTests, lint
+from tests.support.library_builds import (
+    BUILT_ON_EACH_COMMIT,
+    LINTED_ON_EACH_COMMIT,
+    STEPPED,
+    BuildTests,
+    lint,
+)
 
 
-@pytest.mark.parametrize("name", ["microraft", "openraft"])
+@pytest.mark.parametrize("name", sorted({*STEPPED} - {*BUILT_ON_EACH_COMMIT}))
 class TestBuilds(BuildTests):
     pass
 
 
-@pytest.mark.parametrize("name", ["openraft", "hashicorp-raft"])
+@pytest.mark.parametrize("name", sorted(libraries().keys() - LINTED_ON_EACH_COMMIT))
 def test_the_linter_finds_nothing(name):
     lint(name)
 
 
-@pytest.mark.parametrize("name", [name for name, it in libraries().items() if not it.has_threads])
+@pytest.mark.parametrize("name", STEPPED)
 def test_one_command_gives_a_verdict_whose_findings_replay(name, tmp_path):
     report = report_on(name, "conform", "--depth=quick", "--workers=1", "--save-schedule", tmp_path)
     assert report["verdict"] in ("conforms", "violates", "failed-step")
