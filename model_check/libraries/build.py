@@ -1,4 +1,10 @@
-"""Building a shipped adapter, unless the cache has a build of the same contents."""
+"""Builds the adapter for a Raft library, unless the cache has a build of the same sources.
+
+An adapter is a small program that links a Raft library, and lets the checker feed its servers one
+event at a time. It is compiled against a release of the library, or against the user's checkout. If
+the library's API differs between versions, the adapter has a variant for each API, and the newest
+variant that compiles is used.
+"""
 
 from __future__ import annotations
 
@@ -21,23 +27,26 @@ from model_check.libraries.toolchain import CompileError, Toolchain
 from model_check.oracle.skeletons import skeleton_files
 
 TOOLCHAINS: Mapping[str, type[Toolchain]] = {"go": Go, "rust": Cargo, "java": Maven}
+"""The toolchain for each language that a library's manifest can name."""
 
 
 def built(choice: LibraryChoice, say: Callable[[str], None] = lambda _: None) -> tuple[str, ...]:
-    """The command of the adapter, valid until this process ends. ``say`` gets lines of progress.
+    """Return the command that starts the adapter, after building it if necessary.
+
+    The command is valid until this process ends. ``say`` gets lines of progress.
 
     Raises:
         LibraryError: if it cannot be built.
     """
     tools, cache = TOOLCHAINS[choice.library.language], BuildCache(choice.name)
-    variants, checkout = adapter_variants(choice.library), _checkout(choice, tools)
-    key = _key(choice, variants, checkout)
+    variants, checkout = adapter_variants(choice.library), _read_checkout(choice, tools)
+    key = _cache_key(choice, variants, checkout)
     try:
         while (build := cache.use(key, tools.program)) is None:
             with cache.locked(lambda: say(f"waiting for another build of {choice.name}")) as lock:
                 if cache.use(key, tools.program) is None:
                     toolchain = tools(choice, checkout, cache.work, lock, say)
-                    cache.add(key, _compiled(toolchain, variants))
+                    cache.add(key, _compile_first_variant(toolchain, variants))
     except OSError as error:
         raise LibraryError(
             f"cannot build in {cache_directory()}: {error}; set XDG_CACHE_HOME to a writable "
@@ -47,24 +56,32 @@ def built(choice: LibraryChoice, say: Callable[[str], None] = lambda _: None) ->
 
 
 def adapter_variants(library: Library) -> list[Files]:
-    """The adapter's files for each API of the library, the newest first."""
-    plumbing = TOOLCHAINS[library.language].plumbing
-    common = {name: it for name, it in read_files(library.directory).items() if "/" not in name}
+    """Return the adapter's source files for each API of the library, the newest API first.
+
+    A variant has the files at the top of the library's folder, and those in one ``api/VERSION/``.
+    Shared code is added: the protocol file, or for a library with its own threads, the code that
+    injects faults. Other subfolders, such as ``findings/``, are no part of a build.
+    """
+    protocol_file = TOOLCHAINS[library.language].protocol_file
+    common = {
+        name: content for name, content in read_files(library.directory).items() if "/" not in name
+    }
     if library.has_threads:
         for name, text in read_files(go_runtime.STEERING).items():
             common[name] = re.sub(rb"(?m)^package \w+", b"package main", text)
     else:
-        common[plumbing] = skeleton_files(library.language)[plumbing].encode()
+        common[protocol_file] = skeleton_files(library.language)[protocol_file].encode()
     del common[MANIFEST]
     apis = sorted(
         library.directory.glob("api/*/"),
-        key=lambda each: ([*map(int, re.findall(r"\d+", each.name))], each.name),
+        key=lambda api: ([*map(int, re.findall(r"\d+", api.name))], api.name),
         reverse=True,
     )
-    return [common | read_files(each) for each in apis] or [common]
+    return [common | read_files(api) for api in apis] or [common]
 
 
-def _checkout(choice: LibraryChoice, tools: type[Toolchain]) -> Checkout | None:
+def _read_checkout(choice: LibraryChoice, tools: type[Toolchain]) -> Checkout | None:
+    """Return the files of the user's checkout; None if a release was chosen."""
     if choice.source is None:
         return None
     try:
@@ -73,22 +90,26 @@ def _checkout(choice: LibraryChoice, tools: type[Toolchain]) -> Checkout | None:
         raise LibraryError(f"cannot read {error.filename}: {error.strerror}") from None
 
 
-def _key(choice: LibraryChoice, variants: Sequence[Files], checkout: Checkout | None) -> str:
-    """A digest of all inputs but the compiler, which a cached build does not need."""
+def _cache_key(choice: LibraryChoice, variants: Sequence[Files], checkout: Checkout | None) -> str:
+    """Return a digest of the platform, the library, the adapter and the code that builds them.
+
+    The compiler's version is left out, so that a cached build can be used without a compiler.
+    """
     subject = choice.version if checkout is None else checkout.package
     digest = hashlib.sha256(ascii((platform.system(), platform.machine(), subject)).encode())
     tools = TOOLCHAINS[choice.library.language]
-    modules = [Path(inspect.getfile(each)) for each in (Toolchain, tools)]
-    modules += [Path(go_runtime.__file__)] * choice.library.has_threads
-    recipe = {each.name: each.read_bytes() for each in modules}
+    modules = [Path(inspect.getfile(toolchain)) for toolchain in (Toolchain, tools)]
+    if choice.library.has_threads:
+        modules.append(Path(go_runtime.__file__))
+    recipe = {module.name: module.read_bytes() for module in modules}
     for number, files in enumerate([recipe, checkout.files if checkout else {}, *variants]):
         for name, content in sorted(files.items()):
             digest.update(ascii((number, name, len(content))).encode() + content)
     return digest.hexdigest()[:24]
 
 
-def _compiled(toolchain: Toolchain, variants: Sequence[Files]) -> Path:
-    """The directory with the build of the first variant that compiles."""
+def _compile_first_variant(toolchain: Toolchain, variants: Sequence[Files]) -> Path:
+    """Build the first variant that compiles, and return the directory with the result."""
     choice, output, log = toolchain.choice, toolchain.work / "output", toolchain.work / "build.log"
     for tool in toolchain.tools:
         toolchain.find_tool(tool)
@@ -111,6 +132,7 @@ def _compiled(toolchain: Toolchain, variants: Sequence[Files]) -> Path:
         if not (output / toolchain.program).exists():
             raise LibraryError(f"the build left no adapter: reinstall {toolchain.tools[0]}")
         return output
-    nearest = min(failures, key=lambda each: len(each.output))
+    # The variant with the shortest errors is probably the one for this version.
+    nearest = min(failures, key=lambda failure: len(failure.output))
     log.write_text(nearest.output, "utf-8")
     raise LibraryError(f"{nearest}. The whole output is in {log}")

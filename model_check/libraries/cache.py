@@ -1,8 +1,9 @@
-"""The cache of built adapters.
+"""The on-disk cache of compiled adapters: the programs that connect Raft libraries to the checker.
 
-Each library has one directory ``work``, in which one process at a time builds, so that builds share
-their compiled dependencies. A finished build is renamed to ``builds/KEY``, and its files never
-change. A process holds a shared lock on each build that it uses, which protects it from removal.
+Several raft-ref processes can share the cache. Each library has one directory ``work``, in which
+one process at a time builds, so that builds share their compiled dependencies. A finished build is
+renamed to ``builds/KEY``, where the key is a digest of its sources, and its files never change. A
+process holds a shared lock on each build that it uses, which protects the build from removal.
 """
 
 from __future__ import annotations
@@ -17,13 +18,14 @@ from model_check.kernel.user_cache import user_cache
 from model_check.libraries.catalogue import LibraryError
 
 KEPT_BUILDS = 8
-"""For each library, besides those in use."""
+"""The number of most recently used builds that each library keeps, besides the builds in use."""
 MOST_WORK_BYTES = 2 << 30
-"""A larger work directory is emptied: Cargo keeps the output for every compiler and version."""
+"""The size above which a work directory is emptied. It grows because Cargo keeps the output for
+every compiler and version."""
 
 
 def cache_directory() -> Path:
-    """The directory of all libraries' builds.
+    """Return the directory of all libraries' builds.
 
     Raises:
         LibraryError: if the user has no cache.
@@ -43,7 +45,11 @@ class BuildCache:
         self.work = self._root / "work"
 
     def use(self, key: str, program: str) -> Path | None:
-        """The build with this key, if it has ``program``. It stays until this process ends."""
+        """Return the directory of the build with this key; None unless it has the file ``program``.
+
+        The build is marked as recently used, and stays locked against removal until this process
+        ends.
+        """
         path = self._builds / key
         try:
             descriptor = os.open(path, os.O_RDONLY)
@@ -60,14 +66,17 @@ class BuildCache:
 
     @contextmanager
     def locked(self, on_wait: Callable[[], None]) -> Iterator[int]:
-        """Reserve the work directory, and yield the descriptor of the lock."""
+        """Reserve the work directory, and yield the descriptor of the lock.
+
+        ``on_wait`` is called first if another process holds the lock.
+        """
         self._builds.mkdir(parents=True, exist_ok=True)
         with (self._root / "lock").open("w") as file:
             if not _flock(file.fileno(), "LOCK_EX", waits=False):
                 on_wait()
                 _flock(file.fileno(), "LOCK_EX")
             try:
-                if sum(each.lstat().st_size for each in self.work.rglob("*")) > MOST_WORK_BYTES:
+                if sum(path.lstat().st_size for path in self.work.rglob("*")) > MOST_WORK_BYTES:
                     self._remove(self.work)
                 self.work.mkdir(exist_ok=True)
                 yield file.fileno()
@@ -78,7 +87,7 @@ class BuildCache:
         """Move ``output`` into the cache, which must be `locked`, and remove old builds."""
         if (self._builds / key).exists():  # its program was deleted
             self._remove(self._builds / key)
-        by_use = sorted(self._builds.iterdir(), key=lambda each: -each.stat().st_mtime_ns)
+        by_use = sorted(self._builds.iterdir(), key=lambda build: -build.stat().st_mtime_ns)
         output.rename(self._builds / key)
         for path in filter(Path.is_dir, by_use[KEPT_BUILDS - 1 :]):
             descriptor = os.open(path, os.O_RDONLY)
@@ -89,13 +98,15 @@ class BuildCache:
                 os.close(descriptor)
 
     def _remove(self, path: Path) -> None:
-        """Rename it first, so that a killed process leaves no half of it."""
+        """Delete a directory. It is renamed first, so that a killed process leaves no partial
+        build."""
         trash = self._root / "trash"
         shutil.rmtree(trash, ignore_errors=True)
         shutil.rmtree(path.rename(trash))
 
 
 def _flock(descriptor: int, operation: str, *, waits: bool = True) -> bool:
+    """Apply the ``flock`` operation of this name, and return whether it was granted."""
     import fcntl  # Windows has none, and imports this module for its help texts
 
     try:

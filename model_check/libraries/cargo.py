@@ -1,7 +1,9 @@
-"""Building an adapter with Cargo.
+"""Builds the adapter for a Raft library in Rust, with Cargo.
 
-A checkout becomes a path dependency. Cargo would ignore a ``[patch]`` whose version differs, and
-build the release instead.
+An adapter is a small program that links a Raft library, and lets the checker feed its servers one
+event at a time. Its ``Cargo.toml`` is rewritten to depend on the chosen release, or on a copy of
+the user's checkout. A checkout becomes a path dependency: Cargo would ignore a ``[patch]`` whose
+version differs, and build the release instead.
 """
 
 from __future__ import annotations
@@ -27,7 +29,7 @@ class Cargo(Toolchain):
 
     tools = ("cargo",)
     remedy = "install the current Rust from https://rustup.rs, or run rustup update"
-    plumbing = "protocol.rs"
+    protocol_file = "protocol.rs"
     patterns = OutputPatterns(
         download=r"^ *Downloaded (\S+ v\S+)",
         too_old=r"requires rustc|rustc \S+ is not supported|lock file version|feature `edition"
@@ -41,22 +43,32 @@ class Cargo(Toolchain):
 
     @classmethod
     def package_in(cls, directory: Path) -> str | None:
-        """The name of the crate."""
+        """Return the name of the crate in ``directory``, if there is one."""
         name: str | None = _manifest_in(directory).get("package", {}).get("name")
         return name
 
     @classmethod
     def root_of(cls, package: Path, source: Path) -> Path:
-        """The crate's workspace, from which it may inherit settings."""
+        """Return the directory to copy: ``source``, or the crate's workspace if that lies above it.
+
+        The crate may inherit settings from its workspace.
+        """
         above = (package, *package.parents)
-        workspace = next((each for each in above if "workspace" in _manifest_in(each)), source)
+        workspace = next(
+            (folder for folder in above if "workspace" in _manifest_in(folder)), source
+        )
         return workspace if source.is_relative_to(workspace) else source
 
     def environment(self) -> Mapping[str, str]:
-        """Lints fail no build, and panics name files as the checkout does."""
+        """Return the user's environment variables, with our own target directory and flags.
+
+        With these flags, lints fail no build, and panics name files relative to the checkout.
+        """
         dropped = ("CARGO_PROFILE_", "CARGO_BUILD_TARGET", "CARGO_BUILD_BUILD_DIR", "CARGO_TERM_")
         flags = ("--cap-lints=warn", f"--remap-path-prefix={self.work / 'source'}=")
-        return {name: it for name, it in os.environ.items() if not name.startswith(dropped)} | {
+        return {
+            name: value for name, value in os.environ.items() if not name.startswith(dropped)
+        } | {
             "CARGO_TARGET_DIR": str(self.work / "target"),
             "CARGO_ENCODED_RUSTFLAGS": "\x1f".join(flags),
             "CARGO_TERM_COLOR": "never",
@@ -64,7 +76,7 @@ class Cargo(Toolchain):
 
     def compile(self, files: Files, output: Path) -> None:
         """Point ``Cargo.toml`` at the release or the checkout, and build."""
-        manifest = self._pointed(tomllib.loads(files[_MANIFEST].decode()))
+        manifest = self._with_chosen_library(tomllib.loads(files[_MANIFEST].decode()))
         text = "".join(f"{name} = {_as_toml(value)}\n" for name, value in manifest.items())
         mirror({**files, _MANIFEST: text.encode()}, self.work / "adapter")
         build = ("build", "--release", "--bin=adapter", "--message-format=json-render-diagnostics")
@@ -79,26 +91,32 @@ class Cargo(Toolchain):
             shutil.copy(json.loads(executables[-1]), output / self.program)
 
     def failure(self, tool: str, output: str) -> LibraryError:
-        """The error, without the lines that Cargo prints for programs."""
+        """Return the error for a failed command, without the JSON lines in Cargo's output."""
         return super().failure(tool, re.sub(r'(?m)^\{"reason".*\n', "", output))
 
-    def _pointed(self, manifest: dict[str, Any]) -> dict[str, Any]:
+    def _with_chosen_library(self, manifest: dict[str, Any]) -> dict[str, Any]:
+        """Return the adapter's ``Cargo.toml``, changed to depend on the release or the checkout."""
         package, source = self.choice.library.package, self.work / "source"
-        needed = {
-            name: {"version": each} if isinstance(each, str) else each
-            for name, each in manifest["dependencies"].items()
+        dependencies = {
+            name: {"version": requirement} if isinstance(requirement, str) else requirement
+            for name, requirement in manifest["dependencies"].items()
         }
-        manifest = manifest | {"dependencies": needed, "workspace": {}}
+        manifest = manifest | {"dependencies": dependencies, "workspace": {}}
         if self.checkout is None:
-            needed[package]["version"] = f"={self.choice.version}"
+            dependencies[package]["version"] = f"={self.choice.version}"
             return manifest
         crates = {package: source / self.checkout.package}
-        for each in directories(source, DEEPEST_PACKAGE):
-            if (name := self.package_in(each) or "").startswith(f"{package}-"):  # as raft-proto
-                crates.setdefault(name, each)
-        for name in needed.keys() & crates.keys():
-            del needed[name]["version"]
-            needed[name] |= {"path": str(crates[name]), "package": self.package_in(crates[name])}
+        for directory in directories(source, DEEPEST_PACKAGE):
+            if (name := self.package_in(directory) or "").startswith(
+                f"{package}-"
+            ):  # as raft-proto
+                crates.setdefault(name, directory)
+        for name in dependencies.keys() & crates.keys():
+            del dependencies[name]["version"]
+            dependencies[name] |= {
+                "path": str(crates[name]),
+                "package": self.package_in(crates[name]),
+            }
         # Cargo obeys only the patches of the root.
         for registry, patches in _manifest_in(source).get("patch", {}).items():
             for name, patch in patches.items():
@@ -108,7 +126,7 @@ class Cargo(Toolchain):
 
 
 def _manifest_in(directory: Path) -> dict[str, Any]:
-    """Empty if there is none.
+    """Return the parsed ``Cargo.toml`` of ``directory``; empty if there is none.
 
     Raises:
         LibraryError: if it is malformed.
@@ -121,8 +139,9 @@ def _manifest_in(directory: Path) -> dict[str, Any]:
 
 
 def _as_toml(value: object) -> str:
+    """Return ``value`` as inline TOML, which the standard library cannot write."""
     if isinstance(value, dict):
-        pairs = (f"{_as_toml(name)} = {_as_toml(each)}" for name, each in value.items())
+        pairs = (f"{_as_toml(name)} = {_as_toml(item)}" for name, item in value.items())
         return f"{{{', '.join(pairs)}}}"
     if isinstance(value, list):
         return f"[{', '.join(map(_as_toml, value))}]"

@@ -1,7 +1,7 @@
-"""Reading a checkout, and copying it.
+"""Reads a user's checkout of a Raft library into memory, and copies it into a build directory.
 
-Builds use a copy. So no tool can write to the checkout, and an edit during a build cannot end up
-under the key of the earlier contents.
+Builds use the copy. So no tool can write to the checkout, and an edit during a build cannot be
+cached under the digest of the earlier contents.
 """
 
 from __future__ import annotations
@@ -16,46 +16,51 @@ from model_check.libraries.cache import cache_directory
 from model_check.libraries.catalogue import LibraryError
 
 Files: TypeAlias = Mapping[str, bytes]
-"""Contents by relative path."""
+"""The contents of files by their relative paths."""
 
 LARGEST_FILE = 8 << 20
-"""Bytes. Larger files are programs or data; a build that needs one fails."""
+"""The size in bytes above which a file is taken for a program or data, and is not copied."""
 LARGEST_CHECKOUT = 512 << 20
-_SIGNS_OF_OUTPUT = ("CACHEDIR.TAG", ".rustc_info.json", "pyvenv.cfg")
+"""The total size in bytes above which a checkout is refused."""
+_OUTPUT_MARKERS = ("CACHEDIR.TAG", ".rustc_info.json", "pyvenv.cfg")
+"""Files that mark their directory as a tool's output, such as Cargo's ``target``."""
 
 
 @dataclass(frozen=True)
 class Checkout:
-    """The files that a build may need."""
+    """The files of a checkout that a build may need."""
 
     files: Files
     package: Path
-    """The directory of the library's package among them."""
+    """The directory of the library's package, relative to the root of `files`."""
 
 
-def directories(root: Path, depth: int = 64, above: tuple[Path, ...] = ()) -> Iterator[Path]:
-    """``root`` and the directories below it, except hidden ones and those that tools generate."""
+def directories(root: Path, depth: int = 64, ancestors: tuple[Path, ...] = ()) -> Iterator[Path]:
+    """Yield ``root`` and its subdirectories down to ``depth``, except hidden and generated ones.
+
+    Symbolic links are followed, but not back to one of the ``ancestors``, nor to the build cache.
+    """
     yield root
-    above = (*(above or (cache_directory(), *root.resolve().parents)), root.resolve())
-    for each in sorted(root.iterdir()) if depth else ():
-        is_open = os.path.isdir(each) and os.access(each, os.R_OK | os.X_OK)
-        if is_open and not _is_generated(each) and each.resolve() not in above:
-            yield from directories(each, depth - 1, above)
+    ancestors = (*(ancestors or (cache_directory(), *root.resolve().parents)), root.resolve())
+    for child in sorted(root.iterdir()) if depth else ():
+        is_readable = os.path.isdir(child) and os.access(child, os.R_OK | os.X_OK)
+        if is_readable and not _is_generated(child) and child.resolve() not in ancestors:
+            yield from directories(child, depth - 1, ancestors)
 
 
 def _is_generated(directory: Path) -> bool:
     is_named = directory.name.startswith(".") or directory.name in ("node_modules", "__pycache__")
-    return is_named or any((directory / sign).exists() for sign in _SIGNS_OF_OUTPUT)
+    return is_named or any((directory / marker).exists() for marker in _OUTPUT_MARKERS)
 
 
 def read_files(root: Path) -> dict[str, bytes]:
-    """The files in the `directories` of ``root``, except hidden and large ones.
+    """Return the files in the `directories` of ``root``, except hidden and large files.
 
     Raises:
         LibraryError: if they are too many for a library.
     """
     files, total = {}, 0
-    for path in (each for directory in directories(root) for each in directory.iterdir()):
+    for path in (child for directory in directories(root) for child in directory.iterdir()):
         if path.is_file() and not path.name.startswith(".") and path.stat().st_size <= LARGEST_FILE:
             files[path.relative_to(root).as_posix()] = content = path.read_bytes()
             total += len(content)
@@ -67,8 +72,10 @@ def read_files(root: Path) -> dict[str, bytes]:
 
 
 def mirror(files: Files, target: Path) -> None:
-    """Make ``files`` the contents of ``target``. Exactly those that differ get a new time of
-    modification, from which Cargo decides what to compile."""
+    """Make ``files`` the contents of the directory ``target``, deleting all other files there.
+
+    Unchanged files keep their modification time, from which Cargo decides what to compile.
+    """
     for path in sorted(target.rglob("*"), reverse=True):
         if path.is_dir() and not path.is_symlink():
             if not any(path.iterdir()):

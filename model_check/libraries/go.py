@@ -1,4 +1,11 @@
-"""Building an adapter with Go. A checkout becomes a ``replace`` directive."""
+"""Finds the installed Go, and builds programs with it.
+
+`GoInstallation` has the settings for every Go build of raft-ref, including that of a student's Raft
+by ``raft-ref lab``. `Go` uses them to build an adapter: a small program that links a Raft library,
+and lets the checker drive its servers. The adapter's ``go.mod`` requires the chosen release, or
+gets a ``replace`` directive for a copy of the user's checkout. A library with its own threads is
+built to run in virtual time, where the clock jumps whenever all goroutines sleep.
+"""
 
 from __future__ import annotations
 
@@ -101,7 +108,7 @@ def find_go(directory: Path, *, may_switch: bool = True) -> GoInstallation:
         GoUnusable: if there is none, or if it is too old.
     """
     if (program := shutil.which("go")) is None:
-        raise GoUnusable(f"there is no go on the PATH: {Go.remedy}")
+        raise GoUnusable("there is no go on the PATH: install Go from https://go.dev/dl")
     program = os.path.abspath(program)
     names = "GOROOT", "GOVERSION", "GOHOSTOS", "GOHOSTARCH"
     local = os.environ | {"GOTOOLCHAIN": "local", "GOWORK": "off", "GOFLAGS": " "}
@@ -124,11 +131,11 @@ def find_go(directory: Path, *, may_switch: bool = True) -> GoInstallation:
 
 
 class Go(Toolchain):
-    """The go command."""
+    """The go command, during the build of one adapter."""
 
     tools = ("go",)
     remedy = "install the current Go from https://go.dev/dl"
-    plumbing = "protocol.go"
+    protocol_file = "protocol.go"
     patterns = OutputPatterns(
         download=r"^go: downloading (.+)",
         too_old=r"requires go ?>=|requires Go \d|invalid go version|toolchain not available"
@@ -141,7 +148,7 @@ class Go(Toolchain):
 
     @classmethod
     def package_in(cls, directory: Path) -> str | None:
-        """The module path in ``go.mod``."""
+        """Return the module path in the ``go.mod`` of ``directory``, if there is one."""
         path = directory / "go.mod"
         text = path.read_text("utf-8", "replace") if path.is_file() else ""
         found = re.search(r'^\s*module[\s("]+([^\s"]+)', text, re.MULTILINE)
@@ -167,7 +174,8 @@ class Go(Toolchain):
             module = self.package_in(self.work / "source" / self.checkout.package) or package
             old, new = f'"{package}'.encode(), f'"{module}'.encode()  # the imports of a fork
             mirror(
-                {name: it.replace(old, new) for name, it in files.items()}, self.work / "adapter"
+                {name: content.replace(old, new) for name, content in files.items()},
+                self.work / "adapter",
             )
             edits = self._replacements(module, Path("../source", self.checkout.package))
             self.run("go", "mod", "edit", f"-droprequire={package}", *edits)
@@ -181,11 +189,16 @@ class Go(Toolchain):
         )
 
     def _replacements(self, module: str, directory: Path) -> Iterator[str]:
-        """The checkout's own are repeated, since Go obeys only those of the main module."""
+        """Yield the flags for ``go mod edit`` that take ``module`` from the checkout's
+        ``directory``.
+
+        The checkout's own ``replace`` directives are repeated, since Go obeys only the main
+        module's.
+        """
         printed = self.run("go", "mod", "edit", "-json", directory / "go.mod")
-        for each in json.loads(printed[printed.index("{") :]).get("Replace") or ():
-            old, new = ("@".join(each[side].values()) for side in ("Old", "New"))
-            yield f"-replace={old}={new if 'Version' in each['New'] else directory / new}"
+        for directive in json.loads(printed[printed.index("{") :]).get("Replace") or ():
+            old, new = ("@".join(directive[side].values()) for side in ("Old", "New"))
+            yield f"-replace={old}={new if 'Version' in directive['New'] else directory / new}"
         major = re.search(r"[/.]v(\d+)$", module)
         yield f"-require={module}@v{major[1] if major else 0}.0.0"
         yield f"-replace={module}={directory}"

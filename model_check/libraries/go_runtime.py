@@ -1,10 +1,13 @@
-"""Builds of Go programs that run in virtual time, with the `STEERING` of faults.
+"""Builds Go programs that run in virtual time, and whose runs a seed can repeat.
 
-The clock is that of Go's playground. Unlike that of ``testing/synctest``, it also advances while a
-goroutine waits for a mutex, so a goroutine may be paused while it holds one.
+In virtual time, the clock jumps ahead whenever all goroutines sleep, so a Raft's timeouts cost no
+real time. This is the clock of Go's playground (the build tag ``faketime``). Unlike the clock of
+``testing/synctest``, it also advances while a goroutine waits for a mutex, so a goroutine may be
+paused while it holds a mutex.
 
-An overlay takes three sources of chance out of the runtime, so that a seed repeats its run. With a
-Go whose sources differ, a run may not repeat, and the report says so.
+An overlay (``go build -overlay``) replaces three files of Go's runtime by patched copies, each
+without one source of randomness. With a Go whose sources differ, a patch is skipped. A run may then
+not repeat, and the report says so.
 """
 
 from __future__ import annotations
@@ -17,9 +20,9 @@ from pathlib import Path
 from model_check.libraries.toolchain import CompileError
 
 STEERING = Path(__file__).parent / "steering"
-"""The Go files that record a run and inject its faults."""
+"""The folder of the Go files that record a run and inject its faults."""
 
-_CHANGES = {
+_RUNTIME_PATCHES = {
     # The choice among the cases of a select that are ready.
     "select.go": (
         r"\b(?:fast|cheap)randn\(",
@@ -47,7 +50,8 @@ func raftrefOrder() uint64 {
     # A thread that runs in real time takes the processor from a goroutine that computes or writes.
     "proc.go": (r"\bif retake\(now\)", "if false && retake(now)", ""),
 }
-"""By file: a pattern that must match once, its replacement, and what to append."""
+"""The patch for each file of the runtime: a pattern that must match once, its replacement, and
+code to append."""
 
 
 def build_in_virtual_time(root: Path, place: Path, build: Callable[[list[str]], object]) -> None:
@@ -68,10 +72,12 @@ def build_in_virtual_time(root: Path, place: Path, build: Callable[[list[str]], 
 
 
 def _overlay_flags(root: Path, place: Path) -> list[str]:
+    """Write patched copies of the runtime's files to ``place``, and return the flag that uses
+    them."""
     if "toolchain@" in root.name:  # Go allows no overlay of what it has downloaded
         return []
     replaced = {}
-    for name, (pattern, replacement, appendix) in _CHANGES.items():
+    for name, (pattern, replacement, appendix) in _RUNTIME_PATCHES.items():
         source = root / "src" / "runtime" / name
         text, count = re.subn(
             pattern, replacement, source.read_text("utf-8") if source.exists() else ""

@@ -1,7 +1,9 @@
-"""Building an adapter in Java. Maven fetches the jars, and javac compiles.
+"""Builds the adapter for a Raft library in Java. Maven fetches the jars, and javac compiles.
 
-A checkout's sources take the place of the library's jar. So it may be built by Maven or by Gradle,
-and nothing is installed into the user's local repository.
+An adapter is a small program that links a Raft library, and lets the checker feed its servers one
+event at a time. If the user gives a checkout, its sources are compiled in place of the library's
+jar. So the checkout may use Maven or Gradle, and nothing is installed into the user's local
+repository.
 """
 
 from __future__ import annotations
@@ -19,6 +21,7 @@ from model_check.libraries.checkout import Files, mirror
 from model_check.libraries.toolchain import OutputPatterns, Toolchain
 
 _COPY_JARS = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies"
+"""The Maven goal that copies a project's dependencies into a directory."""
 _SOURCES, _RESOURCES = "src/main/java", "src/main/resources"
 _JVM_OPTIONS = "jvm.options"
 """An adapter's file with arguments for ``java``."""
@@ -31,7 +34,7 @@ class Maven(Toolchain):
 
     tools = ("mvn", "javac", "java")
     remedy = "install Maven and a JDK 17 or later (Debian: maven default-jdk-headless)"
-    plumbing = "Protocol.java"
+    protocol_file = "Protocol.java"
     program = "adapter.jar"
     patterns = OutputPatterns(
         download=r"Downloaded from .*/(\S+)\.jar",
@@ -44,24 +47,27 @@ class Maven(Toolchain):
 
     @classmethod
     def package_in(cls, directory: Path) -> str | None:
-        """The name of a directory in the standard layout."""
+        """Return the name of ``directory`` if it is a module in Maven's standard layout."""
         return directory.name if (directory / _SOURCES).is_dir() else None
 
     @classmethod
     def root_of(cls, package: Path, source: Path) -> Path:
-        """The module alone."""
+        """Return the module's directory: no other part of the checkout is compiled."""
         return package
 
     @classmethod
     def find_tool(cls, name: str) -> str:
-        """``JAVA_HOME`` comes first, as it does for Maven."""
+        """Return the path of a tool, looking in ``JAVA_HOME`` first, as Maven does."""
         home = os.environ.get("JAVA_HOME")
         return (home and shutil.which(name, path=Path(home, "bin"))) or super().find_tool(name)
 
     @classmethod
     def command(cls, build: Path) -> tuple[str, ...]:
-        """The JVM, with the jars and an archive of their classes, which shortens its start."""
-        paths = os.pathsep.join(str(build / each) for each in (cls.program, "jars/*"))
+        """Return the ``java`` command that starts the adapter in the directory ``build``.
+
+        The first call writes an archive of the loaded classes, which shortens later starts.
+        """
+        paths = os.pathsep.join(str(build / jar) for jar in (cls.program, "jars/*"))
         java = cls.find_tool("java"), f"@{build / _JVM_OPTIONS}", "-cp", paths
         archive = build / "classes.jsa"
         if not archive.exists():  # it has the paths of the jars, which `compile` does not know yet
@@ -70,8 +76,8 @@ class Maven(Toolchain):
         return *java, *shared, "Adapter"
 
     def environment(self) -> Mapping[str, str]:
-        """Options for javac, such as ``-Werror``, are dropped."""
-        return {name: it for name, it in os.environ.items() if name != "JDK_JAVAC_OPTIONS"}
+        """Return the user's environment variables, minus options for javac such as ``-Werror``."""
+        return {name: value for name, value in os.environ.items() if name != "JDK_JAVAC_OPTIONS"}
 
     def compile(self, files: Files, output: Path) -> None:
         """Compile the adapter, and the checkout if there is one."""
@@ -87,7 +93,9 @@ class Maven(Toolchain):
         if self.checkout is not None:
             settings.append(f"-DexcludeArtifactIds={library.package.partition(':')[2]}")
             sources += (
-                it for it in (module / _SOURCES).rglob("*.java") if it.stem != "module-info"
+                source
+                for source in (module / _SOURCES).rglob("*.java")
+                if source.stem != "module-info"
             )
             if (module / _RESOURCES).is_dir():
                 shutil.copytree(module / _RESOURCES, classes)

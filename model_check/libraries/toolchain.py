@@ -1,4 +1,10 @@
-"""The common part of the toolchains: finding a package, running a tool, explaining its failure."""
+"""The base class of the toolchains, which build adapters in Go, Rust and Java.
+
+An adapter is a small program that links a Raft library, and lets the checker feed its servers one
+event at a time. A subclass knows how to compile its language. This module has the common parts: it
+finds the library in a user's checkout, runs a tool, and turns the output of a failed tool into an
+error that says what to do.
+"""
 
 from __future__ import annotations
 
@@ -17,12 +23,13 @@ from model_check.libraries.processes import run_tool
 from raft_ref.files.text import abridged, listed
 
 DEEPEST_PACKAGE = 3
-"""The levels of a checkout in which the library is looked for."""
+"""The number of directory levels of a checkout in which the library is looked for."""
 _INTERRUPTED = re.compile(r"signal: (killed|terminated)|SIGKILL|SIGTERM|[Nn]o space left on device")
+"""Matches the output of a tool whose compiler was killed, or ran out of disk space."""
 
 
 class CompileError(LibraryError):
-    """The build failed, but may succeed with the adapter's files for another API."""
+    """The sources do not compile. The adapter's files for another API of the library may."""
 
     def __init__(self, message: str, output: str = "") -> None:
         super().__init__(message)
@@ -34,12 +41,15 @@ class OutputPatterns:
     """Regular expressions for lines that the tools of a language print."""
 
     download: str
-    """Its group names what was downloaded."""
+    """Matches a download. Its group names the package."""
     too_old: str
+    """Matches a complaint that the installed tools are too old."""
     no_network: str
+    """Matches a failure to reach the registry."""
     no_version: str
-    """``PACKAGE`` stands for the library's package."""
+    """Matches a complaint that the release does not exist. ``PACKAGE`` stands for its package."""
     error: str
+    """Matches an error of the compiler."""
 
 
 @dataclass(frozen=True)
@@ -49,17 +59,20 @@ class Toolchain(ABC):
     choice: LibraryChoice
     checkout: Checkout | None
     work: Path
-    """It has the adapter's files in ``adapter``, and the checkout's in ``source``."""
+    """The build directory, with the adapter's files in ``adapter``, the checkout's in
+    ``source``."""
     lock: int
-    """Tools inherit it: one that outlives a killed raft-ref still keeps other builds out."""
+    """The descriptor of the lock on `work`. Tools inherit it, so a tool that outlives a killed
+    raft-ref still keeps other builds out."""
     say: Callable[[str], None]
+    """Shows a line of progress."""
 
     tools: ClassVar[tuple[str, ...]]
-    """The first one downloads."""
+    """The programs that must be installed. The first of them downloads the dependencies."""
     remedy: ClassVar[str]
-    """How to get the tools."""
-    plumbing: ClassVar[str]
-    """The skeleton's file that speaks the protocol."""
+    """The advice on how to install the tools."""
+    protocol_file: ClassVar[str]
+    """The name of the source file that talks to the checker, shared by this language's adapters."""
     patterns: ClassVar[OutputPatterns]
     program: ClassVar[str] = "adapter"
     """The file of a build that is started."""
@@ -71,25 +84,25 @@ class Toolchain(ABC):
     @classmethod
     @abstractmethod
     def package_in(cls, directory: Path) -> str | None:
-        """The name of the package whose root is ``directory``, if there is one."""
+        """Return the name of the package whose root is ``directory``, if there is one."""
 
     @classmethod
     def root_of(cls, package: Path, source: Path) -> Path:
-        """The directory with all that is needed to build a ``package`` found in ``source``."""
+        """Return the directory to copy for building a ``package`` that was found in ``source``."""
         return source
 
     @classmethod
     def command(cls, build: Path) -> tuple[str, ...]:
-        """The command that starts a build."""
+        """Return the command that starts the adapter in the directory ``build``."""
         return (str(build / cls.program),)
 
     def environment(self) -> Mapping[str, str]:
-        """The user's, without the settings that are meant for other projects."""
+        """Return the build's environment variables: the user's, minus project-specific flags."""
         return os.environ
 
     @classmethod
     def find_tool(cls, name: str) -> str:
-        """The path of a tool.
+        """Return the absolute path of a tool.
 
         Raises:
             LibraryError: if it is not installed.
@@ -100,27 +113,30 @@ class Toolchain(ABC):
 
     @classmethod
     def read_checkout(cls, library: Library, source: Path) -> Checkout:
-        """The checkout of ``library`` in ``source``.
+        """Find ``library`` in or below the directory ``source``, and return its files.
+
+        A fork may have another name, so the package is first recognised by a typical file, such as
+        etcd raft's ``rawnode.go``, and only then by its name. The match nearest to ``source`` wins.
 
         Raises:
             LibraryError: if there is none, or several that are equally near.
         """
         found = [
-            each
-            for each in directories(source, DEEPEST_PACKAGE)
-            if (each / library.marker).is_file() and cls.package_in(each) is not None
+            directory
+            for directory in directories(source, DEEPEST_PACKAGE)
+            if (directory / library.marker).is_file() and cls.package_in(directory) is not None
         ] or [
-            each
-            for each in directories(source, DEEPEST_PACKAGE)
-            if cls.package_in(each) == library.package.rpartition(":")[2]
+            directory
+            for directory in directories(source, DEEPEST_PACKAGE)
+            if cls.package_in(directory) == library.package.rpartition(":")[2]
         ]
         if not found:
             raise LibraryError(
                 f"{source} is not a checkout of {library.name}: it has neither {library.package} "
                 f"nor another package with {library.marker}; give --source the root of a checkout"
             )
-        least = min(len(each.parts) for each in found)
-        package, *others = (each for each in found if len(each.parts) == least)
+        least_depth = min(len(directory.parts) for directory in found)
+        package, *others = (directory for directory in found if len(directory.parts) == least_depth)
         if others:
             raise LibraryError(
                 f"{package} and {others[0]} both hold {library.name}: give --source one of them"
@@ -153,27 +169,31 @@ class Toolchain(ABC):
         )
 
     def failure(self, tool: str, output: str) -> LibraryError:
-        """The error for a tool that has failed with this output."""
+        """Return the error for a tool that has failed with this output.
+
+        Problems of the machine, the tools and the network are ruled out before the library's code
+        is blamed. For example, ``dial tcp`` in Go's output gives advice about the network.
+        """
         choice, library, patterns = self.choice, self.choice.library, self.patterns
         for copy in (f"{self.work}/source/", "../source/", f"{self.work}/"):
             output = output.replace(copy, "")
 
-        def quoted(pattern: str) -> str:
+        def first_line_with(pattern: str) -> str:
             found = re.search(rf"^.*(?:{pattern}).*", output, re.MULTILINE)
             return abridged(" ".join(found[0].split()), 400) if found else ""
 
         if found := _INTERRUPTED.search(output):
             return self._interrupted(tool, found[0])
-        if line := quoted(patterns.too_old):
+        if line := first_line_with(patterns.too_old):
             return LibraryError(f"this {tool} cannot build {choice} ({line}): {self.remedy}")
-        if line := quoted(patterns.no_network):
+        if line := first_line_with(patterns.no_network):
             return LibraryError(
                 f"{tool} cannot download what {choice} needs ({line}): check the network, and the "
                 f"proxy and offline settings of {tool}. Only the first build downloads"
             )
         tested = ", ".join(library.versions)
         no_version = patterns.no_version.replace("PACKAGE", re.escape(library.package))
-        if choice.version and quoted(no_version):
+        if choice.version and first_line_with(no_version):
             return LibraryError(
                 f"{tool} finds no version {choice.version} of {library.package}: choose a "
                 f"release, such as {tested}, or a checkout with --source DIR"
@@ -182,5 +202,9 @@ class Toolchain(ABC):
         remedy += f" the API of {tested}"
         if choice.version in library.versions:
             remedy = f"this release is tested, so check the toolchain, or {self.remedy}"
-        line = quoted(patterns.error) or quoted(r"\S") or f"{tool} failed without a message"
+        line = (
+            first_line_with(patterns.error)
+            or first_line_with(r"\S")
+            or f"{tool} failed without a message"
+        )
         return CompileError(f"the adapter does not build with {choice} ({line}): {remedy}", output)

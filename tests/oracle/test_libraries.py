@@ -41,7 +41,7 @@ def compiled(tmp_path, monkeypatch):
     tried = []
 
     class Copying(Go):
-        tools, plumbing = ("sh",), "adapter.go"
+        tools, protocol_file = ("sh",), "adapter.go"
 
         def compile(self, files, output):
             tried.append(files["api"])

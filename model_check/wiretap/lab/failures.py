@@ -1,4 +1,11 @@
-"""Reads why a run has ended early: a panic, a deadlock, a failed test, or the service."""
+"""Explains why a run of a student's Raft failed: a panic, a deadlock, a test, or a wrong apply.
+
+``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. It compiles a
+*hook* into that code, which records all messages in a file (the *wire*), and writes *notes* about
+problems that it sees. The hook also plays the *service*, the state machine that reads the apply
+channel. This module turns the notes and Go's tracebacks into a failure that names the student's own
+lines.
+"""
 
 from __future__ import annotations
 
@@ -19,54 +26,67 @@ from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.text import quoted_lines
 
 _GOROUTINE = re.compile(r"^goroutine \d+ [^[\n]*\[([^],]+).*\n((?:.+\n?)+)", re.MULTILINE)
+"""Matches a goroutine in a traceback. The groups are its state and its frames."""
 _FRAME = re.compile(r"^(?!created by)(\S.*)\(.*\)\n\t(.+):(\d+)", re.MULTILINE)
+"""Matches a frame. The groups are its function, file and line."""
 _PANIC = re.compile(r"^(?:panic|fatal error): (.*)", re.MULTILINE)
-_OF_TEST = re.compile(r"^\s+(\S+\.go:\d+: .*)", re.MULTILINE)
-_OF_HOOK = re.compile(r"^raft-ref hook: (.*)|unknown service (RaftrefTap)", re.MULTILINE)
+_TEST_MESSAGE = re.compile(r"^\s+(\S+\.go:\d+: .*)", re.MULTILINE)
+_HOOK_ERROR = re.compile(r"^raft-ref hook: (.*)|unknown service (RaftrefTap)", re.MULTILINE)
 _MOST_DETAILS, _MOST_CALLS = 8, 3
+"""The maximum numbers of lines in a list of details, and of quoted requests."""
 _SERVICE_REMARKS = "the last that its service got", "the harness refuses this"
-_RECENT = 2000
-"""The last lines of a wire, in which the call that has panicked is looked for."""
+"""The remarks on the two records that show a wrong apply: the previous one, and the wrong one."""
+_A_LOCK = "a lock"
+_RECENT_LINES = 2000
+"""The number of lines at the end of a wire in which to look for the request that caused a panic."""
 
 
 class GoroutineStack(NamedTuple):
     """A goroutine of a traceback."""
 
     state: str
+    """The state as Go prints it, such as ``running`` or ``chan send``."""
     text: str
     places: tuple[str, ...]
     """Its frames in the solution, from the innermost."""
 
 
 def failure_of(run: EndedRun, solution: Collection[str]) -> LabFailure | None:
-    """The failure of a run, if it has one. ``solution`` has the paths of the user's own files.
+    """Return the failure of a run, if any. ``solution`` has the paths of the student's own files.
 
     Raises:
         LabError: if the hook does not fit the checkout.
     """
-    if found := _of_service(run):
+    if found := _apply_failure(run):
         return found
     if "deadlock" in run.notes:
         summary, _, address = run.notes["deadlock"][0].partition("\t")
         stacks = list(_stacks(run.output(), solution))
-        own = [each for each in stacks if address in each.text]
-        return LabFailure(kind="deadlock", summary=summary, details=_waiting(own or stacks))
+        of_server = [stack for stack in stacks if address in stack.text]
+        return LabFailure(
+            kind="deadlock", summary=summary, details=_describe_waiting(of_server or stacks)
+        )
     if run.stopped_by or (not run.exit_code and (run.order.test or "done" in run.notes)):
         return None
-    return _of_output(run, solution)
+    return _failure_in_output(run, solution)
 
 
 def standstill_cause(run: EndedRun, solution: Collection[str]) -> str:
-    """Why virtual time stood still when the watchdog ended the run."""
-    busy = (each for each in _stacks(run.output(), solution) if each.state.startswith("runn"))
-    if place := next((each.places[0] for each in busy if each.places), None):
+    """Return the likely reason why virtual time stood still, so that the run had to be killed.
+
+    Virtual time passes only while all goroutines sleep. So a goroutine that was running in the
+    student's code is blamed first, as in ``raft.go:9 in ticker runs without sleeping``.
+    """
+    busy = (stack for stack in _stacks(run.output(), solution) if stack.state.startswith("runn"))
+    if place := next((stack.places[0] for stack in busy if stack.places), None):
         return f"{place} runs without sleeping"
     if loops := run.notes.get("busy"):  # the goroutines that it starts make each tick slow
         return f"the loop at {loops[-1]} turns without sleeping"
     return "a goroutine waits for the system"
 
 
-def _of_service(run: EndedRun) -> LabFailure | None:
+def _apply_failure(run: EndedRun) -> LabFailure | None:
+    """Return a failure if the service got an index out of order, or a wrong snapshot."""
     kind = "order" if "order" in run.notes else "snapshot"
     if kind not in run.notes:
         return None
@@ -74,24 +94,28 @@ def _of_service(run: EndedRun) -> LabFailure | None:
     details = []
     if wire := read_and_judge(run.wire)[0]:
         lines = zip(map(int, re.findall(r"\d+", numbers)), _SERVICE_REMARKS, strict=False)
-        of_service = [each for each in lines if wire.record(each[0]).get("e") in ("up", "apply")]
-        details = _quoted(wire, of_service)
+        of_service = [cited for cited in lines if wire.record(cited[0]).get("e") in ("up", "apply")]
+        details = _quote_records(wire, of_service)
     return LabFailure(
         kind="order" if kind == "order" else "snapshot", summary=summary, details=details
     )
 
 
-def _quoted(wire: WireRecording, citations: list[Citation]) -> list[str]:
-    return [line for each in citations for line in quoted_lines(quoted(wire, each))]
+def _quote_records(wire: WireRecording, citations: list[Citation]) -> list[str]:
+    return [line for citation in citations for line in quoted_lines(quoted(wire, citation))]
 
 
 def _open_requests(path: Path, handler: str) -> list[str]:
-    """The requests that a handler had got, and not answered, at the end of a wire."""
+    """Quote the requests that ``handler`` had received, but not answered, when the wire ended.
+
+    If the handler has panicked, one of them is the cause. Requests to a server that has restarted
+    since then do not count.
+    """
     wire, _ = read_and_judge(path)
     if wire is None:
         return []
     calls: dict[int, int] = {}
-    for line in range(max(1, wire.last_line - _RECENT), wire.last_line + 1):
+    for line in range(max(1, wire.last_line - _RECENT_LINES), wire.last_line + 1):
         record = wire.record(line)
         if record.get("e") == "handled":
             calls.pop(record["call"], None)
@@ -100,59 +124,73 @@ def _open_requests(path: Path, handler: str) -> list[str]:
             if is_alive and request.method.endswith(f".{handler}"):
                 calls[record["call"]] = request.line
     remark = "this may be its request" if len(calls) > 1 else "this is its request"
-    return _quoted(wire, [(line, remark) for line in list(calls.values())[-_MOST_CALLS:]])
+    return _quote_records(wire, [(line, remark) for line in list(calls.values())[-_MOST_CALLS:]])
 
 
-def _of_output(run: EndedRun, solution: Collection[str]) -> LabFailure:
+def _failure_in_output(run: EndedRun, solution: Collection[str]) -> LabFailure:
+    """Return the failure that the output shows: a hang, a panic, a failed test, or an early
+    exit."""
     output = run.output()
-    if found := _OF_HOOK.search(output):
+    if found := _HOOK_ERROR.search(output):
         cause = found[1] or "the harness does not register what Make returns as a service"
         raise LabError(f"the hook cannot run this checkout: {cause}")
     panic = _PANIC.search(output)
     stacks = list(_stacks(output[panic.end() :], solution)) if panic else []
     if panic and re.match("test timed out|all goroutines are asleep", panic[1]):
         summary = f"{run.order.test or 'the run'} does not end within {TEST_LIMIT} s"
-        return LabFailure(kind="deadlock", summary=summary, details=_waiting(stacks))
+        return LabFailure(kind="deadlock", summary=summary, details=_describe_waiting(stacks))
     if panic and stacks:
-        details = [f"at {each}" for each in stacks[0].places[:_MOST_DETAILS]]
-        for outermost in stacks[0].places[-1:]:
+        details = [f"at {place}" for place in stacks[0].places[:_MOST_DETAILS]]
+        if stacks[0].places:
+            outermost = stacks[0].places[-1]
             details += _open_requests(run.wire, outermost.rpartition(" in ")[2])
         return LabFailure(kind="panic", summary=f"panic: {panic[1]}", details=details)
     last = output.strip().splitlines()[-_MOST_DETAILS:]
     if run.order.test:
         messages = (
-            _OF_TEST.findall(output.rpartition("--- FAIL")[2]) if "--- FAIL" in output else []
+            _TEST_MESSAGE.findall(output.rpartition("--- FAIL")[2]) if "--- FAIL" in output else []
         )
         # The harness may also end by log.Fatal, whose line begins with the time.
-        cause = (messages or [re.sub(r"^[\d/]+ [\d:.]+ ", "", each) for each in last] or [""])[-1]
+        cause = (messages or [re.sub(r"^[\d/]+ [\d:.]+ ", "", line) for line in last] or [""])[-1]
         return LabFailure(kind="test", summary=f"{run.order.test} fails: {cause}")
     summary = f"the process ends with code {run.exit_code} in the middle of the run"
     return LabFailure(kind="exit", summary=summary, details=last)
 
 
 def _stacks(output: str, solution: Collection[str]) -> Iterator[GoroutineStack]:
+    """Yield the goroutines of the tracebacks in ``output``."""
     for found in _GOROUTINE.finditer(output):
         places = tuple(
-            f"{shown(Path(path))}:{line} in {_plain(function)}"
+            f"{shown(Path(path))}:{line} in {_function_name(function)}"
             for function, path, line in _FRAME.findall(found[2])
             if path in solution
         )
         yield GoroutineStack(found[1], found[2], places)
 
 
-def _plain(function: str) -> str:
+def _function_name(function: str) -> str:
+    """Return a function's name as the student wrote it: ``tick`` for ``lab/raft.(*Raft).tick``."""
     return re.sub(rf"^.*?\.(\(.*\)\.)?({RENAMED})?", "", function.rpartition("/")[2])
 
 
-def _waiting(stacks: list[GoroutineStack]) -> list[str]:
-    """Where goroutines wait. Those that do not wait for a lock come first: one of them holds it."""
-    counts: Counter[tuple[bool, str, str]] = Counter()
-    for each in stacks:
-        if each.places and ".park(" not in each.text:
-            is_lock = bool(re.search(r"Mutex\)\.R?Lock\(", each.text))
-            state = "a lock" if is_lock else "a reply" if ".Call(" in each.text else each.state
-            counts[is_lock, state, ", from ".join(each.places[:2])] += 1
-    order = sorted(counts, key=lambda each: (each[0], "send" not in each[1], counts[each]))
-    others = [each for each in order if not each[0]][:_MOST_DETAILS]
-    locks = [each for each in order if each[0]][:_MOST_DETAILS]
-    return [f"{counts[each]:,} waiting ({each[1]}) at {each[2]}" for each in [*others, *locks]]
+def _describe_waiting(stacks: list[GoroutineStack]) -> list[str]:
+    """Return lines such as ``3 waiting (a lock) at raft.go:80 in Start``, to explain a deadlock.
+
+    Goroutines that wait for something other than a lock come first, since one of them holds the
+    lock. The likeliest culprits lead: senders on a channel, and then places where few wait.
+    """
+    counts: Counter[tuple[str, str]] = Counter()
+    for stack in stacks:
+        if stack.places and ".park(" not in stack.text:  # the hook parks those of crashed servers
+            counts[_awaited_by(stack), ", from ".join(stack.places[:2])] += 1
+    for_lock, for_other = list[str](), list[str]()
+    for awaited, place in sorted(counts, key=lambda wait: ("send" not in wait[0], counts[wait])):
+        lines = for_lock if awaited == _A_LOCK else for_other
+        lines.append(f"{counts[awaited, place]:,} waiting ({awaited}) at {place}")
+    return [*for_other[:_MOST_DETAILS], *for_lock[:_MOST_DETAILS]]
+
+
+def _awaited_by(stack: GoroutineStack) -> str:
+    if re.search(r"Mutex\)\.R?Lock\(", stack.text):
+        return _A_LOCK
+    return "a reply" if ".Call(" in stack.text else stack.state

@@ -1,4 +1,9 @@
-"""Reads and edits a Go file. No edit moves a line, so Go's messages name the user's own lines."""
+"""Searches and edits a Go source file with regular expressions, without a parser.
+
+``raft-ref lab`` uses this to instrument a copy of a student's Raft. Patterns are matched against
+the text with its comments and literals blanked out, in which all positions are unchanged. No edit
+moves a line, so Go's messages name the student's own lines.
+"""
 
 from __future__ import annotations
 
@@ -9,15 +14,17 @@ from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
 
-_NO_CODE = re.compile(
+_COMMENT_OR_LITERAL = re.compile(
     r"""//[^\n]*|/\*.*?\*/|`[^`]*`|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.S
 )
 _IMPORTS = re.compile(r'\bimport\b\s*(?:\([^)]*\)|[\w.]*\s*["`] *["`])')
+"""Matches an import declaration in the blanked text."""
 _IMPORT = re.compile(r'(?:(?!import\b)(\b\w+|\.)[ \t]*)?["`]( *)["`]')
+"""Matches one import of a declaration. The groups are its alias and its blanked path."""
 
 
 class GoEdit(NamedTuple):
-    """Puts a text without line breaks in the place of a span."""
+    """A replacement of the characters from ``start`` to ``end`` by a text without line breaks."""
 
     start: int
     end: int
@@ -46,7 +53,7 @@ class GoFile:
 
     @classmethod
     def read(cls, path: Path) -> GoFile:
-        """The file at ``path``. Bytes that are no UTF-8 are kept, for the compiler to refuse."""
+        """Read the file at ``path``. Invalid UTF-8 is kept, for the compiler to refuse."""
         return cls(path, path.read_bytes().decode("utf-8-sig", "surrogateescape"))
 
     @cached_property
@@ -57,15 +64,15 @@ class GoFile:
             spaces, first = re.sub(r"[^\n]", " ", found[0]), found[0][0]
             return spaces if first == "/" else f"{first}{spaces[2:]}{first}"
 
-        return _NO_CODE.sub(blank, self.text)
+        return _COMMENT_OR_LITERAL.sub(blank, self.text)
 
     @cached_property
     def imports(self) -> list[GoImport]:
         """All imports, in order."""
         return [
-            GoImport(self.text[each.start(2) : each.end(2)], each[1], *each.span(2))
+            GoImport(self.text[found.start(2) : found.end(2)], found[1], *found.span(2))
             for group in _IMPORTS.finditer(self.code)
-            for each in _IMPORT.finditer(self.code, *group.span())
+            for found in _IMPORT.finditer(self.code, *group.span())
         ]
 
     @property
@@ -80,31 +87,31 @@ class GoFile:
         return self.path.name.endswith("_test.go")
 
     def find(self, pattern: str) -> re.Match[str] | None:
-        """The first match in the code."""
+        """Return the first match in the `code`."""
         return next(self.find_all(pattern), None)
 
     def find_all(self, pattern: str) -> Iterator[re.Match[str]]:
-        """All matches in the code. ``^`` and ``$`` match in each line."""
+        """Return all matches in the `code`. ``^`` and ``$`` match in each line."""
         return re.finditer(pattern, self.code, re.MULTILINE)
 
     def line_at(self, position: int) -> int:
-        """The number of the line."""
+        """Return the number of the line with the character at ``position``, counting from 1."""
         return self.text.count("\n", 0, position) + 1
 
     def closing(self, position: int) -> int:
-        """The position of the brace that closes the block in which ``position`` is."""
+        """Return the position of the brace that closes the block around ``position``."""
         depth = 1
-        for each in re.compile(r"[{}]").finditer(self.code, position):
-            depth += 1 if each[0] == "{" else -1
+        for brace in re.compile(r"[{}]").finditer(self.code, position):
+            depth += 1 if brace[0] == "{" else -1
             if not depth:
-                return each.start()
+                return brace.start()
         return len(self.code)
 
     def edited(self, edits: list[GoEdit]) -> str:
-        """The text after edits that do not overlap."""
+        """Return the text after the ``edits``, which must not overlap."""
         parts: list[str] = []
         done = 0
-        for start, end, text in sorted(edits, key=lambda each: each[:2]):
+        for start, end, text in sorted(edits, key=lambda edit: edit[:2]):
             parts += self.text[done:start], text
             done = end
         return "".join([*parts, self.text[done:]])

@@ -1,4 +1,11 @@
-"""Copies a checkout into a module of its own, with the hook, and builds it."""
+"""Copies a student's Raft into a Go module of its own, instruments the copy, and builds it.
+
+``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. The copy has
+the Raft's package and all local packages that it imports, whatever the checkout's layout. The
+*hook* is added: our Go package that records messages and injects faults. The result is either the
+binary of the course's tests (the *harness*, which newer labs keep in a package ``tester``), or a
+program in which the hook drives the Raft. The checkout itself is never changed.
+"""
 
 from __future__ import annotations
 
@@ -17,13 +24,17 @@ from model_check.wiretap.lab.checkout import CALL, HOST, PERSISTER, LabCheckout,
 from model_check.wiretap.lab.edits import HOOK, HOOK_IMPORT, MODULE, RENAMED, BuildKind, hooked
 from model_check.wiretap.lab.go_source import GoEdit, GoFile
 
-_LOOP_VARIABLES = 22
-"""The minor version of Go that gave each turn of a loop its own variables."""
-_MOST_LINES = 20
-_OURS = Path(__file__).parent
+_LOOP_VARIABLES_SINCE = 22
+"""The minor version of Go that gave each iteration of a loop its own variables."""
+_MOST_ERROR_LINES = 20
+_HERE = Path(__file__).parent
 _TIMELINE = "github.com/anishathalye/porcupine"
+"""The module with which the tester draws a timeline. ``timeline/`` is a stub for use offline."""
 _Extent: TypeAlias = Literal["all", "no timeline", "no tester"]
+"""How much of the harness a copy has: all, all with a stub for `_TIMELINE`, or only the
+persister (the simulated disk)."""
 _DRIVER = "raftrefdriver"
+"""The package of `_MAIN`, the program in which the hook drives the Raft."""
 _MAIN = f"""package main
 {HOOK_IMPORT}
 import raft "{MODULE}/%s"
@@ -37,9 +48,9 @@ class LabProgram:
 
     binary: Path
     root: Path
-    """That of the copy, with a directory for each package."""
+    """The root of the copy, with a directory for each package."""
     folders: tuple[str, ...]
-    """Those beside the Raft's files. It may expect them, for its logs."""
+    """The names of the folders beside the Raft's files. The Raft may expect them, for its logs."""
     kind: BuildKind
     solution: frozenset[str]
     """The paths of the files that are no part of the harness."""
@@ -48,21 +59,25 @@ class LabProgram:
 def build(checkout: LabCheckout, go: GoInstallation, kind: BuildKind, place: Path) -> LabProgram:
     """Build a copy in the new directory ``place``.
 
+    If the first attempt lacks a part of the tester, or cannot download `_TIMELINE`, a second
+    attempt has the whole tester and the stub.
+
     Raises:
         LabError: if it does not compile.
     """
     wanted = minor_in(checkout.module_text) or 0
-    kind = replace(kind, copies_loop_variables=go.minor < _LOOP_VARIABLES <= wanted)
+    kind = replace(kind, copies_loop_variables=go.minor < _LOOP_VARIABLES_SINCE <= wanted)
     # The tester of the newer labs needs a module from the network and a new Go, and its annotations
-    # need a running test. Steered runs do without it, unless the solution uses more of it.
+    # need a running test. Our own runs do without it, unless the solution uses more of it.
     copy = _ModuleCopy(checkout, go, kind, place / "src", "all" if kind.is_test else "no tester")
     errors = copy.build()
     lacking = "undefined" if copy.has_left_out else _TIMELINE
-    if errors and any(lacking in each for each in errors):
+    if errors and any(lacking in line for line in errors):
         shutil.rmtree(place)
-        with suppress(LabError):  # if this does not help, the first errors are the ones to mend
+        with suppress(LabError):  # if this does not help, the first errors are the ones to fix
             copy = _ModuleCopy(checkout, go, kind, place / "src", "no timeline")
-            errors = copy.build() and errors
+            if copy.build() is None:
+                errors = None
     if errors is None:
         return copy.program
     message = f"{shown(checkout.raft)} does not compile with {go.version}"
@@ -71,23 +86,26 @@ def build(checkout: LabCheckout, go: GoInstallation, kind: BuildKind, place: Pat
     elif wanted > go.minor:
         message += f", and its go.mod asks for 1.{wanted}: put that Go first on the PATH"
     else:
-        message += ": mend these errors first"
-    lines = [_as_the_user_wrote(each, copy.program.root) for each in errors]
-    raise LabError(message, tuple(each for each in lines if not each.startswith("#"))[:_MOST_LINES])
+        message += ": fix these errors first"
+    lines = [_as_the_user_wrote(line, copy.program.root) for line in errors]
+    raise LabError(
+        message, tuple(line for line in lines if not line.startswith("#"))[:_MOST_ERROR_LINES]
+    )
 
 
 def _lacks_module(errors: list[str]) -> bool:
-    return any(re.search(r"go: (downloading|finding|\S+@v)|module lookup", each) for each in errors)
+    """Return whether Go's errors are about downloading a module."""
+    return any(re.search(r"go: (downloading|finding|\S+@v)|module lookup", line) for line in errors)
 
 
 def _as_the_user_wrote(line: str, root: Path) -> str:
-    """Go names files relative to the copy."""
+    """Return a line of Go's errors with the checkout's paths and names, instead of the copy's."""
     line = re.sub(r"^(?:\.\./|/)[^:]*", lambda found: shown((root / found[0]).resolve()), line)
     return re.sub(rf"{RENAMED}(?=[A-Z])|{MODULE}/", "", line).replace("\t", "    ")
 
 
 class _ModuleCopy:
-    """The packages that a Raft needs, side by side in one module."""
+    """The packages that a Raft needs, side by side in one module. The constructor writes them."""
 
     def __init__(
         self,
@@ -98,33 +116,35 @@ class _ModuleCopy:
         extent: _Extent,
     ) -> None:
         self._checkout, self._go, self._kind, self._root = checkout, go, kind, root
-        self._is_slim, self._has_timeline = extent == "no tester", extent != "no timeline"
+        self._omits_tester, self._has_timeline = extent == "no tester", extent != "no timeline"
         self._names: dict[Path, str] = {}
+        """The name in the copy of each directory that has been copied."""
         self._copied: list[GoFile] = []
         self._solution: set[str] = set()
         self._needs_modules = False
         self.has_left_out = False
+        """Whether a file of the harness was not copied."""
         self._daemons = checkout.daemons() if kind.is_test else []
-        own = self._add_package(checkout.raft)
-        for each in self._daemons:
-            self._add_file(each, "main", is_solution=False)
+        raft_package = self._add_package(checkout.raft)
+        for daemon in self._daemons:
+            self._add_file(daemon, "main", is_solution=False)
         self._require(CALL, "func (e *ClientEnd) Call")
         self._require(PERSISTER, "func MakePersister()")
-        self._add_ours(_OURS / "hook", HOOK)
-        self._add_ours(STEERING, HOOK)
+        self._add_shipped_package(_HERE / "hook", HOOK)
+        self._add_shipped_package(STEERING, HOOK)
         if not kind.is_test:
-            self._write(f"{_DRIVER}/main.go", _MAIN % own)
+            self._write(f"{_DRIVER}/main.go", _MAIN % raft_package)
         self._write_module()
         self.program = LabProgram(
             binary=root.parent / "program",
             root=root,
-            folders=tuple(each.name for each in checkout.raft.iterdir() if each.is_dir()),
+            folders=tuple(path.name for path in checkout.raft.iterdir() if path.is_dir()),
             kind=kind,
             solution=frozenset(self._solution),
         )
 
     def build(self) -> list[str] | None:
-        """None, or the errors."""
+        """Compile the copy. Return the lines of Go's errors, or None on success."""
         try:
             if self._kind.is_virtual:
                 build_in_virtual_time(self._go.root, self._root.parent, self._compile)
@@ -135,20 +155,29 @@ class _ModuleCopy:
         return None
 
     def _compile(self, flags: list[str]) -> None:
+        """Compile the servers that the harness starts as processes, if any, and then the
+        program."""
         flags += ["-ldflags=-s -w"]
-        flags += [] if (self._root / "vendor").exists() else ["-mod=mod"]
-        for each in self._daemons:
-            source = Path("main", each.path.name)
+        if not (self._root / "vendor").exists():
+            flags.append("-mod=mod")
+        for daemon in self._daemons:
+            source = Path("main", daemon.path.name)
             self._go.run(["build", *flags, "-o", source.with_suffix(""), source], self._root)
         command = ["test", "-c", "-vet=off"] if self._kind.is_test else ["build"]
         package = self._names[self._checkout.raft] if self._kind.is_test else _DRIVER
         self._go.run([*command, *flags, "-o", self.program.binary, f"./{package}"], self._root)
 
-    def _add_ours(self, folder: Path, name: str) -> None:
+    def _add_shipped_package(self, folder: Path, name: str) -> None:
         for source in folder.iterdir():
             self._write(f"{name}/{source.name}", source.read_text("utf-8"))
 
     def _add_package(self, directory: Path) -> str:
+        """Copy a package and its imports, unless that is done, and return its name in the copy.
+
+        Each file is classed as the student's or the course's. For example, ``labrpc`` is the
+        course's since it declares ``Call``, while a logging package that ``raft.go`` imports is the
+        student's.
+        """
         if directory in self._names:
             return self._names[directory]
         name = re.sub(r"[^A-Za-z0-9]", "", directory.name) or "package"
@@ -157,79 +186,83 @@ class _ModuleCopy:
         self._names[directory] = name
         checkout = self._checkout
         is_raft, files = directory == checkout.raft, checkout.files(directory)
-        files = [each for each in files if not each.is_test or (is_raft and self._kind.is_test)]
-        files = [each for each in files if each.package != "main"]  # scripts that Go ignores
-        is_tester = not is_raft and any(each.find(PERSISTER) for each in files)
+        files = [file for file in files if not file.is_test or (is_raft and self._kind.is_test)]
+        files = [file for file in files if file.package != "main"]  # scripts that Go ignores
+        is_tester = not is_raft and any(file.find(PERSISTER) for file in files)
         is_course = (
-            is_tester or directory.name == "labgob" or any(each.find(CALL) for each in files)
+            is_tester or directory.name == "labgob" or any(file.find(CALL) for file in files)
         )
         is_course = is_course or not (is_raft or self._is_imported_by_solution(directory))
         for file in files:
             has_persister = bool(file.find(r"^func\s*(\(\w+ \*Persister\)|MakePersister\b)"))
             is_harness = checkout.is_harness(file) if is_raft else is_tester
-            if self._is_slim and is_harness and not has_persister:
+            if self._omits_tester and is_harness and not has_persister:
                 self.has_left_out = True
                 continue
             self._add_file(file, name, is_solution=not (is_harness or is_course or has_persister))
-        if self._is_slim and is_tester:
-            self._write(f"{name}/{HOOK}.go", "\n".join(self._annotations(files)))
+        if self._omits_tester and is_tester:
+            self._write(f"{name}/{HOOK}.go", "\n".join(self._annotation_stubs(files)))
         return name
 
     def _is_imported_by_solution(self, directory: Path) -> bool:
         return any(
-            self._checkout.resolve(file, each.path) == directory
+            self._checkout.resolve(file, imported.path) == directory
             for file in self._copied
             if str(file.path) in self._solution
-            for each in file.imports
-            if not self._go.is_standard(each.path)
+            for imported in file.imports
+            if not self._go.is_standard(imported.path)
         )
 
-    def _annotations(self, tester: list[GoFile]) -> Iterator[str]:
-        """Functions that do nothing, for those that draw the tester's timeline."""
-        yield f"package {next(each.package for each in tester if each.find(PERSISTER))}"
+    def _annotation_stubs(self, tester: list[GoFile]) -> Iterator[str]:
+        """Yield the lines of a Go file with an empty stub for each ``Annotate...`` of the
+        tester."""
+        yield f"package {next(file.package for file in tester if file.find(PERSISTER))}"
         pattern = r"^func\s+(Annotate\w*)\s*\([^)]*\)\s*\{"
-        for name in sorted({found[1] for each in tester for found in each.find_all(pattern)}):
+        for name in sorted({found[1] for file in tester for found in file.find_all(pattern)}):
             yield f"func {name}(...interface{{}}) {{}}"
 
     def _add_file(self, file: GoFile, package: str, *, is_solution: bool) -> None:
+        """Write the instrumented ``file``, and copy the local packages that it imports."""
         self._copied.append(file)
         if is_solution:
             self._solution.add(str(file.path))
         edits = []
-        for each in file.imports:
-            if self._go.is_standard(each.path):
+        for imported in file.imports:
+            if self._go.is_standard(imported.path):
                 continue
-            if each.path == _TIMELINE and not self._has_timeline:
-                self._add_ours(_OURS / "timeline", f"{HOOK}/timeline")
-                edits.append(GoEdit(each.start, each.end, f"{MODULE}/{HOOK}/timeline"))
-            elif directory := self._checkout.resolve(file, each.path):
+            if imported.path == _TIMELINE and not self._has_timeline:
+                self._add_shipped_package(_HERE / "timeline", f"{HOOK}/timeline")
+                edits.append(GoEdit(imported.start, imported.end, f"{MODULE}/{HOOK}/timeline"))
+            elif directory := self._checkout.resolve(file, imported.path):
                 edits.append(
-                    GoEdit(each.start, each.end, f"{MODULE}/{self._add_package(directory)}")
+                    GoEdit(imported.start, imported.end, f"{MODULE}/{self._add_package(directory)}")
                 )
-            elif HOST.match(each.path):
+            elif HOST.match(imported.path):
                 self._needs_modules = True
             else:
-                self._missing(file, each.path, each.start)
+                self._refuse_import(file, imported.path, imported.start)
         text = hooked(file, self._kind, edits, is_solution=is_solution)
         self._write(f"{package}/{file.path.name}", text)
 
-    def _missing(self, file: GoFile, path: str, position: int) -> None:
+    def _refuse_import(self, file: GoFile, path: str, position: int) -> None:
         raise LabError(
             f"{shown(file.path)}:{file.line_at(position)} imports {path}, which is neither in the "
             f"checkout nor a part of {self._go.version}: restore the package, or use a newer Go"
         )
 
     def _require(self, pattern: str, declaration: str) -> None:
-        if not any(each.find(pattern) for each in self._copied):
+        """Raise a `LabError` unless some copied file has this declaration of the lab."""
+        if not any(file.find(pattern) for file in self._copied):
             raise LabError(
                 f"no package that {shown(self._checkout.raft)} imports has the lab's "
                 f"{declaration}: restore it, or record the messages yourself for raft-ref wire"
             )
 
     def _write_module(self) -> None:
+        """Write ``go.mod``. It has the checkout's dependencies only if a copied file needs any."""
         go_mod, text = self._checkout.go_mod, self._checkout.module_text
         # Without a go.mod, Go itself assumes the language from before 1.22.
-        language = max(13, min(self._go.minor, minor_in(text) or _LOOP_VARIABLES - 1))
+        language = max(13, min(self._go.minor, minor_in(text) or _LOOP_VARIABLES_SINCE - 1))
         rest = ""
         if go_mod and self._needs_modules:
             rest = re.sub(r"(?m)^\s*(module|go|toolchain)\s.*", "", text)

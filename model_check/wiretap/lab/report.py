@@ -1,4 +1,10 @@
-"""The verdict of ``raft-ref lab``, which is also its JSON."""
+"""The result of ``raft-ref lab``, as classes that are also the schema of its JSON report.
+
+``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. It runs that
+Raft many times under faults, records the messages of each run in a file (a *wire*), and checks them
+against the rules of Raft. The report has the verdict, totals over all runs, and the run that
+decided it.
+"""
 
 from __future__ import annotations
 
@@ -11,13 +17,15 @@ from model_check.present.json.report import Count, Report, ReportPart
 from model_check.wiretap.report import WireVerdict
 
 LabWord: TypeAlias = Literal["violates", "failed", "malformed", "inconclusive", "conforms"]
+"""The possible verdicts. ``malformed`` means that the solution could not be built or started."""
 
 
 class LabFailure(ReportPart, frozen=True, kw_only=True):
-    """A failure that has ended a run, apart from the rules of messages."""
+    """A failure that has ended a run, as opposed to a rule that its messages break."""
 
     kind: Literal["panic", "deadlock", "test", "exit", "order", "snapshot"]
-    """`order` and `snapshot`: the service got a command or a snapshot that the lab refuses."""
+    """The kind of failure. `order` and `snapshot`: the apply channel delivered a command or a
+    snapshot that the lab's tests refuse."""
     summary: str
     details: Sequence[str] = ()
     """Places in the source, lines of the recording, or what was printed."""
@@ -29,12 +37,13 @@ class LabRun(ReportPart, frozen=True, kw_only=True):
     seed: int
     test: str | None
     recording: str
-    """The path of its wire."""
+    """The path of the file with the run's messages."""
     output: str
-    """The path of what it has printed."""
+    """The path of the file with the run's output."""
     failure: LabFailure | None
     places: Mapping[str, str]
-    """By line of the recording that a finding quotes: where it was sent or handled."""
+    """The place in the source that sent or handled each quoted message, by line of the
+    recording."""
     repeats: bool | None
     """Whether its seed gave the same result again; null if that was not tried."""
 
@@ -44,7 +53,8 @@ class LabReport(Report, frozen=True, kw_only=True):
 
     command: Literal["lab"] = "lab"
     verdict: LabWord
-    """`failed`: the run has a failure, and breaks no rule of messages in a harmful way."""
+    """The verdict. `failed`: the run has a failure, but its messages break no rule in a harmful
+    way."""
     reason: str
     details: Sequence[str] = ()
     """The errors of the compiler."""
@@ -53,13 +63,14 @@ class LabReport(Report, frozen=True, kw_only=True):
     go: str = ""
     time: Literal["virtual", "real"] | None = None
     seed: int | None = None
-    """That of the first run. Each further run has the next."""
+    """The seed of the first run. Each further run has the next number."""
     runs: Count = 0
-    """How many were judged, without the calm one."""
+    """The number of checked runs, not counting the first run, which has no faults."""
     planned: Count = 0
     reached: Mapping[str, Count] = field(default_factory=dict)
-    """The sums over all runs."""
+    """The numbers of events such as elected leaders and committed entries, summed over all runs."""
     notes: Sequence[str] = ()
     run: LabRun | None = None
     wire: WireVerdict | None = None
-    """The verdict on that run. Without one, on the run that shows most of how fields are read."""
+    """The verdict on the messages of `run`. Without such a run, it is the verdict on the run
+    with the most kinds of messages, which shows how their fields were read."""

@@ -1,8 +1,9 @@
 """Learns which status of a reply means success, for Rafts whose replies have no such flag.
 
-Names cannot tell what ``Err=1`` means, but a calm run can: the vote that makes a leader is granted,
-and the last AppendEntries is accepted. Other values may mean success, too, so no accusation rests
-on this.
+A student's RPC reply may have ``Err=1`` in place of ``VoteGranted`` or ``Success``. Names cannot
+tell what that means, but the recorded messages of a run without faults can: the last vote that a
+server receives before it acts as leader is granted, and the last AppendEntries is accepted. Other
+values may mean success, too. So a violation that rests on this guess does not count as proved.
 """
 
 from __future__ import annotations
@@ -15,32 +16,40 @@ from typing import Any
 
 from model_check.wiretap.report import WireVerdict
 
-_WITHOUT_REPLIES = frozenset(
+_PROVED_WITHOUT_REPLIES = frozenset(
     {"ElectionSafety", "StateMachineSafety", "LogMatching", "LEADER-APPEND-ONLY", "APPEND-TRUTHFUL"}
 )
-_NEEDS_ONLY = {
+"""The rules and properties whose violation is proved without reading the status of any reply."""
+_PROVED_BY_REPLY = {
     "vote reply": {"VOTE-ONCE", "RESTART-VOTE", "ELECT-QUORUM", "APPEND-LEADER"},
     "append reply": {"COMMIT-QUORUM", "COMMIT-CURRENT-TERM", "FOLLOWER-PREV-MATCH"},
 }
-"""By kind of reply, rules whose breach is proved without the other kind."""
+"""The rules whose violation is proved by the status of one kind of reply alone, by that kind."""
 _STATUS = re.compile(
     r"(?i).*(status|state|err(or)?|code|res(ult)?|ret|info|type|outcome|msg|ok|flag)"
     r"|.*(grant|succ|accept|agree)(?!.*(index|idx|term|id$)).*"
 )
+"""Matches the name of a field that may be a status: ``Err`` or ``Accepted``, not
+``AcceptedIndex``."""
 
 
 def learnt_successes(recording: Path, wire: WireVerdict) -> dict[str, str]:
-    """By kind of reply without a flag, the test for success in the syntax of ``--fields``."""
+    """Return a test for success, such as ``Err="OK"``, for each kind of reply without a flag.
+
+    ``recording`` has a run without faults, with four records for each RPC: ``send``, ``deliver``,
+    ``handled`` with the reply, and ``return``. ``wire.reading`` says which method is which Raft
+    message. The tests have the syntax of the option ``--fields``.
+    """
     kinds = {
-        each.method: each.kind
-        for each in wire.reading
-        if each.kind in ("vote reply", "append reply") and "success" not in each.fields
+        reading.method: reading.kind
+        for reading in wire.reading
+        if reading.kind in ("vote reply", "append reply") and "success" not in reading.fields
     }
-    appends = {each.method for each in wire.reading if each.kind == "append"}
+    appends = {reading.method for reading in wire.reading if reading.kind == "append"}
     requests: dict[int, dict[str, Any]] = {}
     calls: dict[int, dict[str, Any]] = {}
     samples: dict[str, dict[str, Any]] = {}
-    last_votes: dict[int, dict[str, Any]] = {}  # by life
+    last_votes: dict[int, dict[str, Any]] = {}  # by "life": a server between two restarts
     with recording.open(encoding="utf-8", errors="replace") as file:
         for record in map(json.loads, file if kinds else ()):
             if record["e"] == "send":
@@ -57,22 +66,25 @@ def learnt_successes(recording: Path, wire: WireVerdict) -> dict[str, str]:
                     last_votes[call["life"]] = call["v"]
                 elif call["method"] in kinds:
                     samples["append reply"] = call["v"]
-    return {kind: test for kind, reply in samples.items() if (test := _test_in(reply))}
+    return {kind: test for kind, reply in samples.items() if (test := _success_test(reply))}
 
 
 def is_proved(rules: Collection[str], learnt: Mapping[str, str]) -> bool:
-    """Whether one of these findings stands, whichever other values mean success."""
-    doubtful = {kind for kind, test in learnt.items() if not test.endswith("=true")}
-    safe = [each for kind, each in _NEEDS_ONLY.items() if kind not in doubtful]
-    return not doubtful or not _WITHOUT_REPLIES.union(*safe).isdisjoint(rules)
+    """Return whether one of the violated ``rules`` stays violated if further values mean success.
+
+    A learnt ``Ok=true`` is certain, since a flag has only one other value. ``Err=0`` is a guess.
+    """
+    guessed = {kind for kind, test in learnt.items() if not test.endswith("=true")}
+    safe = [provable for kind, provable in _PROVED_BY_REPLY.items() if kind not in guessed]
+    return not guessed or not _PROVED_WITHOUT_REPLIES.union(*safe).isdisjoint(rules)
 
 
-def _test_in(reply: dict[str, Any]) -> str | None:
-    """The only field that can be the status, with its value.
+def _success_test(reply: dict[str, Any]) -> str | None:
+    """Return ``FIELD=VALUE`` for a successful reply, if exactly one field can be its status.
 
-    >>> _test_in({"Term": 1, "Err": "OK"}), _test_in({"Err": 0, "Stale": False})
+    >>> _success_test({"Term": 1, "Err": "OK"}), _success_test({"Err": 0, "Stale": False})
     ('Err="OK"', None)
-    >>> _test_in({"Status": True, "ServerState": 0})
+    >>> _success_test({"Status": True, "ServerState": 0})
     'Status=true'
     """
     flags = {name for name, value in reply.items() if isinstance(value, bool)}

@@ -1,4 +1,10 @@
-"""The verdict of ``raft-ref lab`` as text."""
+"""Formats the full report of ``raft-ref lab`` as text, which ``--verbose`` prints.
+
+``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. A *finding* is
+a rule of Raft that the recorded messages (the *wire*) break. A *failure* is another bad end of a
+run, such as a panic. The *reading* says which of the student's RPC fields were taken for which of
+Raft's.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +16,8 @@ from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun
 from model_check.wiretap.text import LATER_FINDINGS, REMEDY, finding_lines, reading_rows
 from raft_ref.files.text import abridged, listed
 
-_NEEDED = ("leaders", "committed entries", "applied commands", "restarts", "snapshots")
+_EXPECTED_EVENTS = ("leaders", "committed entries", "applied commands", "restarts", "snapshots")
+"""The events that a meaningful check includes. The report warns of any that no run has reached."""
 _ADVICE: Mapping[str, str] = {
     "panic": "",
     "exit": "It has printed last:",
@@ -23,16 +30,18 @@ _ADVICE: Mapping[str, str] = {
     "taken at (§7).",
     "test": "",
 }
+"""The text between a failure's summary and its details, by the kind of failure."""
 _UNEXPLAINED = (
     "The messages break no rule of safety. Read the hints, if there are any; raft-ref lab without "
     "--test provokes more faults, and go test -race finds data races."
 )
+"""The advice for a test of the lab that fails although its messages break no rule."""
 
 
 def lab_lines(report: LabReport) -> Iterator[str]:
-    """The verdict, what the runs have reached, how fields were read, and what was found."""
+    """Yield the lines of the report: the verdict, a summary, the reading, findings and failure."""
     yield as_line(f"{report.verdict}: {report.reason}")
-    yield from (as_line(f"  {each}") for each in report.details)
+    yield from (as_line(f"  {detail}") for detail in report.details)
     yield from as_rows([*lab_rows(report), *(reading_rows(report.wire) if report.wire else ())])
     findings = report.wire.findings if report.wire else ()
     for finding in findings:
@@ -41,38 +50,42 @@ def lab_lines(report: LabReport) -> Iterator[str]:
         yield from ("", abridged(failure.summary))
         advice = advice_on(failure, report)
         yield from textwrap.wrap(advice, 100, initial_indent="  ", subsequent_indent="  ")
-        yield from (f"  {abridged(each)}" for each in failure.details)
-    if findings[1:] or (findings and report.run and report.run.failure):
+        yield from (f"  {abridged(detail)}" for detail in failure.details)
+    if len(findings) > 1 or (findings and report.run and report.run.failure):
         yield from ("", LATER_FINDINGS)
 
 
 def lab_rows(report: LabReport) -> Iterator[tuple[str, str]]:
-    """All but the findings, the failure and the reading."""
+    """Yield the summary as pairs of label and text: the build, the runs, notes and hints."""
     if report.time is None:
         return
     yield "built", f"{report.package} with {report.go}, in {report.time} time"
     yield "runs", f"{report.runs:,} of {report.planned:,}, from seed {report.seed}"
-    yield "reached", ", ".join(f"{name} {n:,}" for name, n in report.reached.items() if n)
-    if lacking := [name for name in _NEEDED if not report.reached.get(name)]:
+    yield (
+        "reached",
+        ", ".join(f"{name} {count:,}" for name, count in report.reached.items() if count),
+    )
+    if lacking := [name for name in _EXPECTED_EVENTS if not report.reached.get(name)]:
         yield "not reached", f"{', '.join(lacking)}: the verdict says nothing about these"
     if report.run:
         yield from _run_rows(report.run, report)
-    yield from (("note", each) for each in report.notes)
+    yield from (("note", note) for note in report.notes)
     if wire := report.wire:
-        yield from (("note", each) for each in wire.notes)
-        yield from (("hint", f"{each.text}. See line {listed(each.lines)}") for each in wire.hints)
+        yield from (("note", note) for note in wire.notes)
+        yield from (("hint", f"{hint.text}. See line {listed(hint.lines)}") for hint in wire.hints)
         if wire.reasons and wire.reading:
-            yield from (("unknown", each) for each in wire.reasons)
+            yield from (("unknown", reason) for reason in wire.reasons)
             yield "remedy", REMEDY
 
 
 def _run_rows(run: LabRun, report: LabReport) -> Iterator[tuple[str, str]]:
+    """Yield the rows that say where the reported run's files are, and how to repeat the run."""
     yield "recording", f"{run.recording}; what the run printed is in {run.output}"
     if run.repeats is None and report.verdict == "inconclusive":
         return
     if report.verdict == "violates":
         yield "explore", f"raft-ref explore --wire {run.recording}"
-    options = f"--test {run.test} " * bool(run.test) + f"--seed {run.seed}"
+    options = f"--test {run.test} --seed {run.seed}" if run.test else f"--seed {run.seed}"
     if report.time == "real":
         yield "again", "no seed repeats a run in real time: keep the recording"
     elif run.repeats is False:
@@ -82,6 +95,6 @@ def _run_rows(run: LabRun, report: LabReport) -> Iterator[tuple[str, str]]:
 
 
 def advice_on(failure: LabFailure, report: LabReport) -> str:
-    """The usual causes of a failure; empty if it speaks for itself."""
+    """Return the usual causes of a failure; empty if the failure speaks for itself."""
     is_clean = report.wire is not None and report.wire.verdict == "conforms"
     return _UNEXPLAINED if failure.kind == "test" and is_clean else _ADVICE[failure.kind]
