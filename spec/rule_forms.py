@@ -42,6 +42,9 @@ class Mismatch:
     conjunct: str
     expected: str
     observed: str
+    key: str = ""
+    """The stable name of the broken part of the rule. Baselines store it, so it never changes, and
+    it has no term, index or server in it. The other fields are messages, and may be reworded."""
 
     def __str__(self) -> str:
         return f"{self.conjunct}: expected {self.expected}, observed {self.observed}"

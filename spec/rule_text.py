@@ -11,7 +11,7 @@ from spec.rule_forms import Mismatch
 
 def other_entry(before: Log, after: Log, index: Index) -> Mismatch:
     """The mismatch for an entry of a log that has changed."""
-    return Mismatch(f"entry {index}", entry_at(before, index), entry_at(after, index))
+    return Mismatch(f"entry {index}", entry_at(before, index), entry_at(after, index), key="entry")
 
 
 def other_log(before: Log, after: Log) -> Mismatch:
@@ -20,7 +20,9 @@ def other_log(before: Log, after: Log) -> Mismatch:
     index = next(differences(before, after), None)
     if index is not None:
         return other_entry(before, after, index)
-    return Mismatch("the snapshot that begins the log", base_text(before), base_text(after))
+    return Mismatch(
+        "the snapshot that begins the log", base_text(before), base_text(after), key="log-snapshot"
+    )
 
 
 def vote_text(state: NodeState) -> str:
@@ -55,7 +57,12 @@ def voters_text(members: Members, servers: frozenset[NodeId]) -> str:
 def not_a_voter(role: str, server: MonitorState) -> Mismatch:
     """A server without a vote has taken a role for which it needs one."""
     voters = f"one of the voters {servers_text(server.members.voters)}"
-    return Mismatch(f"the {role}", voters, f"S{server.id}, which has no vote")
+    return Mismatch(f"the {role}", voters, f"S{server.id}, which has no vote", key="non-voter")
+
+
+def contact_role(server: MonitorState) -> str:
+    """The role of a server that has a leader, as a part of `Mismatch.key`."""
+    return "leader" if isinstance(server.state.role, Leader) else "follower"
 
 
 def contact_text(server: MonitorState) -> str:

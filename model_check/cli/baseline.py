@@ -11,12 +11,59 @@ import click
 
 from model_check.cli.options.groups import option_field
 from model_check.cli.output import readable, require_writable, usable
-from model_check.findings.baseline_file import NewEntry, extend_baseline, read_baseline
+from model_check.findings.baseline_file import (
+    NewEntry,
+    StoredBaseline,
+    extend_baseline,
+    read_baseline,
+)
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
+from model_check.libraries.catalogue import LibraryChoice, choice_of, harness_conditions
 from model_check.oracle.setup import ForeignSetup
+from raft_ref.files.errors import InputError
 
 _R = TypeVar("_R")
+
+
+def _warn(warning: str) -> None:
+    click.echo(warning, err=True)
+
+
+def _check_library(path: Path, stored: StoredBaseline, checked: str | None) -> str:
+    """Return a warning if the file may list the bugs of another library than the ``checked`` one.
+
+    A file without a library is never refused, since 0.4.0 wrote such files. Nor is any file refused
+    for the user's own adapter, which may wrap the library that the file names.
+
+    Raises:
+        InputError: if the file names another library.
+    """
+    if checked and stored.library not in (None, checked):
+        cause = f"this baseline was written for {stored.library!r}, not for {checked}"
+        remedy = f"give {checked} a file of its own, and write that with --update-baseline"
+        raise InputError(cause, remedy, file=str(path))
+    risk = "another library's entries can hide new bugs"
+    if stored.library and not checked:
+        return (
+            f"warning: {path} was written for {stored.library!r}, and {risk}. If your adapter "
+            "wraps that library, delete the line `library`."
+        )
+    owners = harness_conditions()
+    for number, entry in enumerate(stored.entries, start=1):
+        for condition in sorted(entry.needs & owners.keys()):
+            if checked not in owners[condition]:
+                return (
+                    f"warning: entry {number} of {path} was written for another library: only "
+                    f"{' or '.join(sorted(owners[condition]))} has the condition {condition!r}. "
+                    "Delete such entries, since they can hide new bugs."
+                )
+    if checked and stored.entries and stored.library is None:
+        return (
+            f"warning: {path} does not name its library, and {risk}. If it was written for "
+            f'{checked}, add the line library = "{checked}" below its version.'
+        )
+    return ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -34,12 +81,18 @@ class BaselineOptions:
         help="Add all new findings to the file of --baseline, and check again until none is left.",
     )
 
-    def read(self, *outputs: Path | None) -> Baseline:
-        """The entries of the file, which must not be among the command's ``outputs``.
+    def read(
+        self,
+        library: LibraryChoice | None,
+        *outputs: Path | None,
+        warn: Callable[[str], object] = _warn,
+    ) -> Baseline:
+        """Return the entries of the file, for a check of ``library`` or else of the user's adapter.
+        The file must not be among the command's ``outputs``.
 
         Raises:
             click.ClickException: if the file cannot be used.
-            InputError: if it is damaged.
+            InputError: if it is damaged, or names another library.
         """
         if (path := self.baseline_path) is None:
             if self.update_baseline:
@@ -51,11 +104,22 @@ class BaselineOptions:
             require_writable(path)
         with readable(path):
             if path.exists():
-                return read_baseline(path)
+                stored = read_baseline(path, harness_conditions())
+                if warning := _check_library(path, stored, library.name if library else None):
+                    warn(warning)
+                return stored.entries
         if not self.update_baseline:
             remedy = "raft-ref conform writes it with --update-baseline"
             raise click.ClickException(f"there is no baseline {path}; {remedy}")
         return ()
+
+    def extend(self, library: LibraryChoice | None, entries: Sequence[NewEntry]) -> Baseline:
+        """Append ``entries`` to the file, and return all its entries."""
+        path, conditions = self.baseline_path, harness_conditions()
+        assert path is not None
+        with usable(path):
+            extend_baseline(path, entries, library.name if library else None, conditions)
+            return read_baseline(path, conditions).entries
 
     def checked(
         self,
@@ -76,12 +140,11 @@ class BaselineOptions:
             if deadline.ended:  # a run that was not shortened has conditions that it does not need
                 click.echo(f"{path} is not up to date: stopped by {deadline.ended}", err=True)
                 return result
-            with usable(path):
-                extend_baseline(path, entries)
+            baseline = self.extend(choice_of(setup.adapter), entries)
             if not entries:
                 return result
             click.echo(f"added {len(entries)} to {path}; checking again", err=True)
-            result = check(replace(setup, baseline=self.read()))
+            result = check(replace(setup, baseline=baseline))
         if entries_of(result):
             click.echo(f"there are still new findings; update {path} once more", err=True)
         return result

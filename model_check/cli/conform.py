@@ -161,7 +161,7 @@ class PlayOptions(_SearchOptions):
         """The baseline, which neither the sinks nor further ``outputs`` may overwrite."""
         saved = None if self.schedule_path is None else Path(self.schedule_path)
         sinks = self.sinks.json_path, self.sinks.html_path, saved
-        return self.baseline.read(*sinks, *outputs)
+        return self.baseline.read(self.adapter.library, *sinks, *outputs)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -19,14 +19,14 @@ from model_check.cli.options.library import library_command
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.sinks import Sinks
-from model_check.findings.baseline_file import NewEntry, extend_baseline
+from model_check.findings.baseline_file import NewEntry
+from model_check.findings.races import accepts
 from model_check.kernel.deadline import enforced
 from model_check.kernel.machine import cores
 from model_check.ladder.junit import causes_as_junit
 from model_check.libraries.catalogue import LibraryChoice, LibraryError
 from model_check.oracle.play.plan import Plan
 from model_check.wiretap.threaded.answer import cause_texts, threaded_answer, threaded_lines
-from model_check.wiretap.threaded.causes import accepts
 from model_check.wiretap.threaded.plan import RUNS, ThreadedOutcome, ThreadedPlan, carry_out
 from model_check.wiretap.threaded.report import threaded_report
 from raft_ref.entry.github import annotation
@@ -64,12 +64,13 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
     json_path, keep = options.sinks.json_path, options.schedule_path
     _require_applicable(library, plan)
     require_writable(json_path, ladder.junit_path)
-    known = baseline.read(json_path, ladder.junit_path)
+    known = baseline.read(library, json_path, ladder.junit_path)
     if keep is not None:
         with usable(Path(keep)):
             Path(keep).mkdir(parents=True, exist_ok=True)
     runs = ThreadedPlan(
         harness=Path(library_command(library)[0]),
+        unusual=frozenset(library.library.unusual_conditions),
         runs=RUNS[ladder.depth],
         seed=plan.seed,
         workers=plan.workers or min(cores(), MOST_WORKERS),
@@ -87,7 +88,7 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
         if keep is None:  # the answer names none of these recordings
             for place in {each.run.files["wire"].parent for each in outcome.causes}:
                 shutil.rmtree(place)
-        outcome = _accepted(outcome, baseline)
+        outcome = _accepted(outcome, baseline, library)
     report = threaded_report(outcome, library)
     has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]
     doubt = report.reason if report.verdict == "inconclusive" else None
@@ -111,18 +112,18 @@ def _require_applicable(library: LibraryChoice, plan: Plan) -> None:
         raise click.UsageError(f"--seed must be at most {_LARGEST_SEED}")
 
 
-def _accepted(outcome: ThreadedOutcome, options: BaselineOptions) -> ThreadedOutcome:
+def _accepted(
+    outcome: ThreadedOutcome, options: BaselineOptions, library: LibraryChoice
+) -> ThreadedOutcome:
     """The outcome after the update. A baseline changes no run, so none is made again."""
-    assert options.baseline_path is not None
+    unusual = outcome.plan.unusual
     entries: list[NewEntry] = []
     for cause, entry in zip(outcome.causes, outcome.entries, strict=True):
-        if cause.exceeded or not any(accepts(each.signature, entry) for each in entries):
+        if cause.exceeded or not any(accepts(each.signature, entry, unusual) for each in entries):
             entries.append(NewEntry(entry, (f"For example: {cause.finding.cause.title}.",)))
-    with usable(options.baseline_path):
-        extend_baseline(options.baseline_path, entries)
+    before, after = outcome.plan.baseline, options.extend(library, entries)
     if entries:
         click.echo(f"added {len(entries)} to {options.baseline_path}", err=True)
-    before, after = outcome.plan.baseline, options.read()
     seen = outcome.seen | {at for at, each in enumerate(after) if each not in before}
     plan = replace(outcome.plan, baseline=after)
     return replace(outcome, plan=plan, causes=(), entries=(), seen=seen)

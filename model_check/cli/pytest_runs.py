@@ -29,7 +29,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.findings.baseline_file import read_baseline
-from model_check.libraries.catalogue import arguments_of, libraries
+from model_check.libraries.catalogue import arguments_of, harness_conditions, libraries
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.foreign.fallbacks import accusation_in
@@ -191,11 +191,13 @@ class _PlayedRuns:
     """
 
     def __init__(self, options: PluginOptions) -> None:
-        chosen, self.notice = _parsed(options)
+        chosen, notice = _parsed(options)
+        notices = [notice]
         try:
-            known = chosen.known_findings()
+            known = chosen.baseline.read(chosen.adapter.library, warn=notices.append)
         except (click.ClickException, InputError) as error:
             raise _NotUsable(f"--raft-baseline: {error}") from None
+        self.notice = "\n".join(filter(None, notices)) or None
         self._setup = replace(chosen.setup_within(chosen.bounds), baseline=known)
         self._choice = FallbackChoice(self._setup.profile, fallbacks_for(chosen.profile))
         self._player: Player | None = None
@@ -271,7 +273,9 @@ def summary_of(asked: SummaryRequest) -> Summary:
     reached = reached_rows(
         coverage.reached, reachable_milestones(asked.features, has_disk="disk" not in hidden)
     )
-    known = read_baseline(Path(asked.baseline)) if asked.baseline else ()
+    known = (
+        read_baseline(Path(asked.baseline), harness_conditions()).entries if asked.baseline else ()
+    )
     return Summary(
         text="\n".join(
             [

@@ -1,13 +1,23 @@
-"""Known findings: how a finding is recognized in another run.
+"""Findings: how a violation is identified, how severe it is, and whether it is known already.
 
-A seed changes a run's servers, terms and indexes, and an edit changes line numbers. So the
-`signature` of a violation has none of these. It has what is violated, and the `conditions`: what
-the run had been through, and what kind of step it took.
+**Identity.** Another seed changes a run's servers, terms and indexes, an edit changes line numbers,
+and a new release may reword messages. So the `signature` of a violation has none of these. It has
+the violated rule or property, a stable *key* for the way in which it is violated, and `conditions`:
+what had happened in the run, such as a restart, and the kind of the violating step. A rule gives
+the key in its `spec.rule_forms.Mismatch`; `stall` has the keys for missing progress, and `crashes`
+has the keys for failed steps.
 
-A run that cannot be shortened has only the conditions that its cause needs. Its signature *covers*
-each violation of the same kind that has these conditions, too. Another cause that breaks the same
-rule shows as soon as it occurs in a run that lacks one of them.
+**Severity.** `cost` ranks the consequences that runs can show, such as a lost entry, and `severity`
+sorts findings into a few classes.
 
-A *baseline* is a list of such signatures. The `monitor` applies it to each step,
-so a run goes on after a known violation, and no rule is ever turned off.
+**Baselines.** A baseline is a user's list of the signatures of known findings (`baseline_file`). An
+entry *covers* each violation with the same rule and key that has at least the entry's conditions.
+Entries come from shortened runs, which have only the conditions that the bug needs. So a second bug
+that breaks the same rule is reported as soon as it occurs in a run that lacks such a condition.
+
+Two policies apply a baseline:
+
+- `monitor`, for servers that the checker steps. It compares each step with the baseline, so a run
+  goes on after a known violation, and no rule is ever turned off.
+- `races` and `rates`, for a library that runs on its own threads, whose runs cannot be shortened.
 """

@@ -1,6 +1,7 @@
-"""The file of a baseline; ``spec/formats/baseline_format.md`` defines it.
+"""Reads and extends a baseline: the TOML file in which a user lists known findings.
 
-People comment on its entries, so an update only appends text.
+``spec/formats/baseline_format.md`` defines the format. Users comment on the entries, so an update
+only appends text. It writes a copy first and then renames the copy, so a failure loses nothing.
 """
 
 from __future__ import annotations
@@ -8,7 +9,7 @@ from __future__ import annotations
 import json
 import os
 import shutil
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 from difflib import get_close_matches
 from pathlib import Path
@@ -16,13 +17,12 @@ from typing import Annotated, NamedTuple
 
 import msgspec
 
+from model_check.compat.files.baselines import key_of_detail
 from model_check.findings.conditions import (
     AFTER,
     DUPLICATE,
     OF_RUNS,
     OF_STEPS,
-    STORE_ERROR,
-    UNUSUAL_WITH_THREADS,
 )
 from model_check.findings.signature import Baseline, Signature
 from model_check.findings.stall import PROGRESS
@@ -35,7 +35,8 @@ from raft_ref.schema import members_of
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
-VERSION = 1
+VERSION = 2
+"""The version of new files. Version 1 had no keys and named no library; both are read alike."""
 _HEADER = f"""\
 # Known findings, which raft-ref conform --baseline accepts. An entry accepts a violation
 # only in a run that has all it "needs", and at such a "step". Anything else is a new finding.
@@ -46,11 +47,17 @@ _REMEDY = "correct the file, or delete it and run with --update-baseline"
 _NAMES = (*RULES_BY_ID, *PROPERTY_NAMES, TOTALITY, PROGRESS)
 _NEEDS = (
     *OF_RUNS,
-    *UNUSUAL_WITH_THREADS,
-    STORE_ERROR,
     *(AFTER + each for each in RULES_BY_ID),
     *(DUPLICATE + kind.__name__ for kind in members_of(Message)),
 )
+
+
+class StoredBaseline(NamedTuple):
+    """The contents of a baseline file."""
+
+    entries: Baseline
+    library: str | None
+    """The library for which the file was written; None if the file does not say."""
 
 
 class NewEntry(NamedTuple):
@@ -61,22 +68,25 @@ class NewEntry(NamedTuple):
 
 
 class _Entry(msgspec.Struct, forbid_unknown_fields=True):
-    # An entry that has lost a line must not fit more than before, so these four have no default.
+    # An entry that has lost a line must not fit more than before, so no default fits anything.
     violates: str
-    detail: str
     step: dict[str, Annotated[list[str], msgspec.Meta(min_length=1)]]
     needs: list[str]
+    key: str | None = None
+    detail: str | None = None
     max_rate: Annotated[float, msgspec.Meta(gt=0, le=1)] = 1
     comment: str = ""
 
 
 class _BaselineFile(msgspec.Struct, forbid_unknown_fields=True):
     version: int
+    library: str | None = None
     finding: list[dict[str, object]] = []
 
 
-def read_baseline(path: Path) -> Baseline:
-    """The entries of a file.
+def read_baseline(path: Path, conditions: Collection[str] = ()) -> StoredBaseline:
+    """Return the contents of a file. Besides the general conditions of a run, its entries may need
+    the ``conditions`` that libraries declare.
 
     Raises:
         InputError: if it is damaged, or no baseline.
@@ -86,25 +96,32 @@ def read_baseline(path: Path) -> Baseline:
     version = tables.get("version")
     if isinstance(version, int) and version > VERSION:
         raise InputError(f"this baseline has version {version}", "upgrade raft-ref", file=file)
-    if version != VERSION:
+    if version not in (1, VERSION):
         cause = f"it is no baseline, since it lacks the line 'version = {VERSION}'"
         raise InputError(cause, _REMEDY, file=file)
     entries, where = [], "the baseline"
     try:
-        for number, table in enumerate(msgspec.convert(tables, _BaselineFile).finding, start=1):
+        stored = msgspec.convert(tables, _BaselineFile)
+        for number, table in enumerate(stored.finding, start=1):
             where = f"[[finding]] number {number}"
-            entries.append(_signature(msgspec.convert(table, _Entry)))
+            entries.append(_signature(msgspec.convert(table, _Entry), conditions))
     except msgspec.ValidationError as error:
         raise InputError(f"{where} is damaged: {error}", _REMEDY, file=file) from None
-    return tuple(entries)
+    return StoredBaseline(tuple(entries), stored.library)
 
 
-def _signature(entry: _Entry) -> Signature:
+def _signature(entry: _Entry, conditions: Collection[str]) -> Signature:
+    """Check the names in an entry, and return the entry as a signature."""
+    if (key := entry.key) is None:
+        if entry.detail is None:
+            raise msgspec.ValidationError("Object missing required field `key`")
+        key = key_of_detail(entry.violates, entry.detail)
     _require_known("rule or property", [entry.violates], _NAMES)
-    _require_known("condition", entry.needs, _NEEDS)
+    _require_known("condition", entry.needs, (*_NEEDS, *conditions))
     _require_known("field of a step", entry.step, OF_STEPS)
     step = frozenset((name, each) for name, values in entry.step.items() for each in values)
-    return Signature(entry.violates, entry.detail, frozenset(entry.needs), step, entry.max_rate)
+    needs, detail = frozenset(entry.needs), entry.detail or ""
+    return Signature(entry.violates, key, needs, step, entry.max_rate, detail)
 
 
 def _require_known(what: str, names: Iterable[str], known: tuple[str, ...]) -> None:
@@ -114,8 +131,14 @@ def _require_known(what: str, names: Iterable[str], known: tuple[str, ...]) -> N
             raise msgspec.ValidationError(f"there is no {what} {name!r}{hint}")
 
 
-def extend_baseline(path: Path, entries: Iterable[NewEntry]) -> None:
-    """Append the ``entries`` that the file does not cover yet; create it if there is none.
+def extend_baseline(
+    path: Path,
+    entries: Iterable[NewEntry],
+    library: str | None = None,
+    conditions: Collection[str] = (),
+) -> None:
+    """Append the ``entries`` that the file does not cover yet. A missing file is created, and names
+    the ``library``. For ``conditions``, see `read_baseline`.
 
     Raises:
         InputError: if the file is damaged. It is then unchanged.
@@ -124,16 +147,17 @@ def extend_baseline(path: Path, entries: Iterable[NewEntry]) -> None:
     path = path.resolve()  # a link stays a link
     with _locked(path.parent):  # checks with several seeds may end at the same time
         exists = path.exists()
-        known = read_baseline(path) if exists else ()
+        known = read_baseline(path, conditions).entries if exists else ()
         new = [_text(each) for each in entries if not _is_listed(each.signature, known)]
         if exists and not new:
             return
-        old = read_text(path).rstrip("\n") + "\n" if exists else _HEADER
+        header = _HEADER if library is None else f"{_HEADER}library = {_value(library)}\n"
+        old = read_text(path).rstrip("\n") + "\n" if exists else header
         line_end = "\r\n" if exists and b"\r\n" in path.read_bytes() else "\n"
         draft = path.with_name(f".{path.name}.new")
         try:
             draft.write_text("\n".join([old, *new]), "utf-8", newline=line_end)
-            _require_extended(draft, path)
+            _require_extended(draft, path, conditions)
             if exists:
                 shutil.copymode(path, draft)
             draft.replace(path)
@@ -145,9 +169,9 @@ def _is_listed(entry: Signature, known: Baseline) -> bool:
     return any(each.covers(entry) and each.max_rate >= entry.max_rate for each in known)
 
 
-def _require_extended(draft: Path, path: Path) -> None:
+def _require_extended(draft: Path, path: Path, conditions: Collection[str]) -> None:
     try:
-        read_baseline(draft)
+        read_baseline(draft, conditions)
     except InputError:  # TOML cannot extend `finding = [...]`
         remedy = "write each entry as a [[finding]] table"
         raise InputError("no entry can be appended", remedy, file=str(path)) from None
@@ -172,6 +196,7 @@ def _text(entry: NewEntry) -> str:
         *(f"# {abridged(printable(each))}" for each in entry.comments),
         "[[finding]]",
         f"violates = {_value(signature.violates)}",
+        f"key = {_value(signature.key)}",
         f"detail = {_value(signature.detail)}",
         f"step = {{{fields}}}",
         f"needs = {_value(sorted(signature.needs))}",

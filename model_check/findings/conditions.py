@@ -42,13 +42,6 @@ OF_RUNS = (
     *(RESTART, LOST_WRITE, COMPACTION, TRUNCATION, TRANSFER, READ, FOLLOWER_READ),
     *(CHANGE, JOINT, LEARNER, SINGLE_VOTER, LEADER_WITHOUT_VOTE, OLD_CLUSTER),
 )
-STORE_ERROR = "store error"
-UNUSUAL_WITH_THREADS = (
-    *("concurrent heartbeat", "deposed sender", "torn write", "stored commit index"),
-    *("conflicting snapshot", "outdated snapshot"),
-    *("store error after truncation", "store error in a change"),
-)
-"""Only the harness of a library with threads notes these; see `model_check.wiretap.threaded`."""
 OF_STEPS = "role", "event", "term", "entry", "voters"
 
 _UNUSUAL = frozenset(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from model_check.findings.conditions import AFTER, RunConditions, of_step
 from model_check.findings.cost import ANSWERS
+from model_check.findings.crashes import failure_key
 from model_check.findings.signature import Baseline, Signature, covering, without_numbers
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.monitor import TOTALITY
@@ -57,24 +58,27 @@ class BaselineMonitor:
 
     def of_breach(self, rule: Rule, mismatch: Mismatch) -> Signature:
         """Note that the last step breaks a rule, and return the signature."""
-        signature = self._of_last_step(rule.id, without_numbers(mismatch.conjunct))
+        key, detail = without_numbers(mismatch.key), without_numbers(mismatch.conjunct)
+        signature = self._of_last_step(rule.id, key, detail)
         if signature not in self._breaches:
             self._breaches = {**self._breaches, signature: rule}
         return signature
 
     def of_failure(self, label: str) -> Signature:
         """The signature if the last step has failed with this label."""
-        return self._of_last_step(TOTALITY, label.removeprefix(f"{TOTALITY}: ") or "no message")
+        words = label.removeprefix(f"{TOTALITY}: ")
+        return self._of_last_step(TOTALITY, failure_key(words), words or "no message")
 
     def of_stall(self, stall: Stall) -> Signature:
         """The signature if the run has ended with ``stall``."""
-        return Signature(PROGRESS, without_numbers(stall.goal), self._needs(PROGRESS))
+        detail = without_numbers(stall.goal)
+        return Signature(PROGRESS, stall.key or "", self._needs(PROGRESS), detail=detail)
 
     def of_property(self, name: str) -> list[Signature]:
         """The signatures if the last step violates a property. The rules imply the properties, so
         these are the breaches so far, unless the broken rule could not be observed."""
         causes = [each for each, rule in self._breaches.items() if protects(rule, name)]
-        return causes or [self._of_last_step(name, "")]
+        return causes or [self._of_last_step(name)]
 
     def accepts(self, *signatures: Signature) -> bool:
         """Whether the baseline covers all ``signatures``. The entries count as `seen`."""
@@ -86,9 +90,9 @@ class BaselineMonitor:
         """Whether the baseline covers this breach by the last step."""
         return bool(self.baseline) and self.accepts(self.of_breach(rule, mismatch))
 
-    def _of_last_step(self, name: str, detail: str) -> Signature:
+    def _of_last_step(self, name: str, key: str = "", detail: str = "") -> Signature:
         step = of_step(self._last, self._servers) if self._last else frozenset()
-        return Signature(name, detail, self._needs(name), step)
+        return Signature(name, key, self._needs(name), step, detail=detail)
 
     def _count(self) -> None:
         if self._steps:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import NamedTuple, TypeAlias
 
@@ -36,21 +36,23 @@ class Signature:
 
     violates: str
     """The name of a rule or a property."""
-    detail: str = ""
-    """The part of the rule, the first words of a failure, or the goal of a healing phase. Empty
-    stands for any."""
+    key: str = ""
+    """The stable name of the broken part of the rule, of the kind of failure, or of the missed
+    goal. An entry of a baseline with an empty key fits any key."""
     needs: frozenset[str] = frozenset()
     """The conditions of its run."""
     step: frozenset[tuple[str, str]] = frozenset()
     """The conditions of its step, by name. Several values of one name are alternatives."""
     max_rate: float = 1
     """As an entry for a library with threads: the share of the runs in which it is known."""
+    detail: str = field(default="", compare=False)
+    """The meaning of the key in words, for readers. It is never compared."""
 
     def covers(self, other: Signature) -> bool:
         """Whether ``other`` is the same violation, and has all of these conditions."""
         return (
             self.violates == other.violates
-            and self.detail in ("", other.detail)
+            and self.key in ("", other.key)
             and self.needs <= other.needs
             and all(set() < other.values(it) <= self.values(it) for it, _ in self.step)
         )
@@ -128,7 +130,7 @@ class Signature:
     def __str__(self) -> str:
         step = ", ".join(f"{name} {' or '.join(it)}" for name, it in self.step_table.items())
         needs = f"needs {', '.join(sorted(self.needs))}" if self.needs else ""
-        words = "; ".join(filter(None, (self.detail, step, needs)))
+        words = "; ".join(filter(None, (self.detail or self.key, step, needs)))
         return f"{self.violates} ({words})" if words else self.violates
 
 

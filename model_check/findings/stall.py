@@ -1,8 +1,14 @@
-"""The finding of a healing phase, as reports, schedules and pages see it."""
+"""A stall: the finding that a cluster makes no progress although all faults have ended.
+
+Some runs end with a *healing phase*, in which no fault occurs and the cluster must reach a list of
+goals, such as electing a leader (`model_check.drive.healing`). This module has the record of a
+phase that misses a goal, for reports, saved schedules and baselines.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Literal, TypeAlias
 
 from model_check.kernel.monitor import Violation
 from raft_ref import NodeId
@@ -14,25 +20,52 @@ STATEMENT = (
     "Once links work, disks finish and timers fire fairly, a leader is elected, commands are "
     "committed, all members catch up, and reads, changes and transfers end (§2, §5.6)."
 )
+"""The statement of that property, as users see it."""
+
+GoalKey: TypeAlias = Literal[
+    "no-leader",
+    "command-refused",
+    "transfer-pending",
+    "not-committed",
+    "not-caught-up",
+    "not-applied",
+    "joint-not-left",
+    "transfer-refused",
+    "read-dropped",
+    "read-pending",
+    "leave-joint-refused",
+    "down-removal-refused",
+    "promotion-refused",
+    "addition-refused",
+    "removal-refused",
+    "change-refused",
+    "new-read-pending",
+    "read-refused",
+    "log-grows",
+]
+"""The stable name of a missed goal. Baselines store these names, so they never change."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stall(Violation):
-    """A healing phase has not reached its goals.
+    """The violation of `PROGRESS` by a healing phase that has missed a goal.
 
-    No single action shows that. So a replay takes the actions before the phase, and then heals the
-    run again.
+    No single action shows a stall. So a replay takes the actions before the phase, and then runs
+    the phase again.
     """
 
     begins: int
     """The number of actions before the healing phase."""
     down: frozenset[NodeId] = frozenset()
-    """The servers that take no part in it."""
+    """The servers that stay cut off during the phase."""
     timeouts: int
-    """The number of election timeouts for which it went on."""
+    """The length of the phase, in election timeouts."""
     cycle: int | None = None
-    """The number of actions before a cycle, whose first lap ends the run; None without one."""
+    """The number of actions before the servers begin to repeat themselves; None if they do not.
+    The run ends after the first repetition."""
     is_exact: bool = False
     """Whether all servers return to the same states in the cycle, so that it never ends."""
     goal: str = ""
-    """The goal that was not reached, in words."""
+    """The missed goal, in words."""
+    key: GoalKey | None = None
+    """The stable name of the missed goal."""

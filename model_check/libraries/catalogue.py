@@ -33,12 +33,19 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """The tested releases, the default first."""
     has_threads: bool = False
     """Whether it owns its threads, and cannot be stepped. The directory then has a harness for
-    `model_check.wiretap.threaded`, and the fields below do not apply."""
+    `model_check.wiretap.threaded`, and `profile`, `network` and `options` do not apply."""
     profile: str = "paper"
     network: NetworkName = "once"
     """The weakest network that the library's documentation allows."""
     options: dict[str, str] = {}
     """The options of the adapter, each with its values."""
+    conditions: dict[str, str] = {}
+    """The common events that the harness notes in a run, each with its meaning. An entry of a
+    baseline can require them."""
+    unusual_conditions: dict[str, str] = {}
+    """Likewise the rare events that identify races; see `model_check.findings.races`."""
+    limits: str = ""
+    """The parts of the library that the harness leaves out, as a passing verdict names them."""
 
     @property
     def directory(self) -> Path:
@@ -51,6 +58,15 @@ def libraries() -> dict[str, Library]:
     paths = sorted(SHIPPED.glob(f"*/{MANIFEST}"))
     found = (msgspec.toml.decode(path.read_bytes(), type=Library) for path in paths)
     return {each.name: each for each in found}
+
+
+def harness_conditions() -> dict[str, set[str]]:
+    """Return each condition that a manifest declares, with the libraries that declare it."""
+    owners: dict[str, set[str]] = {}
+    for library in libraries().values():
+        for condition in library.conditions | library.unusual_conditions:
+            owners.setdefault(condition, set()).add(library.name)
+    return owners
 
 
 class LibraryChoice(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

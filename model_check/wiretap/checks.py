@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import NamedTuple, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias
 
 Citation: TypeAlias = tuple[int, str]
 """The number of a line, and what it shows."""
@@ -70,11 +70,16 @@ REASONS: Mapping[str, str] = {
 }
 """By the name of a rule or a property of the specification: two sentences."""
 
+WithheldTopic: TypeAlias = Literal["quorums", "hidden-change", "promises", "start"]
+"""The kind of evidence that a check lacks: who the voters are, whether they have changed without a
+message that shows it, whether an acknowledged entry was replaced, or what preceded the wire."""
+
 
 class WireBreach(NamedTuple):
     """A rule that the wire breaks."""
 
     rule: str
+    key: str
     line: int
     summary: str
     citations: tuple[Citation, ...]
@@ -87,20 +92,27 @@ class WireFindings:
 
     def __init__(self) -> None:
         self.breaches: dict[str, WireBreach] = {}
-        self.withheld: dict[str, str] = {}
+        self.withheld: dict[WithheldTopic, str] = {}
         """By topic, the first reason why something that may be a violation was not judged."""
         self.notes: dict[str, None] = {}
 
     def add(
-        self, rule: str, line: int, summary: str, *citations: Citation | None, alternative: str = ""
+        self,
+        rule: str,
+        line: int,
+        summary: str,
+        *citations: Citation | None,
+        key: str,
+        alternative: str = "",
     ) -> None:
-        """Note a breach at ``line``, unless the rule is broken earlier."""
+        """Note a breach at ``line``, unless the rule is broken earlier. ``key`` is the stable name
+        of this way to break the rule; baselines store it, so it never changes."""
         if rule not in self.breaches or line < self.breaches[rule].line:
             by_line = dict(each for each in reversed(citations) if each and each[0])
             cited = tuple(sorted(by_line.items()))
-            self.breaches[rule] = WireBreach(rule, line, summary, cited, alternative)
+            self.breaches[rule] = WireBreach(rule, key, line, summary, cited, alternative)
 
-    def withhold(self, topic: str, reason: str) -> None:
+    def withhold(self, topic: WithheldTopic, reason: str) -> None:
         """Make the verdict `inconclusive`, unless there is a breach."""
         self.withheld.setdefault(topic, reason)
 

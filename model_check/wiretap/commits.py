@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Literal, TypeAlias
 
 from model_check.wiretap.calls import NO_TERM, TappedApply, TappedRequest
 from model_check.wiretap.checks import WireFindings
@@ -16,6 +16,14 @@ from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.storage import BLOCK_BITS, PackedTable
 from model_check.wiretap.voters import ANY_INDEX, HALF, MAJORITY, Matches
 from raft_ref.files.text import shortened
+
+_CommitSign: TypeAlias = Literal["announce", "snapshot", "apply"]
+"""The ways in which a recording shows that a leader has committed an index."""
+_VERBS: dict[_CommitSign, str] = {
+    "announce": "announces commit",
+    "snapshot": "sends a snapshot to",
+    "apply": "applies",
+}
 
 
 class CommitChecks:
@@ -44,10 +52,10 @@ class CommitChecks:
             own.led = request.term
         if request.commit is not None:
             index = request.commit + origins.commit.least
-            self._commits(request.sender, request.term, index, request.line, "announces commit")
+            self._commits(request.sender, request.term, index, request.line, "announce")
         if request.kind == "snapshot":
             index = request.index + origins.snapshot.least
-            self._commits(request.sender, request.term, index, request.line, "sends a snapshot to")
+            self._commits(request.sender, request.term, index, request.line, "snapshot")
 
     def acknowledges(self, ack: TappedRequest) -> bool:
         """A one-way acknowledgement leaves. Returns whether its server can hold that much."""
@@ -64,6 +72,7 @@ class CommitChecks:
             "has reached it goes that far",
             (ack.line, f"it acknowledges index {index}"),
             reached if own.matched_line else (self._first_line(term), "its leader's first request"),
+            key="ack-index",
         )
         return False
 
@@ -80,12 +89,13 @@ class CommitChecks:
                 f"{applied.index}, where {shortened(repr(command), 40)} was applied",
                 (earlier, "one command"),
                 (line, "another command"),
+                key="applied-command",
             )
         own, index = self._known[server], applied.index + self._origins.apply.least
         if index > own.told and own.led >= terms.shown[0] > NO_TERM:
             # A sole voter may lead a later term, without any message.
             if server not in self._members.sole_voters or self._tree.term_at(own.led, index):
-                self._commits(server, own.led, index, line, "applies")
+                self._commits(server, own.led, index, line, "apply")
         elif own.confirmed < index > own.justified and (
             self.knowledge.known_to_all < index > self.knowledge.confirmed(own)
         ):
@@ -98,7 +108,9 @@ class CommitChecks:
         log = self._tree.leaders.get(term)
         return log.first.line if log else 0
 
-    def _commits(self, server: ServerLabel, term: int, index: int, line: int, verb: str) -> None:
+    def _commits(
+        self, server: ServerLabel, term: int, index: int, line: int, sign: _CommitSign
+    ) -> None:
         progress = self._progress[server, term]
         if index <= progress.announced[0] or index <= self._origins.empty:
             return
@@ -112,7 +124,7 @@ class CommitChecks:
             matches = {server: ANY_INDEX} if found and found[0] != term else progress.matches
             if self._held(term, matches) < index:
                 if not self._lacks_evidence(term, index, line):
-                    self._unjustified(server, term, index, (line, f"{verb} index {index}"))
+                    self._unjustified(server, term, index, line, sign)
                 return
         if found and found[0] == term and not members.doubt:
             matches = self._most_matches(server, term) if self._past else progress.matches
@@ -147,7 +159,9 @@ class CommitChecks:
         if is_short and (is_own or found is None) and members.may_hold(term, matches, index):
             doubt = doubt or "its leader may have appended a change of the members, and not sent it"
         if doubt:
-            self._findings.withhold("quorums", f"line {line} may commit too early, but {doubt}")
+            self._findings.withhold(
+                members.doubt_topic, f"line {line} may commit too early, but {doubt}"
+            )
             return True
         if past is None:
             return False
@@ -160,15 +174,18 @@ class CommitChecks:
         # It may have committed alone, as a leader whose requests are still to leave.
         return server in self._members.sole_voters or self._lacks_evidence(term, index, line)
 
-    def _unjustified(self, server: ServerLabel, term: int, index: int, at: tuple[int, str]) -> None:
+    def _unjustified(
+        self, server: ServerLabel, term: int, index: int, line: int, sign: _CommitSign
+    ) -> None:
+        action = f"{_VERBS[sign]} index {index}"
         progress, voters = self._progress[server, term], self._members.at(term, index).everyone
         held = self._held(term, progress.matches)
         best = sorted(progress.lines, key=progress.matches.__getitem__, reverse=True)
         needed = (len(voters) + 1 + self._members.share) // 2 - (server in voters)
         shown = [each for each in best if each in voters][max(needed - 2, 0) : needed]
         shown += [it for it in best if it not in voters and progress.matches[it] >= index]
-        does = f"server {server}, leader of term {term}, {at[1]}"
-        citations = [(at[0], f"it {at[1]}")]
+        does = f"server {server}, leader of term {term}, {action}"
+        citations = [(line, f"it {action}")]
         states = "an acknowledgement of" if self._is_one_way else "a request that ends at"
         for each in shown[:2]:
             stated, returned = progress.lines[each]
@@ -180,18 +197,20 @@ class CommitChecks:
                 f"it leads, and no acknowledgement{' of a voter' * bool(best)} has arrived since"
             )
             citations.append((self._first_line(term), leads))
-        if len({line for line, _ in citations}) == 1:
+        if len({cited for cited, _ in citations}) == 1:
             citations.append((self._known[server].told_line, "the highest commit that it heard of"))
         if index <= held and (found := self._tree.term_at(term, held)):
             summary = (
                 f"{does}, but no entry of term {term} is on a majority yet: a majority holds only "
                 f"entries up to {held}, of term {found[0]}"
             )
-            self._findings.add("COMMIT-CURRENT-TERM", at[0], summary, *citations)
+            self._findings.add(
+                "COMMIT-CURRENT-TERM", line, summary, *citations, key=f"old-term/{sign}"
+            )
         else:
             reached = "no entry" if held <= self._origins.empty else f"only index {held}"
             summary = f"{does}, but a majority has acknowledged {reached} to it in this term"
-            self._findings.add("COMMIT-QUORUM", at[0], summary, *citations)
+            self._findings.add("COMMIT-QUORUM", line, summary, *citations, key=f"no-quorum/{sign}")
 
     def _applied_early(
         self, own: CommitKnowledge, applied: TappedApply, index: int, started: int
@@ -209,4 +228,5 @@ class CommitChecks:
             (own.told_line, "the highest commit index that has reached it"),
             (own.matched_line, "the furthest request that it has accepted"),
             None if own.told_line or own.matched_line else (started, "it starts"),
+            key="applied-index",
         )

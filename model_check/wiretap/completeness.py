@@ -28,8 +28,8 @@ def check_completeness(
         if log.first.is_posthumous:
             continue
         for commit in earlier:
-            found = _other_entry(tree, commit, term) or _short_log(wire, tree, commit, term)
-            if found:
+            conflict = _other_entry(tree, commit, term)
+            if found := conflict or _short_log(wire, tree, commit, term):
                 entry, lacks, evidence = found
                 findings.add(
                     "LeaderCompleteness",
@@ -38,6 +38,7 @@ def check_completeness(
                     (commit.line, f"index {commit.highest} is committed"),
                     evidence,
                     (leads, f"server {leader} leads term {term}"),
+                    key="leader-has-other-entry" if conflict else "leader-has-short-log",
                 )
         latest = _Commit(*knowledge.progress[leader, term].announced, term)
         if latest.line:

@@ -18,7 +18,8 @@ from model_check.wiretap.membership import Membership
 
 MOST_OPEN_CALLS = 256
 """The limit for one server. Older calls are taken as never answered."""
-FOR_THE_WINNER = ", after the latter has won it"
+VOTE_FOR_WINNER = "second-vote-for-winner"
+"""The key of a second vote that elects nobody, since its candidate has already won the term."""
 """Ends the summary if a candidate gives up its own vote for the leader, which elects nobody."""
 _CLEARED = "it may clear its vote when it accepts a leader's request of that term (VOTE-ONCE)"
 _FORGOTTEN = (
@@ -117,7 +118,12 @@ class ElectionChecks:
         server, term, line = request.sender, request.term, request.line
         own = self.terms[server]
         if term < own.before_start[0]:
-            self._fell_back(server, own.before_start, (line, f"it sends in term {term}"))
+            self._fell_back(
+                server,
+                own.before_start,
+                (line, f"it sends in term {term}"),
+                key="earlier-term/request",
+            )
         if term > own.durable[0]:
             may_wait = self._is_one_way and own.has_async_disk and request.kind == "vote"
             own.unstored += [term] * may_wait
@@ -130,7 +136,7 @@ class ElectionChecks:
         first = self.campaigns.setdefault((server, term), request)
         if first.life != request.life:
             again = line, f"it begins term {term} again"
-            self._fell_back(server, (term, first.line), again)
+            self._fell_back(server, (term, first.line), again, key="earlier-term/election")
         if self._members.votes_for_itself(request):
             self._vote(server, term, CastVote(server, line, line))
 
@@ -139,7 +145,10 @@ class ElectionChecks:
         server, term = request.sender, request.term
         if term < (before := self.terms[server].before_start)[0]:
             self._fell_back(
-                server, before, (request.line, f"it asks for pre-votes for term {term}")
+                server,
+                before,
+                (request.line, f"it asks for pre-votes for term {term}"),
+                key="earlier-term/pre-vote",
             )
 
     def respond(self, response: TappedRequest, committed: int, *, acknowledges: bool) -> None:
@@ -148,7 +157,12 @@ class ElectionChecks:
         server, term, line = response.sender, response.term, response.line
         own, is_grant = self.terms[server], response.kind == "grant"
         if 0 < term < own.before_start[0]:
-            self._fell_back(server, own.before_start, (line, f"it responds in term {term}"))
+            self._fell_back(
+                server,
+                own.before_start,
+                (line, f"it responds in term {term}"),
+                key="earlier-term/response",
+            )
         key = response.receiver, term, is_grant
         if (is_grant or acknowledges) and (stale := own.stale.get(key)):
             timely = own.timely.get(key)
@@ -239,7 +253,7 @@ class ElectionChecks:
             "RESTART-VOTE" if restart and not is_kept else "VOTE-ONCE",
             second.line,
             f"server {server} votes for {first.candidate} and for {second.candidate} in term "
-            f"{term}{FOR_THE_WINNER * is_for_winner}",
+            f"{term}{', after the latter has won it' if is_for_winner else ''}",
             *[
                 (
                     each.line,
@@ -248,11 +262,12 @@ class ElectionChecks:
                 for each in (first, second)
             ],
             *signs,
+            key=VOTE_FOR_WINNER if is_for_winner else "second-vote",
             alternative=_FORGOTTEN if is_kept else _CLEARED * bool(restart and has_followed),
         )
 
     def _fell_back(
-        self, server: ServerLabel, shown: tuple[int, int], *now: tuple[int, str]
+        self, server: ServerLabel, shown: tuple[int, int], *now: tuple[int, str], key: str
     ) -> None:
         self._findings.add(
             "RESTART-TERM",
@@ -261,6 +276,7 @@ class ElectionChecks:
             (shown[1], f"it is in term {shown[0]}"),
             (self.terms[server].started, "it restarts"),
             *now,
+            key=key,
         )
 
     def _accepted_stale(self, call: TappedCall, line: int, before: tuple[int, int]) -> None:
@@ -269,7 +285,7 @@ class ElectionChecks:
         asked = request.line, f"a request of term {request.term}"
         accepts = line, f"it accepts a request of term {request.term}"
         if before[1] < self.terms[server].started:
-            self._fell_back(server, before, accepts, asked)
+            self._fell_back(server, before, accepts, asked, key="earlier-term/acceptance")
             return
         self._findings.add(
             "VOTE-GRANT-TERM" if request.kind == "vote" else "FOLLOWER-CURRENT-TERM",
@@ -279,6 +295,7 @@ class ElectionChecks:
             asked,
             (call.line, "the request arrives after that"),
             accepts,
+            key="stale-request",
         )
 
     def _leads(self, request: TappedRequest) -> None:
@@ -293,7 +310,7 @@ class ElectionChecks:
         votes, asks = {server, *self._grants[server, term]}, self.campaigns.get((server, term))
         if doubt := self._members.doubt_in(term, lambda it: it.elects(votes, asks, term)):
             reason = f"the votes for term {term} may be too few, but {doubt}"
-            self._findings.withhold("quorums", reason)
+            self._findings.withhold(self._members.doubt_topic, reason)
         else:
             self._not_elected(request)
 
@@ -334,10 +351,14 @@ class ElectionChecks:
         if campaign is None:
             summary = f"server {server} acts as the leader of term {term}, but never stood in it"
             start = other or (self.terms[server].started, "it starts")
-            self._findings.add("APPEND-LEADER", request.line, summary, leads, start)
+            self._findings.add(
+                "APPEND-LEADER", request.line, summary, leads, start, key="no-election"
+            )
             return
         voters = self._members.of_candidate(campaign, term)
         votes = voters.everyone & {server, *grants}
+        configuration = "joint" if voters.outgoing else "simple"
+        membership = "voter" if server in votes else "non-voter"
         arrivals = [
             (line, f"the vote of {voter} arrives{', which is no voter' * (voter not in votes)}")
             for voter, line in grants.items()
@@ -352,4 +373,5 @@ class ElectionChecks:
             (campaign.line, "it stands for election"),
             *arrivals[:2],
             None if latest in grants.values() else other,
+            key=f"too-few-votes/{configuration}/{membership}",
         )

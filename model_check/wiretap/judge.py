@@ -51,17 +51,20 @@ def judge_recording(wire: WireRecording) -> WireVerdict:
         breaches, withheld = [each for each in breaches if each.rule in proved], []
     if wire.gap:
         line, why = wire.gap
-        withheld.insert(0, f"from line {line} on, messages may be missing: {shortened(why, 200)}")
-        withheld[0] = withheld[0].removesuffix(": ")
+        gap = f"from line {line} on, messages may be missing"
+        withheld.insert(0, f"{gap}: {shortened(why, 200)}" if why else gap)
         breaches = [it for it in breaches if it.rule in _DESPITE_GAPS or it.citations[-1][0] < line]
     notes = [*wire.notes, *checks.findings.notes, *_unused(wire, wire.corrections)]
     if checks.past and not doubts:
         notes.insert(0, checks.past.note(has_origins=_has_origins(wire)))
+    hidden_change = checks.findings.withheld.get("hidden-change")
     return WireVerdict(
         verdict="violates" if breaches else "inconclusive" if doubts or withheld else "conforms",
         findings=[_finding(wire, each) for each in breaches],
         reasons=[*doubts, *withheld],
         withheld=withheld,
+        unread=list(wire.doubts.values()),
+        hidden_changes=[hidden_change] if hidden_change and not doubts else [],
         hints=() if breaches or doubts else list(checks.hints()),
         notes=notes,
         lines=wire.lines,
@@ -125,6 +128,7 @@ def _unused(wire: WireRecording, corrections: FieldCorrections) -> Iterator[str]
 def _finding(wire: WireRecording, breach: WireBreach) -> WireFinding:
     return WireFinding(
         rule=breach.rule,
+        key=breach.key,
         line=breach.line,
         summary=breach.summary,
         explanation=REASONS[breach.rule],

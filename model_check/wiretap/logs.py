@@ -176,6 +176,7 @@ class EntryTree:
                 f"servers {first.sender} and {request.sender} both lead term {request.term}",
                 (first.line, f"server {first.sender} leads"),
                 (request.line, f"server {request.sender} leads"),
+                key="two-leaders",
             )
             return
         index, before = request.index, request.index_term
@@ -241,14 +242,29 @@ class EntryTree:
                 f"it has another command at index {index} than line {earlier}, before "
                 "any failure; its entries may not be those after the previous index"
             )
-        self._differ(earlier, request.line, f"entry {index} of term {term} has two commands")
+        self._differ(
+            earlier,
+            request.line,
+            f"entry {index} of term {term} has two commands",
+            key="two-commands",
+        )
 
     def _begin_run(self, term: int, new: RunStart) -> None:
         start = self._starts.setdefault(term, new)
         if start[:2] != new[:2]:
-            self._differ(start.line, new.line, f"the entries of term {term} begin in two ways")
+            self._differ(
+                start.line,
+                new.line,
+                f"the entries of term {term} begin in two ways",
+                key="two-predecessors",
+            )
         elif self._lowest[term][0] < new.first:
-            self._differ(self._lowest[term][1], new.line, f"term {term} begins at two indexes")
+            self._differ(
+                self._lowest[term][1],
+                new.line,
+                f"term {term} begins at two indexes",
+                key="two-first-indexes",
+            )
 
     def _require_new_entry(self, request: TappedRequest) -> None:
         """A leader that is off by one sends its placeholder, and later each previous entry."""
@@ -272,9 +288,9 @@ class EntryTree:
         crash = self._wire.first_crash
         return len(self.leaders) == 1 and (crash is None or request.line < crash)
 
-    def _differ(self, one: int, other: int, summary: str) -> None:
+    def _differ(self, one: int, other: int, summary: str, *, key: str) -> None:
         citations = (one, "one version"), (other, "another version")
-        self._findings.add("LogMatching", max(one, other), summary, *citations)
+        self._findings.add("LogMatching", max(one, other), summary, *citations, key=key)
 
     def _show(self, log: ShownLog, request: TappedRequest, index: int, term: int) -> bool:
         """Note that a leader has this entry, and return whether that is possible."""
@@ -296,7 +312,9 @@ class EntryTree:
             run.low, run.low_line = index, line
         if term not in self._lowest or index < self._lowest[term][0]:
             if start := self._starts.get(term):
-                self._differ(start.line, line, f"term {term} begins at two indexes")
+                self._differ(
+                    start.line, line, f"term {term} begins at two indexes", key="two-first-indexes"
+                )
             else:
                 self._lowest[term] = index, line
         return True
@@ -314,12 +332,18 @@ class EntryTree:
                     here,
                     (line, f"term {other} at index {at}"),
                     (log.first.line, "it leads") if line == request.line else None,
+                    key="contradicting-terms",
                 )
                 return True
         if self._origins.first_term <= term <= request.term:
             return False
         summary = f"{shows}, which no entry of its log can have"
         self._findings.add(
-            "APPEND-TRUTHFUL", request.line, summary, here, (log.first.line, "it leads")
+            "APPEND-TRUTHFUL",
+            request.line,
+            summary,
+            here,
+            (log.first.line, "it leads"),
+            key="impossible-term",
         )
         return True

@@ -109,7 +109,13 @@ class LossChecks:
         ends = f"a log that ends with entry {request.index} of term {request.index_term}"
         if request.sender == server:
             votes = "pre-votes" if request.kind == "pre-vote" else "votes"
-            self._lost(server, promise, claim, f"it asks for {votes} with {ends}")
+            self._lost(
+                server,
+                promise,
+                claim,
+                f"it asks for {votes} with {ends}",
+                key=f"lost-entry/{request.kind}",
+            )
         elif not self._is_withheld(server, promise, claim):
             self._findings.add(
                 "VOTE-UP-TO-DATE",
@@ -119,6 +125,7 @@ class LossChecks:
                 _restart(promise, claim),
                 (request.line, ends),
                 (claim.line, "it grants its vote"),
+                key="vote-for-older-log",
                 alternative=_IN_RESTART * bool(_restart(promise, claim)),
             )
 
@@ -127,7 +134,7 @@ class LossChecks:
     ) -> None:
         if not promise.set_aside and claim.lacks <= promise.position[0]:
             does = f"it rejects a request, as if it lacked entry {claim.lacks}"
-            self._lost(server, promise, claim, does)
+            self._lost(server, promise, claim, does, key="lost-entry/rejection")
 
     def _is_withheld(self, server: ServerLabel, promise: PromisedEntry, claim: LogClaim) -> bool:
         if promise.set_aside:
@@ -139,7 +146,7 @@ class LossChecks:
         return bool(promise.set_aside)
 
     def _lost(
-        self, server: ServerLabel, promise: PromisedEntry, claim: LogClaim, does: str
+        self, server: ServerLabel, promise: PromisedEntry, claim: LogClaim, does: str, *, key: str
     ) -> None:
         """The wire does not show the step that lost the entry, so the rule is that of the likeliest
         step. The alternative names the next."""
@@ -168,7 +175,7 @@ class LossChecks:
         proof = [each for each in (*promise.citations, *signs) if each and each[0]]
         summary = f"{_must_hold(server, promise, request)} {does}"
         proof = [*proof[1 - _MOST_CITATIONS :], (claim.line, does)]
-        self._losses.add(rule, claim.line, summary, *proof, alternative=other)
+        self._losses.add(rule, claim.line, summary, *proof, key=key, alternative=other)
 
 
 def _highest(promises: Iterable[PromisedEntry]) -> list[PromisedEntry]:

@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from model_check.wiretap.calls import NO_TERM, EntryPlace, MemberChange, TappedRequest
-from model_check.wiretap.checks import WireFindings
+from model_check.wiretap.checks import WireFindings, WithheldTopic
 from model_check.wiretap.format import ClusterRecord, ServerLabel
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.recording import WireRecording
@@ -71,6 +71,11 @@ class Membership:
             findings.withhold("quorums", f"quorums are not checked: {self.doubt}")
         elif not cluster.voters:
             self.doubt = next(self._newcomers(entries), "")
+
+    @property
+    def doubt_topic(self) -> WithheldTopic:
+        """The topic under which a missing quorum is withheld for a reason of `doubt_in`."""
+        return "quorums" if self.doubt else "hidden-change"
 
     def doubt_in(self, term: int, is_quorum: Callable[[Membership], bool]) -> str:
         """`doubt`, or else why the log of the leader of ``term`` may have other voters, for which

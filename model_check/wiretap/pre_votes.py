@@ -114,4 +114,5 @@ class PreVoteChecks:
             (asked[0].line, "it asks for pre-votes"),
             *[(line, f"the refusal of {voter} arrives") for voter, line in refusals.items()][:2],
             (request.line, "it stands for election"),
+            key="prevotes",
         )

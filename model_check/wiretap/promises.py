@@ -296,6 +296,7 @@ class PromiseChecks:
             "reached it",
             (request.line, f"entries after index {index}"),
             (line, "it accepts them"),
+            key="previous-entry-never-received",
         )
         return False
 

@@ -36,6 +36,8 @@ class WireFinding(ReportPart, frozen=True, kw_only=True):
 
     rule: str
     """A rule or a property of the specification; see raft-ref rules."""
+    key: str = ""
+    """The stable name of this way to break the rule. Unlike the summary, it is never reworded."""
     line: int
     summary: str
     """The event in words. Indexes are numbered as in the previous index of an AppendEntries."""
@@ -84,6 +86,10 @@ class WireVerdict(ReportPart, frozen=True, kw_only=True):
     """The parts that are malformed, were not understood, or could not be judged."""
     withheld: Sequence[str] = ()
     """Those of the reasons in which evidence is missing, so that no other reading would help."""
+    unread: Sequence[str] = ()
+    """The reasons that name a record or a field which was not understood."""
+    hidden_changes: Sequence[str] = ()
+    """The reasons that name a possible change of the members which no message shows."""
     hints: Sequence[WireHint] = ()
     notes: Sequence[str] = ()
     lines: Count = 0

@@ -59,7 +59,12 @@ class Departure:
             for left, right in promise.pairs(step):
                 if not promise.accepts((left, right)):
                     seen = "false" if left is False else f"{left} and {right}".lower()
-                    return Mismatch(f"the promise of {self.id}", str(promise), seen)
+                    return Mismatch(
+                        f"the promise of {self.id}",
+                        str(promise),
+                        seen,
+                        key=f"side-condition/{self.id}",
+                    )
         return None
 
 

@@ -16,7 +16,7 @@ To add a rule:
 
 1. Write a predicate with ``@rule`` here, or with its ``features`` in ``spec/extensions/``. It is
    checked only on steps with the aspects (`spec.observation.aspects`) in its ``concerns``. Facts
-   about earlier messages go into `spec.observation.evidence`.
+   about earlier messages go into `spec.observation.evidence`. Give each `Mismatch` a ``key``.
 2. Add a step that breaks it to ``tests/support/observed_steps.py``, or for a feature to its
    ``tests/spec/test_*_rules.py``.
 3. Unless it ``serves_liveness``, add its formula to ``GUARDS`` in ``spec/proof/guards/``, or a
@@ -24,6 +24,8 @@ To add a rule:
    and into the ``rules`` of their actions.
 4. Say in ``model_check/rules/necessity.py`` where ``raft-ref rules necessary`` should search.
 5. Add a mutant that breaks it, and run ``pytest tests/spec``.
+6. Two checkers see no steps, and have their own form of some rules: `model_check.wiretap.checks`
+   and the harness of a library with threads. Add the rule there if they can observe it.
 
 Register a new group in `spec.rule_forms`, and a new module here.
 """

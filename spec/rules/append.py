@@ -27,10 +27,18 @@ def append_leader(step: ObservedStep) -> Mismatch | None:
     for request in step.sent(AppendEntries):
         if not isinstance(after.role, Leader):
             role = role_name(after.role)
-            return Mismatch("the role of the server that sends AppendEntries", "leader", role)
+            return Mismatch(
+                "the role of the server that sends AppendEntries",
+                "leader",
+                role,
+                key="append-sender-role",
+            )
         if request.term != after.current_term:
             return Mismatch(
-                "the term of the AppendEntries", current_term_text(after), str(request.term)
+                "the term of the AppendEntries",
+                current_term_text(after),
+                str(request.term),
+                key="append-term",
             )
     return None
 
@@ -54,6 +62,7 @@ def append_truthful(step: ObservedStep) -> Mismatch | None:
                 f"prevLogTerm in the AppendEntries, the term of entry {first}",
                 f"{term_text(term)}, as in the sender's log",
                 str(request.prev_log_term),
+                key="prev-log-term",
             )
         is_discarded = first < log.snapshot_index
         sent = enumerate(request.entries, first + 1)
@@ -63,6 +72,7 @@ def append_truthful(step: ObservedStep) -> Mismatch | None:
                     f"entry {index} in the AppendEntries",
                     f"{entry_at(log, index)}, as in the sender's log",
                     entry_text(entry),
+                    key="sent-entry",
                 )
     return None
 
@@ -80,7 +90,12 @@ def append_commit(step: ObservedStep) -> Mismatch | None:
     for request in step.sent(AppendEntries):
         if request.leader_commit > own:
             most = f"at most {own}, the sender's commit index"
-            return Mismatch("leaderCommit in the AppendEntries", most, str(request.leader_commit))
+            return Mismatch(
+                "leaderCommit in the AppendEntries",
+                most,
+                str(request.leader_commit),
+                key="leader-commit",
+            )
     return None
 
 
@@ -97,7 +112,10 @@ def ack_term(step: ObservedStep) -> Mismatch | None:
     for reply in step.sent(AppendEntriesReply):
         if reply.success and reply.term != after.current_term:
             return Mismatch(
-                "the term of the acknowledgement", current_term_text(after), str(reply.term)
+                "the term of the acknowledgement",
+                current_term_text(after),
+                str(reply.term),
+                key="ack-term",
             )
     return None
 
@@ -118,5 +136,5 @@ def ack_confirmed(step: ObservedStep) -> Mismatch | None:
     for reply in step.sent(AppendEntriesReply):
         if reply.success and reply.match_index > confirmed:
             most = f"at most {confirmed}, the last index confirmed in this term"
-            return Mismatch("the index acknowledged", most, str(reply.match_index))
+            return Mismatch("the index acknowledged", most, str(reply.match_index), key="ack-index")
     return None

@@ -30,23 +30,30 @@ def apply_committed(step: ObservedStep) -> Mismatch | None:
     for restored in step.outputs:
         if isinstance(restored, Restore) and restored.index > restorable:
             most = f"at most {restorable}, the last index known to be committed"
-            return Mismatch("the last index of the snapshot restored", most, str(restored.index))
+            return Mismatch(
+                "the last index of the snapshot restored",
+                most,
+                str(restored.index),
+                key="restored-index",
+            )
     for applied in step.applied:
         index = applied.index
         if index > committed:
             why = "the commit index" if committed == after.commit_index else "applied before"
             most = f"at most {committed}, {why}"
-            return Mismatch("the index applied", most, str(index))
+            return Mismatch("the index applied", most, str(index), key="applied-index")
         if step.replaces_log and index > step.committed_before:
             most = f"at most {step.committed_before}, since a snapshot replaces the log"
-            return Mismatch("the index applied", most, str(index))
+            return Mismatch("the index applied", most, str(index), key="applied-index")
         # An entry that a snapshot replaced in this step was in the log before it. Entries that a
         # snapshot replaced earlier are unknown.
         log = after.log if index > after.log.snapshot_index else before
         is_hidden = 0 < index <= log.snapshot_index
         if not is_hidden and log.entry_at(index) != applied.entry:
             own = f"{entry_at(log, index)}, as in the log"
-            return Mismatch(f"the entry applied at {index}", own, entry_text(applied.entry))
+            return Mismatch(
+                f"the entry applied at {index}", own, entry_text(applied.entry), key="applied-entry"
+            )
     return None
 
 
@@ -81,7 +88,7 @@ def apply_order(step: ObservedStep) -> Mismatch | None:
         most = max(least, loaded + 1, durable + 1)
         if not least <= applied.index <= most:
             expected = str(least) if least == most else f"{least} to {most}"
-            return Mismatch("the index applied", expected, str(applied.index))
+            return Mismatch("the index applied", expected, str(applied.index), key="applied-index")
         last = applied.index
     return None
 
@@ -95,9 +102,14 @@ def _wrong_snapshot(step: ObservedStep, restored: Restore, last: Index) -> Misma
     index, term, log = restored.index, restored.term, step.after.state.log
     found = f"up to index {index} of term {term}"
     if index < last:
-        return Mismatch("the snapshot restored", f"up to index {last} or later, as applied", found)
+        return Mismatch(
+            "the snapshot restored",
+            f"up to index {last} or later, as applied",
+            found,
+            key="restored-snapshot",
+        )
     is_earlier = 0 < index < log.snapshot_index and term <= log.snapshot_term
     if (is_earlier and not step.moves_base) or log.term_at(index) == term:
         return None
     own = f"the log's, {base_text(log)}, or one of its entries"
-    return Mismatch("the snapshot restored", own, found)
+    return Mismatch("the snapshot restored", own, found, key="restored-snapshot")

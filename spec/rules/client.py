@@ -27,5 +27,7 @@ def redirect_leader(step: ObservedStep) -> Mismatch | None:
             term = step.after.state.current_term
             known = f" ({servers_text(leaders)})" if leaders else ""
             expected = f"none, or a leader of term {term}{known}"
-            return Mismatch("the leader named to a client", expected, f"S{answer.leader}")
+            return Mismatch(
+                "the leader named to a client", expected, f"S{answer.leader}", key="named-leader"
+            )
     return None

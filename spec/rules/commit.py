@@ -26,7 +26,7 @@ def commit_monotonic(step: ObservedStep) -> Mismatch | None:
     before, after = step.before.state.commit_index, step.after.state.commit_index
     if after >= before or step.is_restart:
         return None
-    return Mismatch("the commit index", f"at least {before}", str(after))
+    return Mismatch("the commit index", f"at least {before}", str(after), key="commit-index")
 
 
 @rule(
@@ -46,11 +46,16 @@ def commit_quorum(step: ObservedStep) -> Mismatch | None:
         return None
     if index > last:
         return Mismatch(
-            "the leader's commit index", f"at most {last}, the end of its log", str(index)
+            "the leader's commit index",
+            f"at most {last}, the end of its log",
+            str(index),
+            key="leader-commit-index",
         )
     members = step.committing_members
     holders = voters_text(members, step.holders(index))
-    return Mismatch(f"the servers known to hold entry {index}", majority_text(members), holders)
+    return Mismatch(
+        f"the servers known to hold entry {index}", majority_text(members), holders, key="replicas"
+    )
 
 
 @rule(
@@ -74,6 +79,7 @@ def commit_current_term(step: ObservedStep) -> Mismatch | None:
         "the terms of the entries that a majority holds",
         f"the current term {after.current_term} among them",
         ", ".join(dict.fromkeys(map(term_text, terms))),
+        key="replicated-terms",
     )
 
 
@@ -93,7 +99,7 @@ def commit_confirmed(step: ObservedStep) -> Mismatch | None:
         return None
     seen = step.after.state.commit_index
     most = f"at most {confirmed}, the last index confirmed in this term"
-    return Mismatch("the commit index", most, str(seen))
+    return Mismatch("the commit index", most, str(seen), key="commit-index")
 
 
 @rule(
@@ -112,7 +118,7 @@ def commit_claimed(step: ObservedStep) -> Mismatch | None:
         return None
     seen = step.after.state.commit_index
     most = f"at most {claimed}, the highest leaderCommit received in this term"
-    return Mismatch("the commit index", most, str(seen))
+    return Mismatch("the commit index", most, str(seen), key="commit-index")
 
 
 @rule(

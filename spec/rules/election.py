@@ -37,6 +37,7 @@ def elect_quorum(step: ObservedStep) -> Mismatch | None:
         "the votes for the new leader",
         majority_text(after.members),
         voters_text(after.members, votes),
+        key="votes",
     )
 
 
@@ -60,4 +61,5 @@ def elect_candidate(step: ObservedStep) -> Mismatch | None:
         "the role from which it became leader",
         f"candidate in term {after.current_term}",
         f"{role_name(before.role)} in term {before.current_term}",
+        key="role-before-leader",
     )

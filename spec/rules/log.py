@@ -49,7 +49,10 @@ def leader_entry_term(step: ObservedStep) -> Mismatch | None:
         term = after.log.term_at(index)
         if term != after.current_term:
             return Mismatch(
-                f"the term of new entry {index}", current_term_text(after), term_text(term)
+                f"the term of new entry {index}",
+                current_term_text(after),
+                term_text(term),
+                key="new-entry-term",
             )
     return None
 
@@ -84,7 +87,12 @@ def follower_current_term(step: ObservedStep) -> Mismatch | None:
     request, after = step.appended_by, step.after.state
     if request is None or request.term == after.current_term:
         return None
-    return Mismatch("the term of the AppendEntries", current_term_text(after), str(request.term))
+    return Mismatch(
+        "the term of the AppendEntries",
+        current_term_text(after),
+        str(request.term),
+        key="append-term",
+    )
 
 
 @rule(
@@ -109,6 +117,7 @@ def follower_prev_match(step: ObservedStep) -> Mismatch | None:
         f"the term of entry {index}, which precedes the new ones",
         f"{request.prev_log_term}, the request's prevLogTerm",
         term_text(own),
+        key="previous-entry-term",
     )
 
 
@@ -134,6 +143,7 @@ def follower_splice_source(step: ObservedStep) -> Mismatch | None:
                 f"new entry {index}",
                 f"{entry_text(sent)}, as in the request",
                 entry_at(after, index),
+                key="new-entry",
             )
     return None
 
@@ -158,13 +168,23 @@ def follower_splice_conflict(step: ObservedStep) -> Mismatch | None:
         where = "none, since none conflicts"
         if conflict is not None:
             where = f"those from index {conflict} on, the first conflict"
-        return Mismatch("the entries removed", where, f"those from index {removed} on")
+        return Mismatch(
+            "the entries removed", where, f"those from index {removed} on", key="removed-entries"
+        )
     end = request.prev_log_index + len(request.entries)
     if removed is not None and after.last_index > end:
-        return Mismatch(f"entry {end + 1}, after a conflict", "removed", entry_at(after, end + 1))
+        return Mismatch(
+            f"entry {end + 1}, after a conflict",
+            "removed",
+            entry_at(after, end + 1),
+            key="entry-after-conflict",
+        )
     kept = first_conflict(after, request)
     if kept is not None:
         return Mismatch(
-            f"entry {kept}, which conflicts with the request", "removed", entry_at(after, kept)
+            f"entry {kept}, which conflicts with the request",
+            "removed",
+            entry_at(after, kept),
+            key="conflicting-entry",
         )
     return None

@@ -43,9 +43,16 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
             continue
         message = output.message
         if message.source != own:
-            return Mismatch("the source of the message", f"S{own}", f"S{message.source}")
+            return Mismatch(
+                "the source of the message", f"S{own}", f"S{message.source}", key="source"
+            )
         if message.destination == own:
-            return Mismatch("the destination of the message", "another server", f"S{own} itself")
+            return Mismatch(
+                "the destination of the message",
+                "another server",
+                f"S{own} itself",
+                key="destination",
+            )
         is_refusal = (
             isinstance(message, (PreVoteReply, RequestVoteReply)) and not message.vote_granted
         )
@@ -58,7 +65,12 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
             check_contents(message)
         except MalformedEvent as error:
             kind = type(message).__name__
-            return Mismatch(f"{error.field} in the {kind}", error.allowed, error.found)
+            return Mismatch(
+                f"{error.field} in the {kind}",
+                error.allowed,
+                error.found,
+                key=f"field/{kind}.{error.field}",
+            )
     return None
 
 

@@ -26,7 +26,7 @@ def restart_term(step: ObservedStep) -> Mismatch | None:
     if not step.is_restart:
         return None
     if before != after:
-        return Mismatch("the term after a restart", str(before), str(after))
+        return Mismatch("the term after a restart", str(before), str(after), key="restart-term")
     # A crash may lose a term that was not written yet, but not that of a commit which it keeps.
     # The snapshot with which a cluster begins is no commit: in etcd, it is of term 1 in term 0.
     log = step.after.state.log
@@ -35,7 +35,7 @@ def restart_term(step: ObservedStep) -> Mismatch | None:
     if log.snapshot_index <= step.before.evidence.snapshot_at_start:
         return None
     least = f"at least {log.snapshot_term}, that of its snapshot"
-    return Mismatch("the term after a restart", least, str(after))
+    return Mismatch("the term after a restart", least, str(after), key="restart-term")
 
 
 @rule(
@@ -51,7 +51,9 @@ def restart_vote(step: ObservedStep) -> Mismatch | None:
     before, after = step.before.state, step.after.state
     if not step.is_restart or before.voted_for == after.voted_for:
         return None
-    return Mismatch("the vote after a restart", vote_text(before), vote_text(after))
+    return Mismatch(
+        "the vote after a restart", vote_text(before), vote_text(after), key="restart-vote"
+    )
 
 
 @rule(

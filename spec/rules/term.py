@@ -23,7 +23,7 @@ def term_monotonic(step: ObservedStep) -> Mismatch | None:
     before, after = step.before.state.current_term, step.after.state.current_term
     if after >= before or step.is_restart:
         return None
-    return Mismatch("the term", f"at least {before}", str(after))
+    return Mismatch("the term", f"at least {before}", str(after), key="term")
 
 
 @rule(
@@ -51,8 +51,10 @@ def term_adopt(step: ObservedStep) -> Mismatch | None:
         if after == term or is_senders_term:
             return None
         allowed = f"at most {before}, or {term}, as in the message received"
-        return Mismatch("the term", allowed, str(after))
-    return Mismatch("the term", f"at most {before}, since no message was received", str(after))
+        return Mismatch("the term", allowed, str(after), key="term")
+    return Mismatch(
+        "the term", f"at most {before}, since no message was received", str(after), key="term"
+    )
 
 
 @rule(
@@ -71,5 +73,8 @@ def term_step_down(step: ObservedStep) -> Mismatch | None:
     if step.after.members.is_quorum(frozenset({step.after.id})):
         return None
     return Mismatch(
-        f"the role on entering term {after.current_term}", "follower or candidate", "leader"
+        f"the role on entering term {after.current_term}",
+        "follower or candidate",
+        "leader",
+        key="role-in-new-term",
     )

@@ -29,7 +29,9 @@ def vote_once(step: ObservedStep) -> Mismatch | None:
     before, after = step.before.state, step.after.state
     if step.is_restart or not step.keeps_term or before.voted_for in (None, after.voted_for):
         return None
-    return Mismatch(f"the vote in term {after.current_term}", vote_text(before), vote_text(after))
+    return Mismatch(
+        f"the vote in term {after.current_term}", vote_text(before), vote_text(after), key="vote"
+    )
 
 
 @rule(
@@ -48,7 +50,12 @@ def vote_self(step: ObservedStep) -> Mismatch | None:
         return not_a_voter("candidate", step.after)
     if after.voted_for == step.after.id:
         return None
-    return Mismatch("the candidate's vote", f"for S{step.after.id}, itself", vote_text(after))
+    return Mismatch(
+        "the candidate's vote",
+        f"for S{step.after.id}, itself",
+        vote_text(after),
+        key="candidate-vote",
+    )
 
 
 @rule(
@@ -67,15 +74,21 @@ def vote_requested(step: ObservedStep) -> Mismatch | None:
     request = step.received(RequestVote)
     after = step.after.state
     if request is None:
-        return Mismatch("the new vote", "none, since no RequestVote was received", vote_text(after))
+        return Mismatch(
+            "the new vote",
+            "none, since no RequestVote was received",
+            vote_text(after),
+            key="new-vote",
+        )
     if request.source != after.voted_for:
         asked = f"for S{request.source}, which requested it"
-        return Mismatch("the new vote", asked, vote_text(after))
+        return Mismatch("the new vote", asked, vote_text(after), key="new-vote")
     if request.term != after.current_term:
         return Mismatch(
             "the term of the new vote",
             f"{request.term}, as in the RequestVote",
             str(after.current_term),
+            key="new-vote-term",
         )
     return None
 
@@ -98,7 +111,10 @@ def vote_up_to_date(step: ObservedStep) -> Mismatch | None:
     if theirs >= own:
         return None
     return Mismatch(
-        "the candidate's last entry", f"at least {position_text(*own)}", position_text(*theirs)
+        "the candidate's last entry",
+        f"at least {position_text(*own)}",
+        position_text(*theirs),
+        key="candidate-last-entry",
     )
 
 
@@ -115,7 +131,9 @@ def vote_truthful(step: ObservedStep) -> Mismatch | None:
     for reply in step.sent(RequestVoteReply):
         if reply.vote_granted and reply.destination != after.voted_for:
             recorded = f"{vote_text(after)}, as recorded in votedFor"
-            return Mismatch("the vote granted", recorded, f"for S{reply.destination}")
+            return Mismatch(
+                "the vote granted", recorded, f"for S{reply.destination}", key="granted-vote"
+            )
     return None
 
 
@@ -132,7 +150,10 @@ def vote_grant_term(step: ObservedStep) -> Mismatch | None:
     for reply in step.sent(RequestVoteReply):
         if reply.vote_granted and reply.term != after.current_term:
             return Mismatch(
-                "the term of the vote granted", current_term_text(after), str(reply.term)
+                "the term of the vote granted",
+                current_term_text(after),
+                str(reply.term),
+                key="grant-term",
             )
     return None
 
@@ -152,7 +173,10 @@ def vote_request_truthful(step: ObservedStep) -> Mismatch | None:
     for request in step.sent(RequestVote):
         if request.term != after.current_term:
             return Mismatch(
-                "the term of the RequestVote", current_term_text(after), str(request.term)
+                "the term of the RequestVote",
+                current_term_text(after),
+                str(request.term),
+                key="request-vote-term",
             )
         theirs = request.last_log_term, request.last_log_index
         if theirs > own:
@@ -160,5 +184,6 @@ def vote_request_truthful(step: ObservedStep) -> Mismatch | None:
                 "the last entry in the RequestVote",
                 f"at most {position_text(*own)}",
                 position_text(*theirs),
+                key="request-vote-last-entry",
             )
     return None

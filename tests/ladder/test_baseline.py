@@ -15,12 +15,14 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.foreign.failures import failure_label
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref.files.errors import InputError
+from spec.monitor import checker
+from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
 from tests.ladder.test_ladder import TOY
 from tests.ladder.test_surveys import guided
 from tests.support import in_process
 
-# As a user has stored it: a change of wording that breaks these tests needs a migration.
+# As a user of 0.4.0 has stored it, without a key.
 KNOWN = """\
 version = 1
 
@@ -104,7 +106,7 @@ def test_an_update_appends_what_is_new(conform, known):
     assert code == 0
     assert "added        RESTART-VOTE" in out
     assert known.read_text().startswith(KNOWN)
-    assert {(it.violates, *it.needs) for it in read_baseline(known)[1:]} == {
+    assert {(it.violates, *it.needs) for it in read_baseline(known).entries[1:]} == {
         ("RESTART-VOTE", "restart")
     }
 
@@ -113,7 +115,7 @@ def test_played_runs_update_a_baseline_too(conform, known):
     known.unlink()
     assert conform("votes-twice", "--schedules=mutants")[0] == 2
     assert conform("votes-twice", "--schedules=mutants", "--update-baseline")[0] == 0
-    assert [each.violates for each in read_baseline(known)] == ["VOTE-ONCE"]
+    assert [each.violates for each in read_baseline(known).entries] == ["VOTE-ONCE"]
 
 
 def test_an_unfinished_check_is_not_green(conform, monkeypatch):
@@ -126,9 +128,10 @@ def test_an_unfinished_check_is_not_green(conform, monkeypatch):
     [
         ("", "it is no baseline"),
         ("[project]\nname = 'x'", "it is no baseline"),
-        ("version = 2", "upgrade raft-ref"),
+        ("version = 3", "upgrade raft-ref"),
         (KNOWN[:-2], "not valid TOML"),
         (KNOWN.replace("needs = []", ""), "missing required field `needs`"),
+        (KNOWN.replace("detail =", "comment ="), "missing required field `key`"),
         (KNOWN.replace("[[finding]]", "[[findings]]"), "unknown field `findings`"),
         (KNOWN.replace("ONCE", "ONE"), "did you mean 'VOTE-ONCE'"),
         (KNOWN.replace("[]", '["restarts"]'), "did you mean 'restart'"),
@@ -155,7 +158,7 @@ def test_any_text_can_be_stored(known):
     entry = Signature("Totality", 'größe "x" \\', frozenset({"duplicate ReadIndex"}))
     for _ in range(2):
         extend_baseline(known, [NewEntry(entry, ("two\nlines \x1b\x7f",))])
-    assert read_baseline(known)[1:] == (entry,)
+    assert read_baseline(known).entries[1:] == (entry,)
 
 
 def test_a_failure_keeps_its_label_in_another_checkout_and_after_an_edit():
@@ -256,3 +259,15 @@ def test_the_entry_of_a_rare_finding_fits_a_follower_that_has_timed_out(role, is
         return Signature("MEMBERS-LATEST", "", frozenset({"restart"}), frozenset({("role", role)}))
 
     assert seen_at("follower").generalized().covers(seen_at(role)) == is_known
+
+
+@pytest.mark.parametrize(("changed", "code"), [("conjunct", 0), ("key", 1)])
+@pytest.mark.parametrize("stored", [KNOWN, f'{KNOWN}key = "vote"\n'], ids=["0.4.0", "with a key"])
+def test_the_key_decides_and_not_the_message(conform, known, monkeypatch, stored, changed, code):
+    def edited(*parts, key):
+        return replace(Mismatch(*parts, key), **{changed: "ballot"})
+
+    known.write_text(stored)
+    monkeypatch.setattr("spec.rules.vote.Mismatch", edited)
+    monkeypatch.setattr(checker, "_concerned", checker._concerned.__wrapped__)  # without its cache
+    assert conform("votes-twice", "--schedules=mutants")[0] == code

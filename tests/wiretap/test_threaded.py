@@ -26,7 +26,7 @@ DONE = "done", ""
 
 def finding(rule, text="fails at %d", line=5, symptom=""):
     fields = {"summary": text.replace("%d", str(line)), "format": text, "symptom": symptom}
-    return "finding", {"rule": rule, "line": line, "steps": [], **fields}
+    return "finding", {"rule": rule, "key": text, "line": line, "steps": [], **fields}
 
 
 def given(*notes, after=(), script=led):
@@ -192,7 +192,9 @@ def test_an_entry_has_the_rate_of_all_the_runs_that_it_fits(checked, monkeypatch
     monkeypatch.setitem(plan.RUNS, "standard", 20)
     runs = (given(finding(each), after=[RACE]) for each in ("MonotonicTerm", "Progress"))
     checked(0, *runs, options="--baseline known.toml --update-baseline")
-    assert [each.max_rate for each in read_baseline(Path("known.toml"))] == [max_rate(2, 20)]
+    assert [each.max_rate for each in read_baseline(Path("known.toml"), [RACE]).entries] == [
+        max_rate(2, 20)
+    ]
 
 
 def test_an_entry_that_is_not_seen_is_named(checked, answer, harness):

@@ -1,6 +1,7 @@
 """The files of earlier releases.
 
 =================  ==========================================================================
+`baselines`        gives keys to the entries of baselines
 `check_reports`    reads the reports of ``check``, to replay them
 `report_fields`    writes the fields that reports had, for the scripts that read them
 `traces`           reads the first lines of traces

@@ -13,6 +13,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from model_check.drive.configurations import change_towards, last_members
 from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import Run
+from model_check.findings.stall import GoalKey
 from raft_ref import ChangeRefused, ChangeRequest, Members, NodeId
 from spec.monitor.run import MonitoredStep
 
@@ -31,6 +32,7 @@ _ANY = "accepts no change of the members"
 
 
 class _Demand(NamedTuple):
+    key: GoalKey
     words: str
     changes: list[ChangeRequest]
     then: _Stage
@@ -72,11 +74,13 @@ class ChangeGoals:
             self.asked = AskedChanges(self.asked.then)
         demands = () if self.asked.stage == "done" else self._demands(leader, old, up)
         if demand := next((each for each in demands if each.changes), None):
-            words, changes, then = demand
+            key, words, changes, then = demand
             last = self.asked.last
             turn = changes.index(last) + 1 if last in changes else 0
             self.asked = self.asked._replace(members=old, then=then)
-            yield UnmetGoal(f"the leader S{leader} {words}", leader, changes[turn % len(changes)])
+            yield UnmetGoal(
+                key, f"the leader S{leader} {words}", leader, changes[turn % len(changes)]
+            )
 
     @cached_property
     def _has_operator(self) -> bool:
@@ -90,11 +94,21 @@ class ChangeGoals:
             return
         if old.outgoing:
             leaving = self._requests(leader, old)
-            yield _Demand("refuses to leave its joint configuration", leaving, self.asked.stage)
+            yield _Demand(
+                "leave-joint-refused",
+                "refuses to leave its joint configuration",
+                leaving,
+                self.asked.stage,
+            )
         elif down := frozenset(run.nodes) - up:
             if run.servers.is_transparent:
                 removals = self._changes(leader, old, down, *_removals(old))
-                yield _Demand("refuses to remove a server that is down", removals, "done")
+                yield _Demand(
+                    "down-removal-refused",
+                    "refuses to remove a server that is down",
+                    removals,
+                    "done",
+                )
         elif run.servers.is_transparent:
             yield from self._of_a_core(leader, old, up)
         else:
@@ -105,15 +119,20 @@ class ChangeGoals:
         has_room = len(old.voters) < MOST_VOTERS
         if has_room and self.asked.stage != "shrink":
             promotions = self._changes(leader, old, up, (_LEARNER, _VOTER))
-            yield _Demand("refuses to promote a learner that has caught up", promotions, "shrink")
+            yield _Demand(
+                "promotion-refused",
+                "refuses to promote a learner that has caught up",
+                promotions,
+                "shrink",
+            )
         if has_room and is_first:
             additions = self._changes(leader, old, up, (_OUTSIDE, _LEARNER), (_OUTSIDE, _VOTER))
-            yield _Demand("refuses to add a server", additions, "promote")
+            yield _Demand("addition-refused", "refuses to add a server", additions, "promote")
         removals = self._changes(leader, old, up, *_removals(old))
-        yield _Demand("refuses to remove a server", removals, "done")
+        yield _Demand("removal-refused", "refuses to remove a server", removals, "done")
         if is_first and self._has_accepted and old == self._first:  # so it has had fewer voters
             shifts = (_VOTER, _LEARNER), (_VOTER, _OUTSIDE)
-            yield _Demand(_ANY, self._changes(leader, old, up, *shifts), "done")
+            yield _Demand("change-refused", _ANY, self._changes(leader, old, up, *shifts), "done")
 
     def _of_a_library(
         self, leader: NodeId, old: Members, up: frozenset[NodeId]
@@ -124,7 +143,7 @@ class ChangeGoals:
         known = [it for it in _SHIFTS if it in made or it[::-1] in made]
         sure = [it for it in known if it[0] < it[1] or it in _removals(old)]
         if self._changes(leader, old, up, *sure):
-            yield _Demand(_ANY, self._changes(leader, old, up, *_SHIFTS), "done")
+            yield _Demand("change-refused", _ANY, self._changes(leader, old, up, *_SHIFTS), "done")
 
     def _changes(
         self, leader: NodeId, old: Members, servers: frozenset[NodeId], *shifts: _Shift

@@ -6,6 +6,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from typing import Generic, NamedTuple
 
+from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import Run
 from model_check.drive.servers import M
 from model_check.findings.stall import PROGRESS, Stall
@@ -19,7 +20,7 @@ class PeriodEnd(NamedTuple, Generic[M]):
     """The end of a period."""
 
     run: Run[M]
-    lack: str
+    lack: UnmetGoal
     key: Hashable
     """All that determines the next period."""
 
@@ -33,9 +34,11 @@ def with_stall(marks: Sequence[PeriodEnd[M]], stall: Stall, *, is_endless: bool)
     lap = exact or _recurring([*map(_kinds_between, marks, marks[1:])])
     run, lack, _ = marks[min(SHOWN_PERIODS, len(marks) - 1) if lap is None else lap[1]]
     cycle = None if lap is None else len(marks[lap[0]].run.moves)
+    if lap:
+        stall = replace(stall, goal=lack.words, key=lack.key)
     links = f"all links work but those of {servers_text(stall.down)}" if stall.down else ""
     words = [
-        f"{lack if lap else stall.goal}, although from action {stall.begins + 1} on, "
+        f"{stall.goal}, although from action {stall.begins + 1} on, "
         f"{links or 'all links work'}, and timers fire fairly"
     ]
     if is_endless:
@@ -51,7 +54,6 @@ def with_stall(marks: Sequence[PeriodEnd[M]], stall: Stall, *, is_endless: bool)
         explanation="; ".join(words),
         cycle=cycle,
         is_exact=exact is not None,
-        goal=lack if lap else stall.goal,
     )
     return run
 

@@ -62,6 +62,8 @@ from spec.monitor.profiles import ON_APPLY
 from spec.monitor.run import MonitoredStep
 from spec.observation.observed_step import ShutDown
 
+NO_LEADER = UnmetGoal("no-leader", "no leader is elected")
+
 DEAD_END = (
     "no server can win an election, a known limit of configurations that take effect on apply"
 )
@@ -162,13 +164,15 @@ class Goals(Generic[M]):
         """The first goal that is not reached; None if all are."""
         leader = self.leader()
         if leader is None:
-            return UnmetGoal("no leader is elected")
+            return NO_LEADER
         if self._asked.term != self._term(leader):
             self._asked = self._asked._replace(term=self._term(leader), last_index=None)
             self._reads = ReadGoals(self._run)
         if (target := self._asked.target) is not None:  # the last goal
             return None if leader == target else _no_transfer(leader, target)
-        command = UnmetGoal(f"the leader S{leader} accepts no command", leader, NEW_COMMAND)
+        command = UnmetGoal(
+            "command-refused", f"the leader S{leader} accepts no command", leader, NEW_COMMAND
+        )
         lacks = chain(
             self._when_idle(leader, command),
             self._reads.lacks(leader, self.members(leader), self.up),
@@ -183,14 +187,18 @@ class Goals(Generic[M]):
         log, name = state.log, f"the leader S{leader}"
         assert isinstance(state.role, Leader)
         if state.role.transferee is not None:
-            yield UnmetGoal(f"{name} does not end its transfer to S{state.role.transferee}")
+            yield UnmetGoal(
+                "transfer-pending", f"{name} does not end its transfer to S{state.role.transferee}"
+            )
         # Without an entry of its term, a leader commits nothing (§5.4.2).
         has_entry = log.last_index and log.last_term == state.current_term
         if not has_entry and "noop" not in self._checker.features:
             yield from self._lagging(leader) if is_core else ()
             yield command
         if state.commit_index < log.last_index:
-            yield UnmetGoal(f"{name} does not commit entry {state.commit_index + 1}")
+            yield UnmetGoal(
+                "not-committed", f"{name} does not commit entry {state.commit_index + 1}"
+            )
         yield from self._lagging(leader)
         # etcd drops its own proposal during a transfer, and tries again at the next entry.
         if is_core or TransferRequest not in self._run.requests.accepted:
@@ -201,9 +209,12 @@ class Goals(Generic[M]):
         for node in sorted(self.members(leader).servers & self.up):
             if (own := self._state(node).commit_index) < committed:
                 behind = f"it commits {own} of {committed} entries"
-                yield UnmetGoal(f"S{node} does not catch up with the leader S{leader}: {behind}")
+                yield UnmetGoal(
+                    "not-caught-up",
+                    f"S{node} does not catch up with the leader S{leader}: {behind}",
+                )
             if index := self._unapplied(node):
-                yield UnmetGoal(f"S{node} does not apply entry {index}")
+                yield UnmetGoal("not-applied", f"S{node} does not apply entry {index}")
 
     def _unapplied(self, node: NodeId) -> Index | None:
         """The first committed command that a server is known not to have applied."""
@@ -218,7 +229,9 @@ class Goals(Generic[M]):
 
     def _joint(self, leader: NodeId) -> Iterator[UnmetGoal]:
         if self.members(leader).outgoing and "auto_leave" in self._checker.features:
-            yield UnmetGoal(f"the leader S{leader} does not leave its joint configuration")
+            yield UnmetGoal(
+                "joint-not-left", f"the leader S{leader} does not leave its joint configuration"
+            )
 
     def _with_command(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
         base, members = self._asked.last_index, self.members(leader).servers & self.up
@@ -227,7 +240,7 @@ class Goals(Generic[M]):
             return
         for node in () if "applied" in self._checker.unobserved else sorted(members):
             if max(self._applied[node], self._state(node).log.snapshot_index) <= base:
-                yield UnmetGoal(f"S{node} does not apply entry {base + 1}")
+                yield UnmetGoal("not-applied", f"S{node} does not apply entry {base + 1}")
         yield from self._joint(leader)
 
     def _transfers(self, leader: NodeId) -> Iterator[UnmetGoal]:
@@ -300,7 +313,7 @@ class Goals(Generic[M]):
 
 def _no_transfer(leader: NodeId, target: NodeId) -> UnmetGoal:
     words = f"the leader S{leader} does not hand over to S{target}, however often it is asked"
-    return UnmetGoal(words, leader, TransferRequest(target))
+    return UnmetGoal("transfer-refused", words, leader, TransferRequest(target))
 
 
 def _is_answered(snapshot: InstallSnapshot, delivered: Iterable[SentMessage[M] | None]) -> bool:

@@ -22,8 +22,9 @@ from functools import partial
 from typing import Generic
 
 from model_check.drive.healing.finding import PeriodEnd, with_stall
-from model_check.drive.healing.goals import NO_QUORUM, Goals
+from model_check.drive.healing.goals import NO_LEADER, NO_QUORUM, Goals
 from model_check.drive.healing.limits import RecoveryLimits
+from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import M, Servers
 from model_check.drive.stabilize import Stabilized, stabilize
@@ -142,7 +143,7 @@ class _Healer(Generic[M]):
         self._in_contact = set(logs)
         """Those whose contact may have begun since it last ended."""
         self._last_heartbeats = Counter[tuple[NodeId, int]]()
-        self._lack, self._is_endless = "", False
+        self._lack, self._is_endless = NO_LEADER, False
         if run.network != "fifo":
             self._run.links.discard([*run.pending, *run.delayed])
         self._patience = RecoveryLimits(self._run)
@@ -176,7 +177,7 @@ class _Healer(Generic[M]):
         except _End as end:
             return Healing(run, len(run.moves) - self._begins, end.undecided)
         except _Overgrown:
-            self._lack, self._is_endless = LOGS_GROW, True
+            self._lack, self._is_endless = UnmetGoal("log-grows", LOGS_GROW), True
             marks = [self._mark()]
         stall = Stall(
             PROGRESS,
@@ -184,7 +185,8 @@ class _Healer(Generic[M]):
             begins=self._begins,
             down=self._down,
             timeouts=self._periods,
-            goal=self._lack,
+            goal=self._lack.words,
+            key=self._lack.key,
         )
         return Healing(
             with_stall(marks, stall, is_endless=self._is_endless), len(run.moves) - self._begins
@@ -258,7 +260,7 @@ class _Healer(Generic[M]):
         """End the phase if its goals are reached. Clients ask once for what the next goal needs."""
         asked = set()
         while (lack := self._goals.lack()) is not None:
-            self._lack = lack.words
+            self._lack = lack
             if lack.server is None or lack.request is None or lack in asked:
                 return
             asked.add(lack)

@@ -69,8 +69,11 @@ class ReadGoals:
             if reader != self.asked.reader:
                 self.asked = AskedReads(reader, served=self.asked.served)
             waiting = self.asked.waiting
-            words = f"S{node} {'does not end a read' if waiting else 'refuses every read'}"
-            yield UnmetGoal(words, node, ReadRequest(0) if len(waiting) < MOST_READS else None)
+            request = ReadRequest(0) if len(waiting) < MOST_READS else None
+            if waiting:
+                yield UnmetGoal("new-read-pending", f"S{node} does not end a read", node, request)
+            else:
+                yield UnmetGoal("read-refused", f"S{node} refuses every read", node, request)
 
     def _unanswered(self, members: set[NodeId], up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
         run = self._run
@@ -79,10 +82,11 @@ class ReadGoals:
             for read in sorted(read for each, read in run.requests.unanswered if each == node):
                 if read not in pending:
                     yield UnmetGoal(
-                        f"S{node} has dropped read {read} without an answer or a refusal"
+                        "read-dropped",
+                        f"S{node} has dropped read {read} without an answer or a refusal",
                     )
                 elif node in members:
-                    yield UnmetGoal(f"S{node} does not end read {read}")
+                    yield UnmetGoal("read-pending", f"S{node} does not end read {read}")
 
     def _unconfirmed(self, leader: NodeId) -> Iterator[UnmetGoal]:
         """An adapter lists the reads that a server *may* still answer. A leader owes those for
@@ -90,4 +94,4 @@ class ReadGoals:
         run, state = self._run, self._run.states[leader - 1]
         for read in sorted(run.servers.reads(state).pending):
             if run.requests.rounds_begun.get((leader, read)) == state.current_term:
-                yield UnmetGoal(f"S{leader} does not end read {read}")
+                yield UnmetGoal("read-pending", f"S{leader} does not end read {read}")

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from model_check.findings.stall import GoalKey
 from raft_ref import ChangeRequest, ClientRequest, NodeId, ReadRequest, TransferRequest
 
 
 class UnmetGoal(NamedTuple):
     """The first goal that is not reached."""
 
+    key: GoalKey
     words: str
     server: NodeId | None = None
     request: ClientRequest | ReadRequest | ChangeRequest | TransferRequest | None = None

@@ -34,12 +34,12 @@ func (own *life) observe() observation {
 func (own *life) checkSent(sent *exchange) {
 	if tip := own.tips[sent.term]; sent.method == appendEntries || sent.isSnapshot {
 		if sent.last.term > sent.term || tip != nil && !(tip.follows(sent.last) && tip.follows(sent.previous)) {
-			own.report("APPEND-TRUTHFUL", "sends %v in term %d, in which its log was another", sent.last, sent.term)
+			own.report("APPEND-TRUTHFUL", "sends-from-other-log", "sends %v in term %d, in which its log was another", sent.last, sent.term)
 		}
 	}
 	if request, isAppend := sent.request.(*raft.AppendEntriesRequest); isAppend {
 		if claimed, known := request.LeaderCommitIndex, own.commitIn[sent.term]; claimed > known {
-			own.report("APPEND-COMMIT", "sends commit index %d in a request of term %d, in which it has committed only index %d",
+			own.report("APPEND-COMMIT", "sends-later-commit", "sends commit index %d in a request of term %d, in which it has committed only index %d",
 				claimed, sent.term, known)
 		}
 	}
@@ -51,15 +51,15 @@ func (own *life) checkSent(sent *exchange) {
 	}
 	if sent.isTransfer {
 		if own.transfers[sent.term] = true; len(own.transfers) > own.timeoutNows {
-			own.report("LEASE-TRANSFER", "calls its election in term %d a transfer, without a TimeoutNow for it", sent.term)
+			own.report("LEASE-TRANSFER", "false-transfer", "calls its election in term %d a transfer, without a TimeoutNow for it", sent.term)
 		}
 	}
 	if term, isStored := own.disk.numbers[termKey]; isStored && term < sent.term && sent.method == requestVote {
-		own.report("VOTE-REQUEST-DURABLE", "asks for votes in term %d, but has stored term %d", sent.term, term)
+		own.report("VOTE-REQUEST-DURABLE", "asks-before-term-stored", "asks for votes in term %d, but has stored term %d", sent.term, term)
 	}
 	isCurrent := own.raft.State() == raft.Candidate && sent.last == own.disk.end()
 	if _, index := own.disk.members(); isCurrent && own.timeoutNows == 0 && !own.isVoter() && index <= own.raft.CommitIndex() {
-		own.report("CAMPAIGN-MEMBER", "starts an election, although it is no voter")
+		own.report("CAMPAIGN-MEMBER", "non-voter-stands", "starts an election, although it is no voter")
 	}
 }
 
@@ -70,7 +70,7 @@ func (own *life) checkTarget(server int) {
 	_, changed := own.disk.members()
 	end, isPrompt := own.disk.end(), !own.hasPauses && !own.hasStalls
 	if end.index > changed && isPrompt && isCurrent && !own.disks[server].holds(end) {
-		own.report("TRANSFER-TARGET", "sends TimeoutNow to server %d, which lacks %v", server, end)
+		own.report("TRANSFER-TARGET", "target-behind", "sends TimeoutNow to server %d, which lacks %v", server, end)
 	}
 }
 
@@ -81,16 +81,16 @@ func (own *life) checkAccepted(sent *exchange, before observation) {
 		return
 	}
 	if sent.isSnapshot && sent.term < before.term { // the wire shows this only for entries
-		own.diagnose("SNAPSHOT-SOURCE", "earlier term", "installs a snapshot of term %d in term %d", sent.term, before.term)
+		own.diagnose("SNAPSHOT-SOURCE", "stale-snapshot", "earlier term", "installs a snapshot of term %d in term %d", sent.term, before.term)
 	}
 	switch term, isStored := own.disk.numbers[termKey]; {
 	case !isStored || term > sent.term: // a later leader may have changed its log since the reply
 	case term < sent.term:
-		own.report("ACK-DURABLE", "accepts a request of term %d, but has stored term %d", sent.term, term)
+		own.report("ACK-DURABLE", "accepts-before-term-stored", "accepts a request of term %d, but has stored term %d", sent.term, term)
 	case !own.disk.holds(sent.previous):
-		own.report("FOLLOWER-PREV-MATCH", "accepts entries after %v, which it does not hold", sent.previous)
+		own.report("FOLLOWER-PREV-MATCH", "previous-entry-not-held", "accepts entries after %v, which it does not hold", sent.previous)
 	case !own.disk.holds(sent.last):
-		own.report("ACK-DURABLE", "acknowledges %v, which it has not stored", sent.last)
+		own.report("ACK-DURABLE", "acknowledges-before-stored", "acknowledges %v, which it has not stored", sent.last)
 	case sent.isSnapshot:
 		own.checkInstalled(sent.last)
 	}
@@ -101,27 +101,27 @@ func (own *life) checkGranted(sent *exchange, before observation) {
 	if sent.method == requestPreVote {
 		upToDate, contact, vote = "PREVOTE-UP-TO-DATE", "PREVOTE-CONTACT", "pre-vote"
 	} else if term, isStored := own.disk.numbers[termKey]; isStored && term < sent.term {
-		own.report("VOTE-DURABLE", "votes in term %d, but has stored term %d", sent.term, term)
+		own.report("VOTE-DURABLE", "votes-before-term-stored", "votes in term %d, but has stored term %d", sent.term, term)
 	}
 	if sent.method == requestVote {
 		own.grants[grant{sent.term, own.server, sent.from}] = true
 	}
 	// With an entry of that term, it only repeats its vote for the winner.
 	if end := own.disk.end(); end == before.end && end.isAhead(sent.last) && end.term < sent.term {
-		own.report(upToDate, "grants a "+vote+" to a log that ends at %v; its own ends at %v", sent.last, end)
+		own.report(upToDate, "grants-to-older-log", "grants a "+vote+" to a log that ends at %v; its own ends at %v", sent.last, end)
 	}
 	isAtOnce := before.isIdle && before.time.Equal(time.Now())
 	if isAtOnce && !sent.isTransfer && before.leader != "" && before.leader != idOf(sent.from) {
-		own.report(contact, "grants a "+vote+" while it is in contact with leader %v", before.leader)
+		own.report(contact, "grants-in-contact", "grants a "+vote+" while it is in contact with leader %v", before.leader)
 	}
 }
 
 func (own *life) checkTerm(term uint64) {
 	if stored := own.disk.numbers[termKey]; term < stored {
-		own.report("MonotonicTerm", "stores term %d after term %d", term, stored)
+		own.report("MonotonicTerm", "stores-lower-term", "stores term %d after term %d", term, stored)
 	}
 	if term > own.highestTerm && own.raft != nil && own.raft.State() == raft.Follower {
-		own.report("TERM-ADOPT", "enters term %d as a follower, although no election has begun it", term)
+		own.report("TERM-ADOPT", "term-without-election", "enters term %d as a follower, although no election has begun it", term)
 	}
 	own.highestTerm = max(own.highestTerm, term)
 }
@@ -136,14 +136,14 @@ func (own *life) checkStored(log *raft.Log) {
 			own.checkLeader(known)
 		}
 		if known.command != commandOf(log) {
-			own.report("LogMatching", "stores an entry at %v, where another server has stored a different one", at)
+			own.report("LogMatching", "stores-different-entry", "stores an entry at %v, where another server has stored a different one", at)
 		}
 		return
 	}
 	added := own.create(log)
 	previous := added.previous
 	if previous.index+1 != at.index {
-		own.report("LEADER-APPEND-ONLY", "appends %v to a log that ends at %v", at, previous.position)
+		own.report("LEADER-APPEND-ONLY", "appends-out-of-order", "appends %v to a log that ends at %v", at, previous.position)
 	}
 	if own.raft != nil {
 		own.checkLeader(added)
@@ -157,9 +157,9 @@ func (own *life) checkStored(log *raft.Log) {
 	switch commit := own.raft.CommitIndex(); {
 	case asJSON(votersOf(added.members)) == asJSON(votersOf(previous.members)):
 	case commit < added.termFrom:
-		own.report("MEMBERS-OWN-TERM", "changes the voters at %v before it has committed an entry of its term", at)
+		own.report("MEMBERS-OWN-TERM", "change-before-own-commit", "changes the voters at %v before it has committed an entry of its term", at)
 	case commit < previous.membersIndex:
-		own.report("MEMBERS-ONE", "changes the voters at %v before it has committed the change at index %d", at, previous.membersIndex)
+		own.report("MEMBERS-ONE", "change-before-last-commit", "changes the voters at %v before it has committed the change at index %d", at, previous.membersIndex)
 	}
 }
 
@@ -169,13 +169,13 @@ func (own *life) checkLeader(added *entry) {
 	hasVoted := func(each int) bool { return each == own.server || own.grants[grant{added.term, each, own.server}] }
 	switch last := own.committed[len(own.committed)-1]; {
 	case isKnown && leader != own.server:
-		own.report("ElectionSafety", "creates %v as leader, but server %d leads that term", added.position, leader)
+		own.report("ElectionSafety", "second-leader-appends", "creates %v as leader, but server %d leads that term", added.position, leader)
 	case !isKnown && own.ownVote < added.term && own.isVoter():
-		own.report("VOTE-REQUEST-DURABLE", "leads term %d, but has not stored its own vote", added.term)
+		own.report("VOTE-REQUEST-DURABLE", "leads-before-vote-stored", "leads term %d, but has not stored its own vote", added.term)
 	case !isKnown && !isMajority(added.previous.members, hasVoted):
-		own.report("ELECT-QUORUM", "leads term %d without the votes of a majority", added.term)
+		own.report("ELECT-QUORUM", "leads-without-majority", "leads term %d without the votes of a majority", added.term)
 	case !isKnown && added.term > last.committedBy && !added.follows(last.position):
-		own.report("LeaderCompleteness", "leads term %d without %v, which is committed", added.term, last.position)
+		own.report("LeaderCompleteness", "leads-without-committed", "leads term %d without %v, which is committed", added.term, last.position)
 	}
 	if !isKnown {
 		own.creators[added.term] = own.server
@@ -186,7 +186,7 @@ func (own *life) checkLeader(added *entry) {
 func (own *life) checkDeleted(at position) {
 	lost := own.committedAt(at)
 	if lost != nil && at.index > own.disk.base().index && own.disk.numbers[termKey] >= lost.committedBy {
-		own.report("COMMIT-STABLE", "deletes %v, which is committed and in none of its snapshots", at)
+		own.report("COMMIT-STABLE", "deletes-committed", "deletes %v, which is committed and in none of its snapshots", at)
 	}
 }
 
@@ -195,9 +195,9 @@ func (own *life) checkApplied(log *raft.Log, after uint64) {
 	applied := own.commit(positionOf(log))
 	switch {
 	case log.Type != raft.LogCommand:
-		own.report("StateMachineOrder", "applies %v, which is no command", positionOf(log))
+		own.report("StateMachineOrder", "applies-non-command", "applies %v, which is no command", positionOf(log))
 	case applied != nil && applied.previous.lastCommand != after:
-		own.report("StateMachineOrder", "applies the command at index %d after that at index %d", log.Index, after)
+		own.report("StateMachineOrder", "applies-out-of-order", "applies the command at index %d after that at index %d", log.Index, after)
 	}
 	own.noteApplied(string(log.Data))
 }
@@ -206,7 +206,7 @@ func (own *life) checkSnapshot(taken *snapshot) {
 	at := position{taken.meta.Index, taken.meta.Term}
 	var inside state
 	if err := json.Unmarshal(taken.data, &inside); err != nil {
-		own.report("SNAPSHOT-SOURCE", "stores a snapshot that no state machine has written")
+		own.report("SNAPSHOT-SOURCE", "invented-snapshot", "stores a snapshot that no state machine has written")
 		return
 	}
 	last := own.commit(at)
@@ -215,10 +215,10 @@ func (own *life) checkSnapshot(taken *snapshot) {
 	}
 	own.classifySnapshot(at, taken.isLocal)
 	if inside.Index != last.lastCommand {
-		own.report("SNAPSHOT-APPLIED", "stores a snapshot up to %v whose last command is that at index %d", at, inside.Index)
+		own.report("SNAPSHOT-APPLIED", "snapshot-last-command", "stores a snapshot up to %v whose last command is that at index %d", at, inside.Index)
 	}
 	if members := describe(taken.meta.Configuration); members != describe(last.members) {
-		own.report("SNAPSHOT-MEMBERS", "stores a snapshot up to %v with %v; the log has %v", at, members, describe(last.members))
+		own.report("SNAPSHOT-MEMBERS", "snapshot-members", "stores a snapshot up to %v with %v; the log has %v", at, members, describe(last.members))
 	}
 }
 
@@ -250,9 +250,9 @@ func (own *life) checkInstalled(base position) {
 	switch kept, isFound := own.replacedBy(base); {
 	case own.committedAt(base) == nil:
 	case own.conflictsWithSnapshot():
-		own.report("SNAPSHOT-KEEPS", "installs a snapshot up to %v, but keeps a conflicting log up to %v", base, own.disk.end())
+		own.report("SNAPSHOT-KEEPS", "keeps-conflicting-log", "installs a snapshot up to %v, but keeps a conflicting log up to %v", base, own.disk.end())
 	case isFound && kept.index < base.index:
-		own.report("SNAPSHOT-KEEPS", "installs a snapshot up to %v, but keeps the uncommitted %v below it", base, kept)
+		own.report("SNAPSHOT-KEEPS", "keeps-uncommitted-prefix", "installs a snapshot up to %v, but keeps the uncommitted %v below it", base, kept)
 	}
 }
 
@@ -271,13 +271,13 @@ func (own *life) checkCommit() {
 	before, index := own.commitIndex, own.raft.CommitIndex()
 	own.commitIndex, own.commitIn[own.raft.CurrentTerm()] = index, index
 	if index < before {
-		own.report("COMMIT-MONOTONIC", "lowers its commit index from %d to %d", before, index)
+		own.report("COMMIT-MONOTONIC", "commit-falls", "lowers its commit index from %d to %d", before, index)
 	} else if index > before && index > own.disk.base().index {
 		if log, isHeld := own.disk.log[index]; isHeld {
 			own.checkQuorum(positionOf(&log))
 			own.commit(positionOf(&log))
 		} else {
-			own.report("COMMIT-CONFIRMED", "commits index %d, which it does not hold", index)
+			own.report("COMMIT-CONFIRMED", "commits-missing-entry", "commits index %d, which it does not hold", index)
 		}
 	}
 }
@@ -294,7 +294,7 @@ func (own *life) checkQuorum(at position) {
 	}
 	holds := func(each int) bool { return own.disks[each].holds(at) }
 	if !isMajority(last.members, holds) && (change.previous == nil || !isMajority(change.previous.members, holds)) {
-		own.report("COMMIT-QUORUM", "commits %v, which no majority has stored", at)
+		own.report("COMMIT-QUORUM", "commits-without-majority", "commits %v, which no majority has stored", at)
 	}
 }
 
@@ -305,7 +305,7 @@ func (own *life) checkLeaderCh() {
 	default:
 	}
 	if state := own.raft.State(); own.saysItLeads != (state == raft.Leader) && !own.hasFastPath {
-		own.report("ClientRedirection", "is %v, but its LeaderCh has last said %v", state, own.saysItLeads)
+		own.report("ClientRedirection", "leader-channel", "is %v, but its LeaderCh has last said %v", state, own.saysItLeads)
 	}
 }
 
@@ -313,8 +313,8 @@ func (own *life) checkLeaderCh() {
 func (own *life) checkMembers() {
 	stored, index := own.disk.members()
 	if reported := describe(own.members()); reported != describe(stored) {
-		own.report("MEMBERS-LATEST", "reports %v, but its log has %v", reported, describe(stored))
+		own.report("MEMBERS-LATEST", "reported-members", "reports %v, but its log has %v", reported, describe(stored))
 	} else if own.raft.State() == raft.Leader && !own.isVoter() && index <= own.raft.CommitIndex() {
-		own.report("REMOVED-LEADER", "still leads, although it has committed the loss of its vote at index %d", index)
+		own.report("REMOVED-LEADER", "removed-leader-stays", "still leads, although it has committed the loss of its vote at index %d", index)
 	}
 }

@@ -133,9 +133,9 @@ func (own *life) put() error {
 		case err == nil:
 			own.respond(op, "OK")
 			if index := future.Index(); future.Response() != command {
-				own.report("ClientAnswers", "answers the command at index %d without the response of its state machine", index)
+				own.report("ClientAnswers", "no-response", "answers the command at index %d without the response of its state machine", index)
 			} else if index >= uint64(len(own.committed)) || own.committed[index].command != command {
-				own.report("ClientAnswers", "answers a command with index %d, where it is not committed", index)
+				own.report("ClientAnswers", "answered-index", "answers a command with index %d, where it is not committed", index)
 			}
 		case slices.Contains([]error{raft.ErrNotLeader, raft.ErrEnqueueTimeout, raft.ErrLeadershipTransferInProgress}, err):
 			op.refusal, own.hasClients = err, own.hasClients && err != raft.ErrNotLeader
@@ -156,11 +156,12 @@ func (own *life) noteApplied(command string) {
 
 func (own *life) checkRefusal(op *operation) {
 	if op.isApplied && op.refusal != nil {
-		own.report("ClientAnswers", "has a part in a write that takes effect, although it was refused with %q", op.refusal)
+		own.report("ClientAnswers", "refused-write-applied", "has a part in a write that takes effect, although it was refused with %q", op.refusal)
 	}
 }
 
-// read answers from the state machine. The client's name tells the kinds of reads apart.
+// read answers from the state machine. The client's name tells the kinds of reads apart: its last
+// word is the library's method, and becomes a part of the key of a wrong answer.
 func (own *life) read(op *operation, kind string) {
 	if own.isDown {
 		return
@@ -223,15 +224,15 @@ func (own *life) checkConfirmed(members raft.Configuration, line int, began time
 	case 2*count(voters, sent) > len(voters):
 		return true
 	case 2*replies > len(voters):
-		own.diagnose("READ-CONFIRMED", "early replies",
+		own.diagnose("READ-CONFIRMED", "verify-early-replies", "early replies",
 			"completes VerifyLeader with replies to requests that it sent before the call")
 	case 2*(replies+count(learnersOf(members), returned)) > len(voters):
-		own.diagnose("READ-CONFIRMED", "non-voter", "counts a non-voter in the majority for VerifyLeader")
+		own.diagnose("READ-CONFIRMED", "verify-counts-non-voter", "non-voter", "counts a non-voter in the majority for VerifyLeader")
 	case !own.isVoter():
-		own.diagnose("READ-CONFIRMED", "leader without a vote",
+		own.diagnose("READ-CONFIRMED", "verify-counts-itself", "leader without a vote",
 			"counts itself in the majority for VerifyLeader, although it is no voter")
 	default:
-		own.report("READ-CONFIRMED", "completes VerifyLeader without replies of a majority")
+		own.report("READ-CONFIRMED", "verify-without-majority", "completes VerifyLeader without replies of a majority")
 	}
 	return false
 }

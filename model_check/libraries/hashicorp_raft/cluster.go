@@ -136,7 +136,7 @@ func (own *life) crash(downtime time.Duration) {
 		meet("torn write")
 	}
 	if own.tearsVote {
-		own.report("VOTE-STORED-WITH-TERM", "crashes with the term of a new vote and the candidate of the last one on its disk")
+		own.report("VOTE-STORED-WITH-TERM", "torn-vote", "crashes with the term of a new vote and the candidate of the last one on its disk")
 	}
 	own.isDown = true
 	record("down", `"server":%d`, own.server)

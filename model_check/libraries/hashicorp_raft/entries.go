@@ -79,7 +79,7 @@ func (own *life) create(log *raft.Log) *entry {
 func (own *life) commit(at position) *entry {
 	last := own.created[at]
 	if last == nil {
-		own.report("StateMachineSafety", "takes %v for committed, which no leader has stored", at)
+		own.report("StateMachineSafety", "commits-invented-entry", "takes %v for committed, which no leader has stored", at)
 		return nil
 	}
 	var added []*entry
@@ -91,7 +91,7 @@ func (own *life) commit(at position) *entry {
 		added = append(added, known)
 	}
 	if other := own.committed[known.index]; other != known {
-		own.report("StateMachineSafety", "takes %v for committed, and another server %v", known.position, other.position)
+		own.report("StateMachineSafety", "commits-different-entry", "takes %v for committed, and another server %v", known.position, other.position)
 		return nil
 	}
 	for _, each := range slices.Backward(added) {

@@ -39,8 +39,8 @@ func (own *life) rememberReply(sent *exchange, isAccepted bool) {
 	own.remember(verb+sent.method, "%s %v from server %d", verb, sent.message, sent.from)
 }
 
-// meet notes a condition of the run, by which findings are told apart. The names are those of
-// spec/formats/baseline_format.md.
+// meet notes a condition of the run, by which findings are told apart. library.toml declares
+// the names.
 func meet(condition string) {
 	if !met[condition] {
 		met[condition] = true
@@ -48,18 +48,18 @@ func meet(condition string) {
 	}
 }
 
-// report notes the first finding of its kind, with the last events of the server. The format
-// identifies it in other runs, so all that varies must be among the values.
-func (own *life) report(rule, format string, values ...any) {
-	own.diagnose(rule, "", format, values...)
+// report notes the first finding of its kind, with the last events of the server. The rule and the
+// key identify the finding in other runs. Baselines store the key, so it never changes.
+func (own *life) report(rule, key, format string, values ...any) {
+	own.diagnose(rule, key, "", format, values...)
 }
 
 // diagnose is report for a finding that its symptom identifies, whichever conditions the run has met.
-func (own *life) diagnose(rule, symptom, format string, values ...any) {
-	if reported[rule+format] {
+func (own *life) diagnose(rule, key, symptom, format string, values ...any) {
+	if reported[rule+key] {
 		return
 	}
-	reported[rule+format] = true
+	reported[rule+key] = true
 	type step struct {
 		Line int    `json:"line"`
 		Text string `json:"text"`
@@ -70,7 +70,7 @@ func (own *life) diagnose(rule, symptom, format string, values ...any) {
 		steps = append(steps, step{each.line, who + fmt.Sprintf(each.format, each.values...)})
 	}
 	note("finding", asJSON(map[string]any{
-		"rule": rule, "line": lines, "summary": who + fmt.Sprintf(format, values...),
+		"rule": rule, "key": key, "line": lines, "summary": who + fmt.Sprintf(format, values...),
 		"format": "server %d " + format, "steps": steps, "symptom": symptom,
 	}))
 }

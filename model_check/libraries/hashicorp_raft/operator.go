@@ -119,11 +119,11 @@ func (own *life) changeMembers(server int) {
 func (own *life) checkChange(made change, server int, after uint64, at position) {
 	added := own.created[at]
 	if added == nil || added.membersIndex != at.index || own.raft.CommitIndex() < at.index {
-		own.report("ClientAnswers", "answers "+made.name+" with index %d, where it has committed no change", at.index)
+		own.report("ClientAnswers", "change-not-committed/"+made.name, "answers "+made.name+" with index %d, where it has committed no change", at.index)
 		return
 	}
 	if found := added.previous.membersIndex; after != 0 && after != found {
-		own.report("ClientAnswers", "changes the configuration of index %d, but was asked to change that of index %d", found, after)
+		own.report("ClientAnswers", "previous-index-ignored", "changes the configuration of index %d, but was asked to change that of index %d", found, after)
 	}
 	for each := range own.lives {
 		expected := standingOf(each, added.previous.members)
@@ -131,7 +131,7 @@ func (own *life) checkChange(made change, server int, after uint64, at position)
 			expected = made.outcome[expected]
 		}
 		if found := standingOf(each, added.members); found != expected {
-			own.report("ClientAnswers", "completes "+made.name+" of server %d, after which server %d is %v", server, each, found)
+			own.report("ClientAnswers", "change-without-effect/"+made.name, "completes "+made.name+" of server %d, after which server %d is %v", server, each, found)
 		}
 	}
 }

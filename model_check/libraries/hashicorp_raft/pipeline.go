@@ -95,7 +95,7 @@ func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, response *r
 func (p *pipeline) checkBlocked() {
 	own := p.own
 	if p.waiting != nil && !own.isDown && own.raft.State() == raft.Leader && own.raft.CurrentTerm() == p.waiting.term {
-		own.diagnose(progress, "blocked pipeline",
+		own.diagnose(progress, "blocked-pipeline", "blocked pipeline",
 			"stops replicating to server %d: it waits for room in a pipeline whose replies it does not read", p.waiting.to)
 	}
 }

@@ -124,7 +124,7 @@ func (c *cluster) keepLeader() bool {
 		if leader == nil {
 			c.explainNoLeader()
 		} else {
-			leader.report(progress, "is the last of many leaders: none stays in office")
+			leader.report(progress, "unstable-leader", "is the last of many leaders: none stays in office")
 		}
 	})
 }
@@ -151,7 +151,7 @@ func (c *cluster) writeAt(choose func(leader *life) int) bool {
 	var done <-chan error
 	var isWrite bool
 	var next time.Time
-	problem := "no answer"
+	problem := "no answer" // or the library's last error; a part of the finding's key
 	return c.await(func() bool {
 		select {
 		case err := <-done:
@@ -172,16 +172,16 @@ func (c *cluster) writeAt(choose func(leader *life) int) bool {
 		}
 		return false
 	}, func() {
-		named := strings.ReplaceAll(problem, "%", "%%") // it is part of what identifies the finding
+		named := strings.ReplaceAll(problem, "%", "%%")
 		switch {
 		case leader == nil:
 			c.explainNoLeader()
 		case problem == raft.ErrLeadershipTransferInProgress.Error():
-			leader.diagnose(progress, "stuck transfer", "leads, but answers every call with: leadership transfer in progress")
+			leader.diagnose(progress, "stuck-transfer", "stuck transfer", "leads, but answers every call with: leadership transfer in progress")
 		case isWrite:
-			leader.report(progress, "leads term %d, but takes no write: "+named, leader.raft.CurrentTerm())
+			leader.report(progress, "write-fails/"+problem, "leads term %d, but takes no write: "+named, leader.raft.CurrentTerm())
 		default:
-			leader.report(progress, "cannot transfer its leadership to server %d: "+named, choose(leader))
+			leader.report(progress, "transfer-fails/"+problem, "cannot transfer its leadership to server %d: "+named, choose(leader))
 		}
 	})
 }
@@ -209,7 +209,9 @@ func (c *cluster) replaceLeader() bool {
 	})
 	isReplaced := c.await(
 		func() bool { return old.raft.State() != raft.Leader },
-		func() { old.report("QUORUM-CHECK", "still leads, although no voter has answered it for a minute") },
+		func() {
+			old.report("QUORUM-CHECK", "isolated-leader-stays", "still leads, although no voter has answered it for a minute")
+		},
 	) && c.writeAt(func(leader *life) int { return leader.server })
 	locked(c.heal)
 	return isReplaced && c.catchUp()
@@ -227,9 +229,9 @@ func (c *cluster) returnAll() bool {
 	}, func() {
 		name := slices.MinFunc(slices.Collect(maps.Keys(busy.calls)), func(a, b *string) int { return strings.Compare(*a, *b) })
 		if _, index := busy.disk.members(); index != busy.calls[name] && *name == "VerifyLeader" {
-			busy.diagnose(progress, "call during a change", "never answers a call of VerifyLeader that precedes a membership change")
+			busy.diagnose(progress, "verify-during-change", "call during a change", "never answers a call of VerifyLeader that precedes a membership change")
 		} else {
-			busy.report(progress, "is %v, and never answers a call of "+*name, busy.raft.State())
+			busy.report(progress, "call-pending/"+*name, "is %v, and never answers a call of "+*name, busy.raft.State())
 		}
 	})
 }

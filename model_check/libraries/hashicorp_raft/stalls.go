@@ -9,24 +9,24 @@ import (
 func (own *life) explainLag(leader *life) {
 	has := func(kind string) bool { return time.Since(own.recent[kind].time) < patience/2 }
 	installs, refuses := has("accepts"+installSnapshot), has("refuses"+appendEntries)
-	after, symptom, text := own.refusedAfter.index, "", "it handles no entries"
+	after, symptom, key, text := own.refusedAfter.index, "", "no-entries", "it handles no entries"
 	switch {
 	case own.raft == nil:
-		text = "NewRaft does not return"
+		key, text = "no-start", "NewRaft does not return"
 	case installs && own.conflictsWithSnapshot():
-		symptom, text = "snapshot loop", "it installs snapshots again and again, and keeps a conflicting log"
+		symptom, key, text = "snapshot loop", "snapshot-loop", "it installs snapshots again and again, and keeps a conflicting log"
 	case refuses && own.disk.hasCompacted(max(after, 1)) && after < own.disk.end().index:
-		symptom, text = "compacted follower", "it refuses entries that follow one which it has compacted"
+		symptom, key, text = "compacted follower", "compacted", "it refuses entries that follow one which it has compacted"
 	case installs && refuses:
-		text = "it refuses the entries that follow its snapshot"
+		key, text = "refuses-after-snapshot", "it refuses the entries that follow its snapshot"
 	case installs:
-		text = "it gets nothing but snapshots"
+		key, text = "only-snapshots", "it gets nothing but snapshots"
 	case refuses || has("refuses"+installSnapshot):
-		text = "it refuses every request"
+		key, text = "refuses-all", "it refuses every request"
 	case has("accepts" + appendEntries):
-		text = "it accepts requests, but does not apply them all"
+		key, text = "not-applied", "it accepts requests, but does not apply them all"
 	}
-	own.diagnose(progress, symptom, "does not catch up with leader %d: "+text, leader.server)
+	own.diagnose(progress, "lag/"+key, symptom, "does not catch up with leader %d: "+text, leader.server)
 }
 
 // explainNoLeader reports why no sole leader has committed its log.
@@ -39,7 +39,7 @@ func (c *cluster) explainNoLeader() {
 				return
 			}
 		}
-		leader.report(progress, "leads, but does not commit its log")
+		leader.report(progress, "not-committed", "leads, but does not commit its log")
 		return
 	}
 	best := slices.MaxFunc(c.lives, func(a, b *life) int {
@@ -51,10 +51,10 @@ func (c *cluster) explainNoLeader() {
 	members, _ := best.disk.members()
 	for _, server := range votersOf(members) {
 		if theirs, _ := c.disks[server].members(); describe(theirs) != describe(members) {
-			best.diagnose(progress, "unfinished change",
+			best.diagnose(progress, "unfinished-change", "unfinished change",
 				"has the best log, but no server is elected while voter %d has another configuration", server)
 			return
 		}
 	}
-	best.report(progress, "has the best log, but no server is elected")
+	best.report(progress, "no-leader", "has the best log, but no server is elected")
 }

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import IO
 
-from model_check.drive.failures import NO_ANSWER
+from model_check.findings.crashes import EXITED, KILLED, NO_ANSWER, OUTPUT_CLOSED
 from model_check.kernel.node import ExternalFailure
 from model_check.oracle.adapter.replies import AdapterReply, AnyReply, looks_like_reply
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
@@ -229,11 +229,11 @@ class AdapterProcess:
             code = self._process.wait(self._timeout)
         except subprocess.TimeoutExpired:
             self.close()
-            return "the process closed its standard output"
+            return OUTPUT_CLOSED
         self._drain_stderr()
         if code < 0:
-            return f"the process was killed by {signal.Signals(-code).name}"
-        return f"the process ended with exit code {code}"
+            return f"{KILLED} {signal.Signals(-code).name}"
+        return f"{EXITED} {code}"
 
     def _drain_stderr(self) -> None:
         while self._stderr in dict(self._pipes.poll(0)):

@@ -95,7 +95,7 @@ class Promises:
             return None
         if seen.current_term < self.term:
             expected = f"at least {self.term}, which it has stored or promised in a message"
-            mismatch = Mismatch("the term", expected, str(seen.current_term))
+            mismatch = Mismatch("the term", expected, str(seen.current_term), key="term")
             return restart_term if is_restart else term_monotonic, mismatch
         allowed = UNSET, self.voted_for, *self.changed_votes
         is_kept = self.voted_for is None or seen.voted_for in allowed
@@ -107,12 +107,13 @@ class Promises:
                 f"the vote in term {self.term}",
                 f"for S{self.voted_for}, as it has stored or told",
                 found,
+                key="vote",
             )
             return restart_vote if is_restart else vote_once, mismatch
         end = last_index(seen)
         if end is not None and end < self.acknowledged:
             expected = f"at least {self.acknowledged}, which it has acknowledged in this term"
-            mismatch = Mismatch("the last index of the log", expected, str(end))
+            mismatch = Mismatch("the last index of the log", expected, str(end), key="last-index")
             return restart_log if is_restart else follower_splice_conflict, mismatch
         return None
 

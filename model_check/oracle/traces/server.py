@@ -241,7 +241,7 @@ class TracedServer:
         if least <= term or (is_first and least == covered):
             return None
         expected = f"at least {least}, that of its {'snapshot' if covered > term else 'last entry'}"
-        mismatch = Mismatch("the term after a restart", expected, str(term))
+        mismatch = Mismatch("the term after a restart", expected, str(term), key="restart-term")
         return BrokenRule(restart_term, mismatch, is_proven=covered > term)
 
     # --- the disk ---

@@ -66,18 +66,32 @@ class TracedStateMachine:
             where, found = "the snapshot restored", f"up to index {index}"
             if last is not None and index < last.index:
                 expected = f"up to index {last.index} or later, as applied ({last.place})"
-                yield BrokenRule(apply_order, Mismatch(where, expected, found), has_starts)
+                yield BrokenRule(
+                    apply_order,
+                    Mismatch(where, expected, found, key="restored-snapshot"),
+                    has_starts,
+                )
             if index > self.known:
                 expected = f"up to index {self.known} at most, the last known to be committed"
-                yield BrokenRule(apply_committed, Mismatch(where, expected, found), server.is_exact)
+                yield BrokenRule(
+                    apply_committed,
+                    Mismatch(where, expected, found, key="restored-snapshot"),
+                    server.is_exact,
+                )
         elif isinstance(last, SnapshotLoaded) and index <= last.index:
             expected = f"{last.index + 1}, after the snapshot restored ({last.place})"
             yield BrokenRule(
-                apply_order, Mismatch("the index applied", expected, str(index)), has_starts
+                apply_order,
+                Mismatch("the index applied", expected, str(index), key="applied-index"),
+                has_starts,
             )
         elif claims.has_all_restores and index > self.reached + 1:
             expected = f"at most {self.reached + 1}, since no snapshot was restored"
-            yield BrokenRule(apply_order, Mismatch("the index applied", expected, str(index)), True)
+            yield BrokenRule(
+                apply_order,
+                Mismatch("the index applied", expected, str(index), key="applied-index"),
+                True,
+            )
         self.last, self.reached, self.known = line, index, max(self.known, index)
 
     def _early_answers(self, step: TraceStep, server: TracedServer) -> Iterator[BrokenRule]:
@@ -87,5 +101,7 @@ class TracedStateMachine:
         for answer in (each.answer for each in step.answered):
             if isinstance(answer, ReadReady) and answer.index > self.reached:
                 most = f"at most {self.reached}, the last index applied or restored"
-                mismatch = Mismatch(f"the index of read {answer.id}", most, str(answer.index))
+                mismatch = Mismatch(
+                    f"the index of read {answer.id}", most, str(answer.index), key="read-index"
+                )
                 yield BrokenRule(read_applied, mismatch, server.claims.is_synchronous)

@@ -109,6 +109,8 @@ class KnownPart(ReportPart, frozen=True, kw_only=True):
     """An entry of the baseline, with the fields of its file."""
 
     violates: str
+    key: str = ""
+    """The stable name of the kind of violation; empty if any kind fits."""
     detail: str
     step: Mapping[str, Sequence[str]]
     needs: Sequence[str]

@@ -22,6 +22,8 @@ class StallPart(ReportPart, frozen=True, kw_only=True):
     """The number of actions before a cycle, whose first lap ends the run; null without one."""
     is_exact: bool
     """Whether the servers return to the same states in the cycle."""
+    key: str | None = None
+    """The stable name of the missed goal."""
 
 
 def stall_part(violation: Violation) -> StallPart | None:

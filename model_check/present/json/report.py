@@ -186,6 +186,8 @@ class BreachPart(ReportPart, frozen=True, kw_only=True):
     """The number of the action that breaks it, from 1."""
     node: Positive
     """The server that breaks it."""
+    key: str = ""
+    """The stable name of the broken part of the rule, which is never reworded."""
     conjunct: str
     """The part of the rule that is broken."""
     expected: str
@@ -200,6 +202,7 @@ def breach_part(breach: RuleViolation | None) -> BreachPart | None:
         rule=breach.rule.id,
         action=breach.action,
         node=breach.node,
+        key=breach.mismatch.key,
         conjunct=breach.mismatch.conjunct,
         expected=breach.mismatch.expected,
         seen=breach.mismatch.observed,

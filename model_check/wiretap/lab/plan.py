@@ -25,7 +25,7 @@ from msgspec.structs import replace
 from model_check.findings.cost import risks_no_data
 from model_check.kernel.deadline import Deadline
 from model_check.wiretap.corrections import FieldCorrections
-from model_check.wiretap.elections import FOR_THE_WINNER
+from model_check.wiretap.elections import VOTE_FOR_WINNER
 from model_check.wiretap.files import judge_file
 from model_check.wiretap.lab.checkout import LabCheckout, LabError
 from model_check.wiretap.lab.edits import BuildKind
@@ -95,7 +95,7 @@ class JudgedRun(NamedTuple):
 
 def is_harmless(finding: WireFinding) -> bool:
     """Whether the rule serves only liveness, or the second vote elects nobody."""
-    return risks_no_data(finding.rule) or finding.summary.endswith(FOR_THE_WINNER)
+    return risks_no_data(finding.rule) or finding.key == VOTE_FOR_WINNER
 
 
 class _ClockStands(Exception):

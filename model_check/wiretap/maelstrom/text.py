@@ -40,7 +40,7 @@ def run_rows(report: MaelstromReport) -> Iterator[tuple[str, str]]:
     yield "runs", f"{len(report.runs):,}; shown: {which}"
     yield from _reached_rows(report)
     yield from (("unknown", reason) for reason in shown.wire.reasons if reason not in report.reason)
-    if any(reason.startswith(("line", "the reply")) for reason in shown.wire.reasons):
+    if shown.wire.unread:
         yield "remedy", REMEDY
     for hint in shown.wire.hints:
         yield "hint", f"{hint.text}. See line {listed(hint.lines)}"

@@ -18,11 +18,6 @@ from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.plan import ThreadedOutcome
 from model_check.wiretap.threaded.report import ThreadedCause, ThreadedReport
 
-_LIMITS = (
-    "limits",
-    "random runs, without Restore, and without the library's own transports and stores",
-)
-
 
 def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAnswer:
     """The verdict, with the run of the worst cause."""
@@ -79,7 +74,7 @@ def _caveats(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[Cavea
     if outcome.plan.stop_at_first and report.causes:
         yield FIRST_ONLY
     if not report.causes:
-        yield _LIMITS
+        yield "limits", ", ".join(filter(None, ["random runs", report.library.library.limits]))
 
 
 def _shown(found: FoundCause, part: ThreadedCause, report: ThreadedReport) -> AnswerCause:

@@ -1,8 +1,8 @@
 """Groups the findings of many runs by their probable cause, and compares them with a baseline.
 
 A race shows as almost any violation, so its symptom does not identify it. A finding that shows only
-after one of the `UNUSUAL_WITH_THREADS` conditions is therefore identified by that condition and by
-its `severity_class`. Any other is identified by its rule and its detail.
+after one of the library's unusual conditions is therefore identified by that condition and by
+its `severity_class`. Any other is identified by its rule and its key.
 Most runs cannot meet a given
 unusual condition, so these runs show the bugs that an entry for it would hide. Any entry
 also stops accepting a finding that has become much more frequent; see `rates`.
@@ -13,34 +13,18 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import chain
 from typing import TypeVar
 
-from model_check.findings.conditions import UNUSUAL_WITH_THREADS
-from model_check.findings.cost import SAFETY, rank, risks_no_data
+from model_check.findings.cost import SAFETY, rank
+from model_check.findings.races import accepts
 from model_check.findings.rates import exceeds, max_rate
+from model_check.findings.severity import severity_class
 from model_check.findings.signature import MIN_SAMPLES, Baseline, Signature
-from model_check.findings.stall import PROGRESS
-from model_check.kernel.monitor import TOTALITY
 from model_check.wiretap.threaded.runs import HarnessRun, RunFinding
 
 _K = TypeVar("_K")
-
-
-def severity_class(rule: str) -> int:
-    """0 if data is at risk; then come a crash, a lack of progress, and a rule for liveness."""
-    return 3 if risks_no_data(rule) else {TOTALITY: 1, PROGRESS: 2}.get(rule, 0)
-
-
-def _unusual(signature: Signature) -> frozenset[str]:
-    return signature.needs.intersection(UNUSUAL_WITH_THREADS)
-
-
-def accepts(entry: Signature, found: Signature) -> bool:
-    """Whether an entry of a baseline accepts a finding."""
-    is_no_worse = severity_class(entry.violates) <= severity_class(found.violates)
-    follows = bool(_unusual(entry) and _unusual(found)) and entry.needs <= found.needs
-    return entry.covers(found) or (follows and is_no_worse)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -76,10 +60,8 @@ class FoundCause:
         if self.exceeded:
             return self.exceeded
         own = replace(self.finding.signature, needs=self.needs)
-        usual = (
-            self.needs.difference(UNUSUAL_WITH_THREADS) if self.runs >= MIN_SAMPLES else frozenset()
-        )
-        return replace(own, needs=_unusual(own) or usual)
+        usual = self.needs - self.run.unusual if self.runs >= MIN_SAMPLES else frozenset()
+        return replace(own, needs=self.needs & self.run.unusual or usual)
 
     def merged(self, other: FoundCause) -> FoundCause:
         """The two as one, with this example."""
@@ -100,8 +82,8 @@ def _count(causes: dict[_K, FoundCause], key: _K, cause: FoundCause) -> None:
 class FindingTally:
     """The findings so far. It deletes the files of the runs that are no example."""
 
-    def __init__(self, baseline: Baseline) -> None:
-        self._baseline = baseline
+    def __init__(self, baseline: Baseline, unusual: frozenset[str]) -> None:
+        self._baseline, self._accepts = baseline, partial(accepts, unusual=unusual)
         self._kinds: dict[Signature, FoundCause] = {}
         self._known: dict[int, FoundCause] = {}
         """By the place of the entry that accepts them."""
@@ -124,10 +106,10 @@ class FindingTally:
         for finding in run.findings:
             found = finding.signature
             cause = FoundCause(run=run, finding=finding, runs=1, needs=found.needs)
-            if places := [at for at, it in enumerate(self._baseline) if accepts(it, found)]:
+            if places := [at for at, it in enumerate(self._baseline) if self._accepts(it, found)]:
                 known = dict.fromkeys(places, cause) | known
             else:
-                _count(self._kinds, replace(found, needs=_unusual(found)), cause)
+                _count(self._kinds, replace(found, needs=found.needs & run.unusual), cause)
         for place, cause in known.items():
             _count(self._known, place, cause)
         examples = self._examples()
@@ -138,7 +120,9 @@ class FindingTally:
     def entry(self, cause: FoundCause) -> Signature:
         """The entry of a baseline that accepts a cause in runs like these."""
         own = cause.signature
-        seen = sum(n for found, n in self._runs.items() if any(accepts(own, it) for it in found))
+        seen = sum(
+            n for found, n in self._runs.items() if any(self._accepts(own, it) for it in found)
+        )
         return replace(own, max_rate=max_rate(seen, self._runs.total()))
 
     def causes(self) -> list[FoundCause]:
@@ -173,5 +157,5 @@ class FindingTally:
             return plain
         singles = [frozenset([each]) for each in sorted(kind.needs)]
         alike = (each for each in singles if replace(kind, needs=each) in self._kinds)
-        known = (it for it in singles if it in groups and accepts(groups[it].signature, kind))
+        known = (it for it in singles if it in groups and self._accepts(groups[it].signature, kind))
         return next(chain(alike, known), kind.needs)

@@ -30,6 +30,8 @@ class ThreadedPlan:
     """The runs to make."""
 
     harness: Path
+    unusual: frozenset[str]
+    """The library's unusual conditions; see `model_check.findings.races`."""
     runs: int
     seed: int = 0
     workers: int = 1
@@ -75,7 +77,7 @@ def carry_out(
         LibraryError: if the harness cannot work.
         OSError: if a file cannot be written.
     """
-    tally, reached, done = FindingTally(plan.baseline), Counter[str](), 0
+    tally, reached, done = FindingTally(plan.baseline, plan.unusual), Counter[str](), 0
     doubts, unjudged = list[str](), list[str]()
     with tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
         try:
@@ -112,14 +114,14 @@ def _runs(plan: ThreadedPlan, place: Path) -> Generator[HarnessRun, None, None]:
     """In order, so that the result does not depend on the workers."""
     seeds = islice(seeds_from(plan.seed), plan.runs)
     if plan.workers == 1:
-        yield from (judged_run(plan.harness, seed, place) for seed in seeds)
+        yield from (judged_run(plan.harness, seed, place, plan.unusual) for seed in seeds)
         return
     pending: deque[Future[HarnessRun]] = deque()
     with workers(plan.workers) as pool:
         while True:
             with leaving_interrupts_to_the_parent():
                 for seed in islice(seeds, _AHEAD * plan.workers - len(pending)):
-                    pending.append(pool.submit(judged_run, plan.harness, seed, place))
+                    pending.append(pool.submit(judged_run, plan.harness, seed, place, plan.unusual))
             if not pending:
                 return
             yield pending.popleft().result()
@@ -142,7 +144,7 @@ def _repeats(cause: FoundCause, plan: ThreadedPlan, place: Path) -> bool:
     if cause.finding.judge != "harness":
         return True
     try:
-        again = judged_run(plan.harness, cause.run.seed, place)
+        again = judged_run(plan.harness, cause.run.seed, place, plan.unusual)
     except KeyboardInterrupt:  # the finding must not be lost
         return False
     return any(each.signature == cause.finding.signature for each in again.findings)

@@ -21,6 +21,8 @@ class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     """What it violates, with its symptom or its conditions."""
     violates: str
     """The rule or property; `Totality` for a panic, or `Progress`."""
+    key: str
+    """The stable name of the kind of violation, as in a baseline."""
     detail: str
     needs: Sequence[str]
     """As in a baseline."""
@@ -108,6 +110,7 @@ def _cause(cause: FoundCause, outcome: ThreadedOutcome, library: LibraryChoice) 
     return ThreadedCause(
         name=finding.rule + f" ({mark})" * bool(mark),
         violates=finding.rule,
+        key=finding.signature.key,
         detail=finding.signature.detail,
         needs=sorted(cause.signature.needs),
         runs=cause.runs,

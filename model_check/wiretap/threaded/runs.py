@@ -12,7 +12,6 @@ from typing import Any, Literal, TypeAlias
 
 import msgspec
 
-from model_check.findings.conditions import UNUSUAL_WITH_THREADS
 from model_check.findings.cost import CONSEQUENCES, rank, risks_no_data
 from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS
@@ -41,8 +40,6 @@ _LATENT = _STALE, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
 """A run goes on correctly after these, unless a further finding shows their harm."""
 _MISSTATES = "APPEND-TRUTHFUL", "APPEND-COMMIT"
 """From such a request on, the wire suggests harm that may not exist. Only the harness sees harm."""
-_SETTLED = re.compile(r"change of the members|changed the members|which configurations")
-"""The wire cannot always tell the members. The harness checks all quorums by the disks."""
 _HISTORY_BUDGET = SearchBudget(max_states=200_000)
 _PANIC = re.compile(r"^(?:panic|fatal error): (.*)", re.MULTILINE)
 _FRAME = re.compile(r"^(\S+)\(.*\)\n\t(?!runtime/|harness/)\S*/(\w+\.go):(\d+)", re.MULTILINE)
@@ -63,7 +60,7 @@ class RunFinding:
     harm: tuple[str, int] | None = None
     """The worst consequence in the run from there on, with its line."""
     symptom: str = ""
-    """A short name, if its detail identifies it even after an unusual condition."""
+    """A short name, if its key identifies it even after an unusual condition."""
 
     @property
     def rule(self) -> str:
@@ -83,6 +80,8 @@ class HarnessRun:
     reached: Mapping[str, int]
     files: Mapping[FindingSource, Path]
     """The wire, the history if there is one, and what the harness has printed."""
+    unusual: frozenset[str]
+    """All unusual conditions of the library; see `model_check.findings.races`."""
 
     def discard(self) -> None:
         """Delete its files."""
@@ -97,6 +96,7 @@ class _NotedStep(msgspec.Struct):
 
 class _NotedFinding(msgspec.Struct):
     rule: str
+    key: str
     line: int
     summary: str
     format: str
@@ -104,7 +104,7 @@ class _NotedFinding(msgspec.Struct):
     symptom: str
 
 
-def judged_run(harness: Path, seed: int, place: Path) -> HarnessRun:
+def judged_run(harness: Path, seed: int, place: Path, unusual: frozenset[str]) -> HarnessRun:
     """Make the run of this seed, with its files in ``place``.
 
     Raises:
@@ -117,7 +117,8 @@ def judged_run(harness: Path, seed: int, place: Path) -> HarnessRun:
     wire = judge_file(ended.wire)
     found = [*map(_of_wire, wire.findings), *_of_harness(ended), *_of_failure(ended, wire.lines)]
     has_requests = any(each.method for each in wire.reading)  # a sole member sends none
-    doubts = [each for each in wire.reasons if has_requests and not _SETTLED.search(each)]
+    # Messages cannot always tell the members, but the harness checks all quorums by the disks.
+    doubts = [each for each in wire.reasons if has_requests and each not in wire.hidden_changes]
     doubts += [*ended.notes.get("cut", ()), ended.stopped_by]
     reached = {name: n for name, n in wire.reached.items() if name != "servers"}
     if noted := ended.notes.get("history"):
@@ -131,9 +132,13 @@ def judged_run(harness: Path, seed: int, place: Path) -> HarnessRun:
     conditions = [msgspec.json.decode(each) for each in ended.notes.get("condition", ())]
     reached |= {f"runs with {each['name']}": 1 for each in conditions}
     reached["recoveries"] = int("recovered" in ended.notes)
-    findings = [*_independent([_with_conditions(each, conditions) for each in found])]
+    findings = [
+        *_independent([_with_conditions(each, conditions, unusual) for each in found], unusual)
+    ]
     doubt = "" if any(map(_corrupts, findings)) else next(filter(None, doubts), "")
-    return HarnessRun(seed=seed, findings=findings, doubt=doubt, reached=reached, files=files)
+    return HarnessRun(
+        seed=seed, findings=findings, doubt=doubt, reached=reached, files=files, unusual=unusual
+    )
 
 
 def _corrupts(finding: RunFinding) -> bool:
@@ -146,18 +151,18 @@ def _moment(finding: RunFinding) -> tuple[int, ...]:
     return finding.line, finding.rule not in _MISSTATES, place
 
 
-def _may_be_harm(later: RunFinding, *, of: RunFinding) -> bool:
+def _may_be_harm(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) -> bool:
     """A stall has no harm but itself, and a further unusual condition may be the real cause."""
     further = later.signature.needs - of.signature.needs
     is_seen = later.rule in CONSEQUENCES and later.judge != "wire"
-    return is_seen and of.rule != PROGRESS and further.isdisjoint(UNUSUAL_WITH_THREADS)
+    return is_seen and of.rule != PROGRESS and further.isdisjoint(unusual)
 
 
-def _independent(found: list[RunFinding]) -> Iterator[RunFinding]:
+def _independent(found: list[RunFinding], unusual: frozenset[str]) -> Iterator[RunFinding]:
     """The findings up to the first that corrupts the run. After it, correct code breaks rules."""
     found = sorted(found, key=_moment)
     for at, each in enumerate(found):
-        later = [it for it in found[at:] if _may_be_harm(it, of=each)]
+        later = [it for it in found[at:] if _may_be_harm(it, unusual, of=each)]
         worst = min(later, key=lambda it: rank(it.rule), default=None)
         if worst and _corrupts(each) and rank(worst.rule) < rank(each.rule):
             yield replace(each, harm=(worst.rule, worst.line))
@@ -167,10 +172,12 @@ def _independent(found: list[RunFinding]) -> Iterator[RunFinding]:
             return
 
 
-def _with_conditions(finding: RunFinding, conditions: list[dict[str, Any]]) -> RunFinding:
+def _with_conditions(
+    finding: RunFinding, conditions: list[dict[str, Any]], unusual: frozenset[str]
+) -> RunFinding:
     met = frozenset(each["name"] for each in conditions if each["line"] <= finding.line)
     if finding.symptom:
-        met = met.difference(UNUSUAL_WITH_THREADS)
+        met = met.difference(unusual)
     return replace(finding, signature=replace(finding.signature, needs=met))
 
 
@@ -186,7 +193,7 @@ def _detail(text: str) -> str:
 def _of_wire(finding: WireFinding) -> RunFinding:
     (cause,) = wire_causes([finding], {})
     return RunFinding(
-        signature=Signature(finding.rule, _detail(finding.summary)),
+        signature=Signature(finding.rule, finding.key, detail=_detail(finding.summary)),
         judge="wire",
         line=max([finding.line, *(each.line for each in finding.messages)]),
         cause=replace(cause, rows=[each for each in cause.rows if each[0] == "rule"]),
@@ -201,7 +208,7 @@ def _of_harness(ended: EndedRun) -> Iterator[RunFinding]:
             steps.append(KeyStep(f"line {noted.line}", noted.summary, f"breaks {noted.rule}"))
         rule = ("goal", _GOAL) if noted.rule == PROGRESS else rule_row(noted.rule)
         yield RunFinding(
-            signature=Signature(noted.rule, _detail(noted.format)),
+            signature=Signature(noted.rule, _detail(noted.key), detail=_detail(noted.format)),
             judge="harness",
             line=noted.line,
             symptom=noted.symptom,
@@ -217,8 +224,10 @@ def _of_failure(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
     output = ended.output()
     if ended.stopped_by:
         title, stack = "a goroutine runs without end", output.partition("[running")[2]
+        key = "endless-loop"
     elif panic := _PANIC.search(output):
         title, stack = f"panic: {abridged(panic[1], 200)}", output[panic.end() :]
+        key = _detail(f"panic: {abridged(panic[1], 200)}")  # stays if the title is reworded
     else:
         last = abridged("".join(output.strip().splitlines()[-1:]), 200) or "no message"
         raise LibraryError(
@@ -230,8 +239,9 @@ def _of_failure(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
         KeyStep(f"{file}:{line}", f"in {function.rpartition('.')[2]}", weight=-at)
         for at, (function, file, line) in enumerate(frames)
     ]
+    place = f" in {frames[0][0].rpartition('.')[2]}" if frames else ""
     yield RunFinding(
-        signature=Signature(TOTALITY, " ".join([_detail(title), *(it.text for it in steps[:1])])),
+        signature=Signature(TOTALITY, key + place, detail=_detail(title) + place),
         judge="harness",
         line=lines + 1,
         cause=AnswerCause(severity="CRASH", title=title, steps=steps),
@@ -259,9 +269,10 @@ def _of_history(history: JudgedHistory) -> Iterator[RunFinding]:
     if isinstance(history.found, RefutedLines):
         (cause,), refused = history_causes([history]), history.found.found.impasse.refusals[0]
         assert isinstance(refused.operation, Completed)
+        method = _detail(str(refused.operation.client).rpartition(" ")[2])
         title = f"a read at {refused.operation.client} returns a wrong value"
         yield RunFinding(
-            signature=Signature(_STALE, _detail(title)),
+            signature=Signature(_STALE, f"wrong-value/{method}", detail=_detail(title)),
             judge="history",
             line=int(refused.operation.responded),
             cause=replace(cause, title=title, summary=""),

@@ -146,7 +146,12 @@ def candidate_new_term(step: ObservedStep) -> Mismatch | None:
     if isinstance(after.role, Follower | PreCandidate):
         return None
     term = f"the term of the new {role_name(after.role)}"
-    return Mismatch(term, f"above {before.current_term}", str(after.current_term))
+    return Mismatch(
+        term,
+        f"above {before.current_term}",
+        str(after.current_term),
+        key=f"term-of-new/{role_name(after.role)}",
+    )
 
 
 def _unwritten_entry(
@@ -171,9 +176,11 @@ def _unwritten_entry(
     if first > reply.match_index or not is_held or is_replaced:
         return None
     if not holds_base(durable, made):
-        return Mismatch("the snapshot on disk", base_text(made), base_text(durable))
+        return Mismatch(
+            "the snapshot on disk", base_text(made), base_text(durable), key="stored-snapshot"
+        )
     held = f"{entry_text(acknowledged)}, as acknowledged"
-    return Mismatch(f"entry {first} on disk", held, entry_at(durable, first))
+    return Mismatch(f"entry {first} on disk", held, entry_at(durable, first), key="stored-entry")
 
 
 def _torn_vote(
@@ -189,7 +196,7 @@ def _torn_vote(
         return None
     votes = " or ".join(sorted(map(candidate_text, allowed)))
     where = f"the vote stored with term {stored.current_term}"
-    return Mismatch(where, votes, candidate_text(stored.voted_for))
+    return Mismatch(where, votes, candidate_text(stored.voted_for), key="vote-stored-with-term")
 
 
 def _term_and_vote(state: PersistentState) -> tuple[Term, NodeId | None]:
@@ -203,8 +210,12 @@ def _forgotten_vote(durable: PersistentState, term: Term, candidate: NodeId) -> 
     if durable.current_term > term or durable.voted_for == candidate:
         return None
     stored = candidate_text(durable.voted_for)
-    return Mismatch(f"the durable vote in term {term}", f"for S{candidate}", stored)
+    return Mismatch(
+        f"the durable vote in term {term}", f"for S{candidate}", stored, key="durable-vote"
+    )
 
 
 def _forgotten_term(durable: PersistentState, term: Term) -> Mismatch:
-    return Mismatch("the durable term", f"at least {term}", str(durable.current_term))
+    return Mismatch(
+        "the durable term", f"at least {term}", str(durable.current_term), key="durable-term"
+    )

@@ -17,7 +17,7 @@ from raft_ref.messages import (
 from raft_ref.types import Candidate, PreCandidate
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
-from spec.rule_text import contact_text, majority_text, voters_text
+from spec.rule_text import contact_role, contact_text, majority_text, voters_text
 
 
 @rule(
@@ -37,7 +37,12 @@ def contact_vote(step: ObservedStep) -> Mismatch | None:
     if request is None or request.by_transfer or step.keeps_term or not step.has_leader:
         return None
     before, after = step.before.state.current_term, step.after.state.current_term
-    return Mismatch(f"the term of {contact_text(step.before)}", str(before), str(after))
+    return Mismatch(
+        f"the term of {contact_text(step.before)}",
+        str(before),
+        str(after),
+        key=f"term-in-contact/{contact_role(step.before)}",
+    )
 
 
 @rule(
@@ -61,7 +66,9 @@ def quorum_check(step: ObservedStep) -> Mismatch | None:
     if leader.members.is_quorum(heard):
         return None
     where = "the servers from which the leader has heard"
-    return Mismatch(where, majority_text(leader.members), voters_text(leader.members, heard))
+    return Mismatch(
+        where, majority_text(leader.members), voters_text(leader.members, heard), key="heard-from"
+    )
 
 
 @rule(
@@ -94,4 +101,6 @@ def rejoin(step: ObservedStep) -> Mismatch | None:
     if any(each.destination == request.source and each.term >= term for each in replies):
         return None
     where = f"the answer to the {type(request).__name__} of term {request.term}"
-    return Mismatch(where, f"a reply of term {term}", "no such reply")
+    return Mismatch(
+        where, f"a reply of term {term}", "no such reply", key=f"answer-to/{type(request).__name__}"
+    )

@@ -14,6 +14,7 @@ from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import (
     candidate_text,
+    contact_role,
     contact_text,
     current_term_text,
     majority_text,
@@ -39,11 +40,13 @@ def prevote_no_effect(step: ObservedStep) -> Mismatch | None:
         return None
     if not step.keeps_term and after.current_term >= request.term:
         allowed = f"below {request.term}, which is only proposed"
-        return Mismatch("the new term", allowed, str(after.current_term))
+        return Mismatch("the new term", allowed, str(after.current_term), key="new-term")
     kept = before.voted_for if step.keeps_term else None
     if after.voted_for == kept:
         return None
-    return Mismatch("the vote after a PreVote", candidate_text(kept), vote_text(after))
+    return Mismatch(
+        "the vote after a PreVote", candidate_text(kept), vote_text(after), key="vote-after-prevote"
+    )
 
 
 @rule(
@@ -63,17 +66,34 @@ def prevote_truthful(step: ObservedStep) -> Mismatch | None:
     for request in step.sent(PreVote):
         if request.term != after.current_term + 1:
             expected = f"{after.current_term + 1}, the server's next term"
-            return Mismatch("the term of the PreVote", expected, str(request.term))
+            return Mismatch(
+                "the term of the PreVote", expected, str(request.term), key="prevote-term"
+            )
         claimed = request.last_log_term, request.last_log_index
         if claimed > own:
             expected = f"at most {position_text(*own)}"
-            return Mismatch("the last entry in the PreVote", expected, position_text(*claimed))
+            return Mismatch(
+                "the last entry in the PreVote",
+                expected,
+                position_text(*claimed),
+                key="prevote-last-entry",
+            )
     for request, reply in _answers(step):
         if reply.vote_granted and reply.term != request.term:
             expected = f"{request.term}, as in the PreVote"
-            return Mismatch("the term of the pre-vote granted", expected, str(reply.term))
+            return Mismatch(
+                "the term of the pre-vote granted",
+                expected,
+                str(reply.term),
+                key="prevote-grant-term",
+            )
         if not reply.vote_granted and reply.term != after.current_term:
-            return Mismatch("the term of the refusal", current_term_text(after), str(reply.term))
+            return Mismatch(
+                "the term of the refusal",
+                current_term_text(after),
+                str(reply.term),
+                key="refusal-term",
+            )
     return None
 
 
@@ -101,7 +121,10 @@ def prevote_quorum(step: ObservedStep) -> Mismatch | None:
     if step.after.members.is_quorum(granted):
         return None
     return Mismatch(
-        "the pre-votes", majority_text(step.after.members), voters_text(step.after.members, granted)
+        "the pre-votes",
+        majority_text(step.after.members),
+        voters_text(step.after.members, granted),
+        key="prevotes",
     )
 
 
@@ -119,7 +142,12 @@ def prevote_contact(step: ObservedStep) -> Mismatch | None:
     """A leader, and a follower in contact with its leader, grant no pre-vote for a later term."""
     for request, reply in _answers(step):
         if reply.vote_granted and step.has_leader and request.term > step.before.state.current_term:
-            return Mismatch(f"the pre-vote of {contact_text(step.before)}", "refused", "granted")
+            return Mismatch(
+                f"the pre-vote of {contact_text(step.before)}",
+                "refused",
+                "granted",
+                key=f"prevote-in-contact/{contact_role(step.before)}",
+            )
     return None
 
 
@@ -144,10 +172,20 @@ def prevote_up_to_date(step: ObservedStep) -> Mismatch | None:
         theirs = request.last_log_term, request.last_log_index
         if reply.vote_granted and theirs < own:
             expected = f"at least {position_text(*own)}"
-            return Mismatch("the pre-candidate's last entry", expected, position_text(*theirs))
+            return Mismatch(
+                "the pre-candidate's last entry",
+                expected,
+                position_text(*theirs),
+                key="precandidate-last-entry",
+            )
         is_owed = campaigns and theirs > own and request.term > before.current_term
         if is_owed and not reply.vote_granted:
-            return Mismatch("the pre-vote for a more up-to-date log", "granted", "refused")
+            return Mismatch(
+                "the pre-vote for a more up-to-date log",
+                "granted",
+                "refused",
+                key="prevote-for-newer-log",
+            )
     return None
 
 

@@ -38,9 +38,16 @@ def transfer_target(step: ObservedStep) -> Mismatch | None:
     is_waiting = before.evidence.sent_timeout_now and after.evidence.sent_timeout_now
     if is_waiting and after.state.log.last_index >= new:
         where = f"entry {new}, after TimeoutNow"
-        return Mismatch(where, "no entry", entry_at(after.state.log, new))
+        return Mismatch(
+            where, "no entry", entry_at(after.state.log, new), key="entry-after-timeout-now"
+        )
     if after.evidence.transfer_abandoned and any(step.redirected):
-        return Mismatch("a client's request after the transfer timed out", "accepted", "refused")
+        return Mismatch(
+            "a client's request after the transfer timed out",
+            "accepted",
+            "refused",
+            key="request-after-transfer",
+        )
     return None
 
 
@@ -59,11 +66,21 @@ def transfer_stands(step: ObservedStep) -> Mismatch | None:
     if request is None:
         return None
     if any(step.sent(PreVote)):
-        return Mismatch("the requests sent on a TimeoutNow", "RequestVote", "PreVote")
+        return Mismatch(
+            "the requests sent on a TimeoutNow",
+            "RequestVote",
+            "PreVote",
+            key="requests-on-timeout-now",
+        )
     term = step.before.state.current_term
     if request.term >= term or not step.starts_election:
         return None
-    return Mismatch("the term of the TimeoutNow obeyed", f"at least {term}", str(request.term))
+    return Mismatch(
+        "the term of the TimeoutNow obeyed",
+        f"at least {term}",
+        str(request.term),
+        key="timeout-now-term",
+    )
 
 
 def _premature(sender: MonitorState, request: TimeoutNow, earlier: Members) -> Mismatch | None:
@@ -74,12 +91,22 @@ def _premature(sender: MonitorState, request: TimeoutNow, earlier: Members) -> M
     state, target = sender.state, request.destination
     if not isinstance(state.role, Leader) or state.current_term != request.term:
         observed = f"{role_name(state.role)} in term {state.current_term}"
-        return Mismatch("the sender of the TimeoutNow", f"leader in term {request.term}", observed)
+        return Mismatch(
+            "the sender of the TimeoutNow",
+            f"leader in term {request.term}",
+            observed,
+            key="timeout-now-sender",
+        )
     if not (sender.members.is_voter(target) or earlier.is_voter(target)):
         voters = f"one of the voters {servers_text(sender.members.voters)}"
-        return Mismatch("the target of the transfer", voters, f"S{target}")
+        return Mismatch("the target of the transfer", voters, f"S{target}", key="transfer-target")
     acknowledged = sender.evidence.match_index.get(target, 0)
     if acknowledged >= state.log.last_index:
         return None
     whole = f"{state.log.last_index}, the leader's last index"
-    return Mismatch(f"the index that S{target} has acknowledged", whole, str(acknowledged))
+    return Mismatch(
+        f"the index that S{target} has acknowledged",
+        whole,
+        str(acknowledged),
+        key="target-match-index",
+    )

@@ -52,7 +52,9 @@ def lease_kept(step: ObservedStep) -> Mismatch | None:
     if promised is None or after.current_term <= promised or after.voted_for is None or not is_new:
         return None
     expected = f"none, since the leader of term {promised} may hold a lease"
-    return Mismatch(f"the vote in term {after.current_term}", expected, vote_text(after))
+    return Mismatch(
+        f"the vote in term {after.current_term}", expected, vote_text(after), key="vote"
+    )
 
 
 @rule(
@@ -77,10 +79,18 @@ def lease_transfer(step: ObservedStep) -> Mismatch | None:
         if request.term != state.current_term or read_evidence(step).inherited_index is None:
             sender = f"{role_name(state.role)} in term {state.current_term}"
             return Mismatch(
-                "the sender of the TimeoutNow", f"leader in term {request.term}", sender
+                "the sender of the TimeoutNow",
+                f"leader in term {request.term}",
+                sender,
+                key="timeout-now-sender",
             )
     if not _lease(step).is_transferee and any(each.by_transfer for each in step.sent(RequestVote)):
-        return Mismatch("by_transfer in the RequestVote", "false without a TimeoutNow", "true")
+        return Mismatch(
+            "by_transfer in the RequestVote",
+            "false without a TimeoutNow",
+            "true",
+            key="transfer-flag",
+        )
     return None
 
 

@@ -40,7 +40,12 @@ def members_adjacent(step: ObservedStep) -> Mismatch | None:
         old, new = step.after.members_at(index - 1), step.after.members_at(index)
         if not are_adjacent(old, new):
             expected = f"one step from ({members_text(old)})"
-            return Mismatch(f"the configuration in entry {index}", expected, members_text(new))
+            return Mismatch(
+                f"the configuration in entry {index}",
+                expected,
+                members_text(new),
+                key="configuration",
+            )
     return None
 
 
@@ -61,7 +66,7 @@ def members_one(step: ObservedStep) -> Mismatch | None:
         if _last_change(step.after, index) == index and previous > step.before.settled_index:
             lacking = "committed" if previous > step.before.state.commit_index else "applied"
             where = f"the configuration in entry {previous}, before the new one in entry {index}"
-            return Mismatch(where, lacking, f"not {lacking}")
+            return Mismatch(where, lacking, f"not {lacking}", key="previous-configuration")
     return None
 
 
@@ -84,7 +89,9 @@ def members_own_term(step: ObservedStep) -> Mismatch | None:
         term = state.log.term_at(step.before.settled_index)
         if is_direct_change(old, new) and term != state.current_term:
             where = f"the term of the last committed entry, before the change in entry {index}"
-            return Mismatch(where, current_term_text(state), term_text(term or None))
+            return Mismatch(
+                where, current_term_text(state), term_text(term or None), key="committed-term"
+            )
     return None
 
 
@@ -111,13 +118,28 @@ def members_candidate(step: ObservedStep) -> Mismatch | None:
         return None
     if step.keeps_term and not isinstance(before.role, Candidate):
         where = f"the term of the new {role_name(after.role)}"
-        return Mismatch(where, f"above {before.current_term}", str(after.current_term))
+        return Mismatch(
+            where,
+            f"above {before.current_term}",
+            str(after.current_term),
+            key=f"term-of-new/{role_name(after.role)}",
+        )
     if step.becomes_leader and not step.keeps_term and after.voted_for != step.after.id:
-        return Mismatch("the new leader's vote", f"for S{step.after.id}, itself", vote_text(after))
+        return Mismatch(
+            "the new leader's vote",
+            f"for S{step.after.id}, itself",
+            vote_text(after),
+            key="leader-vote",
+        )
     old, new = ((log.last_term, log.last_index) for log in (before.log, after.log))
     if old == new:
         return None
-    return Mismatch("the candidate's last entry", position_text(*old), position_text(*new))
+    return Mismatch(
+        "the candidate's last entry",
+        position_text(*old),
+        position_text(*new),
+        key="candidate-last-entry",
+    )
 
 
 @rule(
@@ -140,7 +162,9 @@ def members_known_committed(step: ObservedStep) -> Mismatch | None:
         return None
     role = "leader" if step.leads else "candidate"
     least = f"at least {previous}, its second to last configuration"
-    return Mismatch(f"the {role}'s commit index", least, str(state.commit_index))
+    return Mismatch(
+        f"the {role}'s commit index", least, str(state.commit_index), key=f"{role}-commit-index"
+    )
 
 
 @rule(
@@ -162,9 +186,14 @@ def campaign_applied(step: ObservedStep) -> Mismatch | None:
     index = state.log.configuration_index(state.commit_index)
     if index > max(step.before.state.commit_index, step.before.state.log.snapshot_index):
         where = f"the role once the configuration in entry {index} is committed"
-        return Mismatch(where, "follower", role_name(state.role))
+        return Mismatch(where, "follower", role_name(state.role), key="role-after-change")
     if index > step.after.settled_index:
-        return Mismatch(f"the committed configuration in entry {index}", "applied", "not applied")
+        return Mismatch(
+            f"the committed configuration in entry {index}",
+            "applied",
+            "not applied",
+            key="committed-configuration",
+        )
     return None
 
 
@@ -192,7 +221,12 @@ def snapshot_members(step: ObservedStep) -> Mismatch | None:
     is_earlier = index < step.before.state.log.snapshot_index
     if held in allowed or not allowed or is_earlier or step.is_restart:
         return None
-    return Mismatch("the members of the snapshot", members_text(allowed[-1]), members_text(held))
+    return Mismatch(
+        "the members of the snapshot",
+        members_text(allowed[-1]),
+        members_text(held),
+        key="snapshot-members",
+    )
 
 
 # --- rules that safety does not need -------------------------------------------------------------
@@ -285,7 +319,7 @@ def vote_stranger(step: ObservedStep) -> Mismatch | None:
     if is_behind or are_voters or has_voted:
         return None
     vote = vote_text(after) if after.current_term == request.term else "none"
-    return Mismatch(f"the vote in term {request.term}", f"for S{request.source}", vote)
+    return Mismatch(f"the vote in term {request.term}", f"for S{request.source}", vote, key="vote")
 
 
 @rule(
@@ -344,4 +378,9 @@ def _other_members(server: MonitorState) -> Mismatch | None:
     reported = reported_members(server.state)
     if reported is None or reported == server.members:
         return None
-    return Mismatch("the members in force", members_text(server.members), members_text(reported))
+    return Mismatch(
+        "the members in force",
+        members_text(server.members),
+        members_text(reported),
+        key="effective-members",
+    )

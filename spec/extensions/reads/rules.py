@@ -44,9 +44,9 @@ def read_leader(step: ObservedStep) -> Mismatch | None:
                 step.after.state.role,
             )
             if not read_evidence(step).last_request:
-                return Mismatch(where, "leader", role_name(role))
+                return Mismatch(where, "leader", role_name(role), key="reader-role")
             expected = f"leader, or one with a reply to a request after request {read.last_request}"
-            return Mismatch(where, expected, f"{role_name(role)} without one")
+            return Mismatch(where, expected, f"{role_name(role)} without one", key="reader-role")
     return None
 
 
@@ -66,7 +66,9 @@ def read_own_term(step: ObservedStep) -> Mismatch | None:
     for answer, read in step.answered_reads:
         if answer.index < (read.inherited_index or 0) and not read.is_forwarded(answer):
             least = f"at least {read.inherited_index}, the leader's last entry of an earlier term"
-            return Mismatch(f"the index of read {read.id}", least, str(answer.index))
+            return Mismatch(
+                f"the index of read {read.id}", least, str(answer.index), key="read-index"
+            )
     return None
 
 
@@ -86,10 +88,14 @@ def read_index(step: ObservedStep) -> Mismatch | None:
     for answer, read in step.answered_reads:
         if read.given_index and answer.index < read.given_index and not read.is_confirmed:
             least = f"at least {read.given_index}, the index that the leader has given"
-            return Mismatch(f"the index of read {read.id}", least, str(answer.index))
+            return Mismatch(
+                f"the index of read {read.id}", least, str(answer.index), key="read-index"
+            )
         if answer.index < read.commit_index:
             least = f"at least {read.commit_index}, the commit index when it began"
-            return Mismatch(f"the index of read {read.id}", least, str(answer.index))
+            return Mismatch(
+                f"the index of read {read.id}", least, str(answer.index), key="read-index"
+            )
     return None
 
 
@@ -127,10 +133,10 @@ def read_round(step: ObservedStep) -> Mismatch | None:
     for reply in step.sent(AppendEntriesReply):
         if reply.round and reply.term != state.current_term:
             where = f"the term of the answer to round {reply.round}"
-            return Mismatch(where, current_term_text(state), str(reply.term))
+            return Mismatch(where, current_term_text(state), str(reply.term), key="round-term")
         if reply.round > received:
             most = f"at most {received}, the last round received in this term"
-            return Mismatch("the round answered", most, str(reply.round))
+            return Mismatch("the round answered", most, str(reply.round), key="answered-round")
     return None
 
 
@@ -152,7 +158,9 @@ def read_applied(step: ObservedStep) -> Mismatch | None:
     for answer in step.outputs:
         if isinstance(answer, ReadReady) and answer.index > applied:
             most = f"at most {applied}, the last index applied"
-            return Mismatch(f"the index of read {answer.id}", most, str(answer.index))
+            return Mismatch(
+                f"the index of read {answer.id}", most, str(answer.index), key="read-index"
+            )
     return None
 
 
@@ -174,22 +182,33 @@ def read_reply(step: ObservedStep) -> Mismatch | None:
         read = read_evidence(step).requested(reply.destination, reply.id)
         request = f"request {reply.id} of S{reply.destination}"
         if read is None:
-            return Mismatch("the request replied to", "one that has arrived", request)
+            return Mismatch(
+                "the request replied to", "one that has arrived", request, key="replied-request"
+            )
         if read.given_index is not None and reply.index >= read.given_index:
             continue
         if read.given_index is not None and read.inherited_index is None:
             given = f"at least {read.given_index}, the index that the leader has given"
-            return Mismatch(f"the index in the reply to {request}", given, str(reply.index))
+            return Mismatch(
+                f"the index in the reply to {request}", given, str(reply.index), key="reply-index"
+            )
         if read.inherited_index is None:
             role = role_name(step.after.state.role)
-            return Mismatch(f"the role of the server that replies to {request}", "leader", role)
+            return Mismatch(
+                f"the role of the server that replies to {request}",
+                "leader",
+                role,
+                key="replier-role",
+            )
         if not read.is_confirmed:
-            return _early_round(step, request, f"after round {read.round}")
+            return _early_round(step, request, f"after round {read.round}", key="request-round")
         if reply.index < max(read.commit_index, read.inherited_index):
             why = "the leader's last entry of an earlier term"
             least = max((read.inherited_index, why), (read.commit_index, "the commit index then"))
             where = f"the index in the reply to {request}"
-            return Mismatch(where, "at least {}, {}".format(*least), str(reply.index))
+            return Mismatch(
+                where, "at least {}, {}".format(*least), str(reply.index), key="reply-index"
+            )
     return None
 
 
@@ -206,10 +225,10 @@ def unconfirmed(step: ObservedStep) -> PendingRead | None:
 
 def early_round(step: ObservedStep, read: PendingRead, needed: str) -> Mismatch:
     """The diagnosis of a read that was answered before the round ``needed``."""
-    return _early_round(step, f"read {read.id}", needed)
+    return _early_round(step, f"read {read.id}", needed, key="read-round")
 
 
-def _early_round(step: ObservedStep, waiting: str, needed: str) -> Mismatch:
+def _early_round(step: ObservedStep, waiting: str, needed: str, *, key: str) -> Mismatch:
     confirmed = read_evidence(step).confirmed
     where = f"the round that a majority has answered for {waiting}"
-    return Mismatch(where, f"one {needed}", f"round {confirmed}" if confirmed else "none")
+    return Mismatch(where, f"one {needed}", f"round {confirmed}" if confirmed else "none", key=key)

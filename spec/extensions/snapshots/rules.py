@@ -38,7 +38,7 @@ def snapshot_committed(step: ObservedStep) -> Mismatch | None:
     if not step.compacts or index <= step.committed_before:
         return None
     most = f"at most {step.committed_before}, the last index known to be committed"
-    return Mismatch("the last index compacted", most, str(index))
+    return Mismatch("the last index compacted", most, str(index), key="compacted-index")
 
 
 @rule(
@@ -59,7 +59,7 @@ def snapshot_applied(step: ObservedStep) -> Mismatch | None:
     if not applied < index <= step.committed_before:
         return None
     most = f"at most {applied}, the last index applied"
-    return Mismatch("the last index compacted", most, str(index))
+    return Mismatch("the last index compacted", most, str(index), key="compacted-index")
 
 
 @rule(
@@ -78,22 +78,35 @@ def snapshot_truthful(step: ObservedStep) -> Mismatch | None:
     for request in step.sent(InstallSnapshot):
         if not isinstance(state.role, Leader) or request.term != state.current_term:
             sender = f"{role_name(state.role)} in term {state.current_term}"
-            return Mismatch("the sender of the snapshot", f"leader in term {request.term}", sender)
+            return Mismatch(
+                "the sender of the snapshot",
+                f"leader in term {request.term}",
+                sender,
+                key="snapshot-sender",
+            )
         index, log = request.last_included_index, state.log
         committed = max(state.commit_index, step.applied_before, log.snapshot_index)
         if index > committed:
             most = f"at most {committed}, the last index known to be committed"
-            return Mismatch("lastIncludedIndex in the InstallSnapshot", most, str(index))
+            return Mismatch(
+                "lastIncludedIndex in the InstallSnapshot",
+                most,
+                str(index),
+                key="last-included-index",
+            )
         if log.term_at(index) != request.last_included_term:
             return Mismatch(
                 f"lastIncludedTerm in the InstallSnapshot, the term of entry {index}",
                 f"{term_text(log.term_at(index))}, as in the sender's log",
                 str(request.last_included_term),
+                key="last-included-term",
             )
         members = step.after.members_at(index)
         if request.members is not None and request.members != members:
             where = "the members in the InstallSnapshot"
-            return Mismatch(where, members_text(members), members_text(request.members))
+            return Mismatch(
+                where, members_text(members), members_text(request.members), key="sent-members"
+            )
     return None
 
 
@@ -112,7 +125,9 @@ def snapshot_source(step: ObservedStep) -> Mismatch | None:
     if not step.replaces_log or step.installs:
         return None
     expected = "one of the server's own entries, or one just received from the current leader"
-    return Mismatch("the new snapshot", expected, base_text(step.after.state.log))
+    return Mismatch(
+        "the new snapshot", expected, base_text(step.after.state.log), key="new-snapshot"
+    )
 
 
 @rule(
@@ -128,7 +143,9 @@ def snapshot_ahead(step: ObservedStep) -> Mismatch | None:
     if not step.moves_base or step.advances_base:
         return None
     before, after = step.before.state.log, step.after.state.log
-    return Mismatch("the snapshot", f"{base_text(before)}, or a later one", base_text(after))
+    return Mismatch(
+        "the snapshot", f"{base_text(before)}, or a later one", base_text(after), key="snapshot"
+    )
 
 
 @rule(
@@ -153,7 +170,7 @@ def snapshot_keeps(step: ObservedStep) -> Mismatch | None:
         return None
     first = after.snapshot_index + 1
     where = f"entry {first}, after a snapshot that the log did not match"
-    return Mismatch(where, "removed", entry_at(after, first))
+    return Mismatch(where, "removed", entry_at(after, first), key="entry-after-snapshot")
 
 
 def with_current_snapshots(step: ObservedStep) -> ObservedStep:
@@ -206,5 +223,7 @@ def _lost_on_disk(step: ObservedStep) -> Mismatch | None:
         is_lost = stored.log.last_index < last_common_index(earlier.log, step.before.state.log)
         if is_lost and stored not in step.before.stages:
             where = f"entry {stored.log.last_index + 1} on disk"
-            return Mismatch(where, "kept, or covered by a stored snapshot", "deleted")
+            return Mismatch(
+                where, "kept, or covered by a stored snapshot", "deleted", key="stored-entry"
+            )
     return None

@@ -1,0 +1,33 @@
+"""The baselines of 0.4.0, whose entries name a finding by its English text instead of a key."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from functools import cache
+from pathlib import Path
+
+from model_check.kernel.monitor import TOTALITY
+
+
+@cache
+def released_keys() -> dict[str, dict[str, str]]:
+    """Return the key of each text that 0.4.0 could write, in a table for each kind of finding."""
+    return tomllib.loads(Path(__file__).with_name("baseline_keys.toml").read_text("utf-8"))
+
+
+def key_of_detail(violates: str, detail: str) -> str:
+    """Return the key for an entry without a key. A text that is not in the tables is its own key:
+    the words of a library's panic, or the empty text, which fits any finding.
+
+    >>> key_of_detail("REJOIN", "the answer to the PreVote of term #")
+    'answer-to/PreVote'
+    """
+    for kind, keys in released_keys().items():
+        if (kind == "failures") != (violates == TOTALITY):
+            continue
+        for text, key in sorted(keys.items(), key=lambda row: "{" in row[0]):  # exact texts first
+            parts = re.split(r"\{(\w+)\}", text)
+            if match := re.fullmatch("(.*)".join(map(re.escape, parts[::2])), detail):
+                return key.format_map(dict(zip(parts[1::2], match.groups(), strict=True)))
+    return detail

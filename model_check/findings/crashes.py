@@ -1,0 +1,34 @@
+"""The stable keys of failed steps: a server has crashed, hung, or thrown an exception.
+
+If the implementation reports the failure, its own first words are the key, since nothing else tells
+two panics apart. If its process just stops answering, the checker describes the failure with one of
+the phrases below. Each phrase has a fixed key, so rewording a phrase changes no baseline.
+"""
+
+from __future__ import annotations
+
+import re
+
+NO_ANSWER = "no answer in"
+"""Begins the description of a process that hangs. The time limit follows."""
+OUTPUT_CLOSED = "the process closed its standard output"
+KILLED = "the process was killed by"
+"""Begins the description of a process that a signal has ended. The signal's name follows."""
+EXITED = "the process ended with exit code"
+
+
+def failure_key(words: str) -> str:
+    """Return the key of a failure, given the first words of its description, without numbers.
+
+    >>> failure_key(f"{NO_ANSWER} s"), failure_key(f"{KILLED} SIGSEGV")
+    ('hang', 'killed SIGSEGV')
+    >>> failure_key("panic tocommit is out of range")
+    'panic tocommit is out of range'
+    """
+    keys = {
+        "": "no-message",
+        f"{NO_ANSWER} s": "hang",
+        OUTPUT_CLOSED: "output-closed",
+        EXITED: "exit",
+    }
+    return keys.get(words) or re.sub(f"^{re.escape(KILLED)}", "killed", words)

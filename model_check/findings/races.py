@@ -1,0 +1,23 @@
+"""Decides whether a baseline's entry accepts a finding in a library that runs on its own threads.
+
+One race can show as almost any violation, so the violated rule does not identify such a bug. The
+library's test harness therefore notes *unusual conditions*: rare events that known races need, such
+as a heartbeat that is handled while the main loop is at work. The library's manifest lists them.
+
+An entry with an unusual condition accepts every finding that follows the condition, unless the
+finding is more severe than the entry. For example, an entry for a falling term after a concurrent
+heartbeat also accepts two leaders after such a heartbeat, but an entry for a stall does not. Most
+runs never meet a given unusual condition, so these runs still show the bugs that the entry hides.
+"""
+
+from __future__ import annotations
+
+from model_check.findings.severity import severity_class
+from model_check.findings.signature import Signature
+
+
+def accepts(entry: Signature, found: Signature, unusual: frozenset[str]) -> bool:
+    """Return whether ``entry`` accepts the finding, given the library's ``unusual`` conditions."""
+    follows_the_race = bool(entry.needs & unusual) and entry.needs <= found.needs
+    is_no_worse = severity_class(entry.violates) <= severity_class(found.violates)
+    return entry.covers(found) or (follows_the_race and is_no_worse)
