@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from raft_ref import commit
+from raft_ref.compat.signatures import also_with_peer
 from raft_ref.config import Config
 from raft_ref.events import (
     Appended,
@@ -182,6 +183,7 @@ def send_what_it_lacks(
     return send(config, state, leader, requests)
 
 
+@also_with_peer  # deprecated: back_off(config, state, leader, peer)
 def back_off(
     config: Config, state: NodeState, leader: Leader, reply: AppendEntriesReply
 ) -> Transition:

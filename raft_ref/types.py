@@ -15,9 +15,11 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import total_ordering
 from typing import Annotated, Final, Literal, Self, TypeAlias, assert_never
 
 from raft_ref.basic_types import Command, Index, IndexMap, NodeId, Term
+from raft_ref.compat.changes import renamed_fields
 from raft_ref.extension_types import (
     AskedRead,
     ForwardedRead,
@@ -70,6 +72,8 @@ NOOP: Final = None
 """The payload of an entry without a command; see `extensions.noop`."""
 
 
+@renamed_fields(command="payload")
+@total_ordering
 @dataclass(frozen=True, slots=True)
 class Entry:
     """One log entry: a command, and the term in which a leader received it (§5.3)."""
@@ -93,6 +97,7 @@ class Entry:
         return self.term, self.payload is not NOOP, self.payload, [sorted(each) for each in groups]
 
 
+@total_ordering
 @dataclass(frozen=True, slots=True)
 class Log:
     """The entries that a server holds, after the prefix that a snapshot has replaced (§7).

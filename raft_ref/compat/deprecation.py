@@ -52,6 +52,7 @@ def deprecated(old: str, present: str | None) -> Callable[[Callable[P, R]], Call
             warn(old, present)
             return function(*args, **kwargs)
 
+        vars(warning)["__deprecated__"] = f"{old} is deprecated"  # as in PEP 702
         return warning
 
     return decorate

@@ -1,12 +1,12 @@
 """Old import paths: the one mechanism for `raft_ref`, `spec` and `model_check`.
 
-Each package calls `keep` with two tables, and no other module knows of them:
+Each package calls `keep` with its table of moved modules and names (see `moves`). A finder imports
+the modules that no longer exist. It is the last one that Python asks, so it costs present imports
+nothing. A module that still exists gets a ``__getattr__`` for the names that it has lost: Python
+binds each imported module in its package, whichever finder has found it, and `_Package` notices.
 
-- Moved modules and names (see `moves`). A finder imports the modules that no longer exist. It is
-  the last one that Python asks, so it costs present imports nothing.
-- Changed classes and functions (see `changes`). These are adapted when their module is imported.
-  Python binds each imported module in its package, whichever finder has found it. `_Package`
-  notices that.
+`model_check` also gives a table of decorators (see `changes`), which are applied at that moment:
+its kernel may import nothing of `raft_ref`, and so cannot name them itself.
 """
 
 from __future__ import annotations
@@ -28,10 +28,12 @@ _CHANGED: dict[str, dict[str, Adaptation]] = {}
 """By module and name."""
 
 
-def keep(package: str, moved: Mapping[str, moves.Homes], changed: Mapping[str, Adaptation]) -> None:
+def keep(
+    package: str, moved: Mapping[str, moves.Homes], changed: Mapping[str, Adaptation] | None = None
+) -> None:
     """Keep the earlier forms of ``package``. The keys of ``changed`` are ``module:name``."""
     moves.MOVED.update(moved)
-    for place, change in changed.items():
+    for place, change in (changed or {}).items():
         module, _, name = place.partition(":")
         for each in moves.successors(module):
             _CHANGED.setdefault(each, {})[name] = change

@@ -4,7 +4,7 @@ from raft_ref.compat.moves import Homes
 
 MOVED: dict[str, Homes] = {
     # --- after d06e224 ---
-    "raft_ref.replication": "raft_ref.compat.signatures: sends_to_all",
+    "raft_ref.replication": "raft_ref.compat.removed: sends_to_all",
     "raft_ref.types": "raft_ref.config: Config",
     "raft_ref.cluster.client": "raft_ref.cluster.io.client: * Heard=ReplyValue Stream=AsyncClient",
     "raft_ref.cluster.clients": (

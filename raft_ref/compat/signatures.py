@@ -1,104 +1,69 @@
-"""The classes and functions of `raft_ref` that have changed, and their old forms.
+"""The decorators by which three functions of the core also accept the parameters of d06e224.
 
-The core is imported after this module, so the old forms import it when they are called.
+Each passes a present call on unchanged. It translates an old call into a present one, and warns.
+
+``raft-ref prove`` interprets them like the rest of the core, so the path of a present call must
+stay within its subset of Python.
 """
 
 from __future__ import annotations
 
-from functools import total_ordering
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from typing import Any, TypeVar
 
-from raft_ref.compat.changes import (
-    Adaptation,
-    all_of,
-    on_override,
-    other_call,
-    renamed_fields,
-    renamed_keywords,
-    renamed_methods,
-    with_members,
-)
-from raft_ref.compat.deprecation import deprecated
+from raft_ref.compat.changes import in_place_of
+from raft_ref.compat.deprecation import warn
+from raft_ref.config import Config
+from raft_ref.messages import AppendEntriesReply, Message
+from raft_ref.types import Index, Leader, NodeId, NodeState
 
-if TYPE_CHECKING:
-    from raft_ref.config import Config
-    from raft_ref.events import Send, Transition
-    from raft_ref.messages import Message
-    from raft_ref.types import Index, Leader, NodeId, NodeState
+F = TypeVar("F", bound=Callable[..., object])
 
 
-@deprecated("Config.is_majority", "Members.all_voting(config.servers).is_quorum")
-def _is_majority(self: Config, servers: frozenset[NodeId]) -> bool:
-    from raft_ref.types import Members
+def also_without_state(has_majority: F) -> F:
+    """Let `has_majority` be called without a state; all servers of the `Config` then vote."""
 
-    return Members.all_voting(self.servers).is_quorum(servers)
+    def old(config: Config, leader: Leader, index: Index) -> object:
+        warn("has_majority(config, leader, index)", "has_majority(config, state, leader, index)")
+        return has_majority(config, NodeState(role=leader), leader, index)
 
+    def dispatch(*args: Any, **kwargs: Any) -> object:
+        is_old = len(args) + len(kwargs) == 3
+        return (old if is_old else has_majority)(*args, **kwargs)
 
-def _ask_for_majorities() -> None:
-    from raft_ref.compat.majorities import ask_configs
-
-    ask_configs()
-
-
-@deprecated("has_majority(config, leader, index)", "has_majority(config, state, leader, index)")
-def _has_majority(config: Config, leader: Leader, index: Index) -> bool:
-    from raft_ref.commit import has_majority
-    from raft_ref.types import NodeState
-
-    return has_majority(config, NodeState(role=leader), leader, index)
+    return in_place_of(has_majority, dispatch, old)
 
 
-@deprecated("back_off(config, state, leader, peer)", "back_off(config, state, leader, reply)")
-def _back_off(config: Config, state: NodeState, leader: Leader, peer: NodeId) -> Transition:
-    from raft_ref.messages import AppendEntriesReply
-    from raft_ref.replication import back_off
+def also_with_peer(back_off: F) -> F:
+    """Let `back_off` be called with a peer, which stands for its rejection without a hint."""
 
-    rejection = AppendEntriesReply(
-        source=peer, destination=config.id, term=state.current_term, success=False, match_index=0
-    )
-    return back_off(config, state, leader, rejection)
+    def old(config: Config, state: NodeState, leader: Leader, peer: NodeId) -> object:
+        warn("back_off(config, state, leader, peer)", "back_off(config, state, leader, reply)")
+        rejection = AppendEntriesReply(
+            source=peer,
+            destination=config.id,
+            term=state.current_term,
+            success=False,
+            match_index=0,
+        )
+        return back_off(config, state, leader, rejection)
 
+    def dispatch(*args: Any, **kwargs: Any) -> object:
+        is_old = "peer" in kwargs or (len(args) == 4 and isinstance(args[3], int))
+        return (old if is_old else back_off)(*args, **kwargs)
 
-@deprecated("check_message(config, message)", "check_message(message, receiver=, known=)")
-def _check_message(config: Config, message: Message) -> None:
-    from raft_ref.wellformed import check_message
-
-    check_message(message, receiver=config.id, known=config.known)
-
-
-@deprecated("sends_to_all", "Send(request) for each of raft_ref.replication.requests_to_all")
-def sends_to_all(config: Config, state: NodeState, leader: Leader) -> tuple[Send, ...]:
-    """A request to every peer, in ascending order."""
-    from raft_ref.events import Send
-    from raft_ref.replication import requests_to_all
-
-    return tuple(map(Send, requests_to_all(config, state, leader)))
+    return in_place_of(back_off, dispatch, old)
 
 
-CHANGED: dict[str, Adaptation] = {
-    # --- after d06e224 ---
-    "raft_ref.config:Config": all_of(
-        with_members(is_majority=_is_majority), on_override("is_majority", _ask_for_majorities)
-    ),
-    "raft_ref.types:Entry": all_of(renamed_fields(command="payload"), total_ordering),
-    "raft_ref.types:Log": total_ordering,
-    "raft_ref.commit:has_majority": other_call(
-        lambda *args, **kwargs: len(args) + len(kwargs) == 3, _has_majority
-    ),
-    "raft_ref.replication:back_off": other_call(
-        lambda *args, **kwargs: "peer" in kwargs or (len(args) == 4 and isinstance(args[3], int)),
-        _back_off,
-    ),
-    "raft_ref.wellformed:check_message": other_call(
-        lambda *_, **kwargs: "receiver" not in kwargs, _check_message
-    ),
-    "raft_ref.cluster.io.local_cluster:Member": renamed_methods(last_words="last_log_message"),
-    "raft_ref.cluster.io.local_cluster:wait_for": renamed_keywords({"look": "poll"}),
-    "raft_ref.cluster.simulation.outcome:SimulationOutcome": renamed_fields(
-        recorded="recordings", given_up="errors"
-    ),
-    "raft_ref.cluster.simulation.run:SimulationRun": all_of(
-        renamed_fields(agenda="queue"), renamed_methods(play="run")
-    ),
-    "raft_ref.cluster.simulation.run:SimulationScale": renamed_fields(weather="network"),
-}
+def also_with_config(check_message: F) -> F:
+    """Let `check_message` be called with the `Config` of the receiver."""
+
+    def old(config: Config, message: Message) -> object:
+        warn("check_message(config, message)", "check_message(message, receiver=, known=)")
+        return check_message(message, receiver=config.id, known=config.known)
+
+    def dispatch(*args: Any, **kwargs: Any) -> object:
+        is_old = "receiver" not in kwargs
+        return (old if is_old else check_message)(*args, **kwargs)
+
+    return in_place_of(check_message, dispatch, old)

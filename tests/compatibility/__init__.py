@@ -1,9 +1,10 @@
 """The names, defaults, examples and files of each release, recorded in ``releases/``, still work.
 
-To keep an old form, add a row for it:
+To keep an old form, declare it:
 
 - a moved module or a renamed name: ``compat/modules.py`` of its package;
-- a signature or an attribute: ``compat/signatures.py`` of its package;
+- a signature or an attribute: a decorator of ``raft_ref/compat/changes.py``, at the definition;
+  for `model_check`, in the table of ``model_check/compat/signatures.py``;
 - an option: ``model_check/compat/command_lines/table.py``;
 - a field of a report: ``model_check/compat/files/report_fields.py``;
 - the storage of the cluster: ``raft_ref/compat/storage.py``.

@@ -159,7 +159,7 @@ def test_every_row_leads_to_what_it_lists():
             assert [name for name in home.names if moves.find(old, name) is None] == [], old
 
 
-@pytest.mark.parametrize("package", PACKAGES)
+@pytest.mark.parametrize("package", ["spec", "model_check"])
 def test_every_change_has_found_its_class_or_function(package):
     for place in import_module(f"{package}.compat.signatures").CHANGED:
         module, _, name = place.partition(":")

@@ -29,9 +29,7 @@ from model_check.raft.system import RaftNode
 from model_check.raft.vacuity import vacuous
 from raft_ref import (
     AppendEntries,
-    ClientRequest,
     Config,
-    ElectionTimeout,
     Entry,
     IndexMap,
     Leader,
@@ -43,9 +41,7 @@ from raft_ref import (
     RequestVoteReply,
     Send,
     commit,
-    members,
     replication,
-    step,
     wellformed,
 )
 from raft_ref.cluster.simulation import NetworkConditions, SimulationScale, simulate
@@ -88,20 +84,6 @@ def test_entries_and_logs_have_all_comparisons():
 def test_a_config_knows_a_majority(servers, is_majority):
     with deprecated_for("is_quorum"):
         assert CONFIG.is_majority(frozenset(servers)) is is_majority
-
-
-def test_the_core_asks_a_config_that_overrides_is_majority(monkeypatch):
-    monkeypatch.setattr(members, "initial_members", members.initial_members)  # to restore it
-    with pytest.warns(DeprecationWarning, match="overriding Config.is_majority"):
-
-        class Alone(Config):
-            def is_majority(self, servers):
-                return self.id in servers
-
-    alone = Alone(id=1, servers=CONFIG.servers)
-    elected = step(alone, NodeState(), ElectionTimeout()).state
-    assert step(alone, elected, ClientRequest("a")).state.commit_index == 1
-    assert not isinstance(step(CONFIG, NodeState(), ElectionTimeout()).state.role, Leader)
 
 
 def test_functions_of_the_core_take_their_old_arguments():

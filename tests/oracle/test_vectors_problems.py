@@ -19,7 +19,7 @@ from model_check.oracle.vectors.reading import NoSuite, Written, read_suite, rea
 from model_check.oracle.vectors.taken_steps import event_of
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.raft.bounds import Bounds
-from raft_ref import ElectionTimeout, Restart
+from raft_ref import ElectionTimeout, RequestVote, Restart
 from tests.oracle.test_vectors import with_bugs, write
 from tests.oracle.test_vectors_files import suite  # noqa: F401
 from tests.support.observed_steps import request_vote
@@ -136,6 +136,15 @@ def test_a_profiler_outlasts_the_making_of_a_case(profiler):
     assert after is profiler
     assert "VOTE-SELF" in case.rules
     assert "RESTART-VOTE" not in case.rules
+
+
+def test_a_vote_does_not_exercise_the_quorum_of_a_commit():
+    request = RequestVote(source=1, destination=2, term=1, last_log_index=0, last_log_term=0)
+    with with_bugs():
+        maker = CaseMaker(Bounds(servers=2))
+        case = maker.trace(maker.taken([Occur(1, ElectionTimeout()), Deliver(request)]))
+    assert "VOTE-ONCE" in case.rules
+    assert "COMMIT-QUORUM" not in case.rules
 
 
 def test_a_case_can_be_made_under_a_profiler_in_c():

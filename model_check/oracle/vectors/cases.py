@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from inspect import unwrap
 from types import CodeType, FrameType
 
 import msgspec
@@ -173,4 +174,6 @@ def _called() -> Iterator[set[CodeType]]:
 
 
 def _code_of(function: CoreFunction) -> CodeType:
-    return function.__code__
+    """The function's own code. The code of a decorator's wrapper may serve other functions, too."""
+    code: CodeType = unwrap(function).__code__
+    return code

@@ -1,8 +1,8 @@
 """The check that a new program gets the same core as this process has.
 
-`raft_ref` imports its exports when they are first used, and `raft_ref.compat` adapts them then. So
-the code might depend on what else is imported, or in which order. This file also runs as that new
-program, and therefore imports nothing of the project at its top.
+`raft_ref` imports its exports when they are first used. So the code might depend on what else is
+imported, or in which order. This file also runs as that new program, and therefore imports nothing
+of the project at its top.
 """
 
 from __future__ import annotations

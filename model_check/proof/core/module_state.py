@@ -20,7 +20,11 @@ _PURE = frozenset(
 )
 """The libraries whose results depend on their arguments alone."""
 _FOR_IMPORTS = frozenset({"importlib", "inspect", "opcode", "sys", "warnings"})
-"""With these, `raft_ref` imports the core, and `raft_ref.compat` adapts it."""
+"""With these, `raft_ref` imports the core, and `_MACHINERY` does its work."""
+_MACHINERY = frozenset(
+    f"raft_ref.compat.{name}" for name in ("changes", "deprecation", "imports", "moves")
+)
+"""The modules that find old import paths, build decorators, and warn."""
 _IMPURE = frozenset({"__debug__", "__import__", "eval", "exec", "input", "open"})
 _READING = frozenset({"copy", "count", "get", "index", "items", "keys", "values"})
 """The methods that leave a list or a dict as it is."""
@@ -59,16 +63,16 @@ def _imports(module: ModuleType, tree: ast.Module) -> Iterator[tuple[ast.stmt, s
 def _doubts(
     module: ModuleType, tree: ast.Module, imported: list[tuple[ast.stmt, str]]
 ) -> Iterator[tuple[ast.stmt | ast.expr, str]]:
-    is_compat = module.__name__.startswith("raft_ref.compat")
-    allowed = _PURE | _FOR_IMPORTS if is_compat or module.__name__ == "raft_ref" else _PURE
+    is_machinery = module.__name__ in _MACHINERY
+    allowed = _PURE | _FOR_IMPORTS if is_machinery or module.__name__ == "raft_ref" else _PURE
     for statement, name in imported:
         if name.partition(".")[0] not in (*allowed, "raft_ref"):
             yield statement, f"imports {name}"
     for node in ast.walk(tree):
         if isinstance(node, ast.Name) and node.id in _IMPURE:
             yield node, f"uses {node.id}"
-        # The functions of `raft_ref.compat` run at import, and the interpreter reads their results.
-        elif isinstance(node, ast.FunctionDef | ast.Lambda) and not is_compat:
+        # The machinery's functions run at import, and the interpreter reads their results.
+        elif isinstance(node, ast.FunctionDef | ast.Lambda) and not is_machinery:
             yield from ((it, "may change one") for it in _changes(vars(module), node))
 
 

@@ -29,6 +29,7 @@ from raft_ref.cluster.io.settings import (
     read_settings,
 )
 from raft_ref.cluster.server.timers import Seconds
+from raft_ref.compat.changes import renamed_keywords, renamed_methods
 from raft_ref.entry.systems import require
 from raft_ref.files.documents import read_toml
 from raft_ref.types import NodeId
@@ -43,6 +44,7 @@ SETTINGS = "settings.toml"
 LOG = "log.ndjson"
 
 
+@renamed_methods(last_words="last_log_message")
 class Member:
     """One server of a local cluster."""
 
@@ -327,6 +329,7 @@ class LocalCluster:
             raise ServiceError(f"no server runs: {members[0].last_log_message()}")
 
 
+@renamed_keywords({"look": "poll"})
 def wait_for(poll: Callable[[], T | None], what: str, within: Seconds = 30.0) -> T:
     """Call ``poll`` until it returns a true value, and return that. Raises `TimeoutError`."""
     end = time.monotonic() + within

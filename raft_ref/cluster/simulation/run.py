@@ -22,6 +22,7 @@ from raft_ref.cluster.simulation.network import NORMAL, NetworkConditions, Simul
 from raft_ref.cluster.simulation.operator import Operator
 from raft_ref.cluster.simulation.outcome import Metrics, Recording, SimulationOutcome
 from raft_ref.cluster.simulation.upgrade import RollingUpgrade
+from raft_ref.compat.changes import renamed_fields, renamed_methods
 from raft_ref.config import Config, Window
 from raft_ref.types import Log, Members, NodeId, PersistentState
 
@@ -37,6 +38,7 @@ WINDOW = Window(max_entries=8, max_size=300)
 SNAPSHOTS = SnapshotPolicy(entries=6, chunk=24)
 
 
+@renamed_fields(weather="network")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SimulationScale:
     """The size of a run."""
@@ -76,6 +78,8 @@ def simulate(
     return run.outcome()
 
 
+@renamed_methods(play="run")
+@renamed_fields(agenda="queue")
 @dataclass(slots=True)
 class SimulationRun:
     """The parts of a run."""
