@@ -1,16 +1,23 @@
-"""The interface of whatever chooses the moves of a run."""
+"""The interface of a chooser: a strategy that decides what happens next in a simulated cluster.
+
+A *run* is one execution of the cluster. A *move* is one event at a server, such as a timeout, or
+the delivery or loss of one message.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Protocol
+from typing import Protocol, TypeAlias
 
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import M
 
+ChosenMoves: TypeAlias = Iterator[RunMove[M]]
+"""Moves that are computed lazily from the run's state. Take each before asking for the next."""
+
 
 class Chooser(Protocol[M]):
-    """Chooses the moves of one run, and takes none. The same seed gives the same moves.
+    """Proposes the moves of one run, but does not execute them. A seed determines the moves.
 
     Its caller owns the loop, the budget and the verdict, as in
     `model_check.drive.stabilize.take_moves`.
@@ -18,6 +25,8 @@ class Chooser(Protocol[M]):
 
     run: Run[M]
 
-    def moves(self) -> Iterator[RunMove[M]]:
-        """The next moves, which belong together; perhaps none. Take each before asking for the
-        next. The caller may stop at any move."""
+    def moves(self) -> ChosenMoves[M]:
+        """The next group of related moves, which may be empty.
+
+        Take each move before asking for the next. The caller may stop at any move.
+        """

@@ -65,6 +65,16 @@ class RunMove(NamedTuple, Generic[M]):
         return Lose(self.sending.message) if self.is_loss else Deliver(self.sending.message)
 
 
+def delivery_of(sent: SentMessage[M]) -> RunMove[M]:
+    """The move that delivers a message to its receiver."""
+    return RunMove(sent.link[1], None, sent)
+
+
+def loss_of(sent: SentMessage[M]) -> RunMove[M]:
+    """The move that loses a message."""
+    return RunMove(sent.link[1], None, sent, is_loss=True)
+
+
 class RunObserver(ABC):
     """Derives something from the steps of a run that only some of its users need.
 

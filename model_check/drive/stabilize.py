@@ -1,4 +1,9 @@
-"""Letting a cluster finish what it has begun: the one loop that takes moves until a stated end."""
+"""Runs a simulated cluster until it is quiet: no message, disk write or entry to apply is left.
+
+A *move* is one event at a server, or the delivery or loss of one message. `stabilizing` yields the
+moves that finish pending work, `take_moves` executes any moves up to a goal or a limit, and
+`stabilize` combines the two.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +11,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from enum import Enum, auto
 from typing import Any
 
-from model_check.drive.run import Run, RunMove, SentMessage
+from model_check.drive.run import Run, RunMove, SentMessage, delivery_of
 from model_check.drive.servers import M
 from raft_ref import NodeId
 
@@ -31,7 +36,7 @@ def never() -> bool:
     return False
 
 
-def any_message(sending: SentMessage[Any]) -> bool:
+def any_message(sent: SentMessage[Any]) -> bool:
     """The filter that rejects no message."""
     return True
 
@@ -47,7 +52,7 @@ def stabilize(
 ) -> Stabilized:
     """Complete writes, apply entries and deliver messages among these servers until none is left.
 
-    No timer fires. Messages that ``only`` rejects stay under way. See `take_moves` for the end.
+    No timer fires. Messages that ``only`` rejects stay in flight. `take_moves` explains the rest.
     """
     return take_moves(run, stabilizing(run, among, only), limit=limit, until=until, take=take)
 
@@ -77,23 +82,30 @@ def take_moves(
 
 
 def stabilizing(
-    run: Run[M], among: Collection[NodeId], only: Callable[[SentMessage[M]], bool] = any_message
+    run: Run[M],
+    among: Collection[NodeId],
+    only: Callable[[SentMessage[M]], bool] = any_message,
+    only_work: Callable[[RunMove[M]], bool] | None = None,
 ) -> Iterator[RunMove[M]]:
-    """The moves of `stabilize`, for a chooser. Take each before asking for the next.
+    """Yield the moves of `stabilize` without taking them. Take each before asking for the next.
 
     Disks and apply threads finish first, in the order of ``among``; then the oldest message
-    arrives. The moves may have no end.
+    arrives. Writes and apply turns that ``only_work`` rejects stay undone. The moves may have no
+    end.
     """
-    yield from background_work(run, among)
+    yield from background_work(run, among, only_work)
     for move in deliveries(run, among, only):
         yield move
-        yield from background_work(run, (move.node,))
+        yield from background_work(run, (move.node,), only_work)
 
 
-def background_work(run: Run[M], among: Iterable[NodeId]) -> Iterator[RunMove[M]]:
-    """The moves in which the disks and apply threads of these servers finish."""
+def background_work(
+    run: Run[M], among: Iterable[NodeId], only: Callable[[RunMove[M]], bool] | None = None
+) -> Iterator[RunMove[M]]:
+    """The moves in which the disks and apply threads of these servers finish their work, except for
+    the moves that ``only`` rejects."""
     for node in among:
-        while move := next(run.work_left((node,)), None):
+        while move := next(filter(only, run.work_left((node,))), None):
             yield move
 
 
@@ -106,6 +118,6 @@ def deliveries(
     holds up those behind it.
     """
     links, present = run.links, frozenset(among)
-    for sending in links.oldest_first():
-        if present.issuperset(sending.link) and links.ahead_of(sending) is None and only(sending):
-            yield RunMove(sending.link[1], None, sending)
+    for sent in links.oldest_first():
+        if present.issuperset(sent.link) and links.ahead_of(sent) is None and only(sent):
+            yield delivery_of(sent)

@@ -15,7 +15,7 @@ from typing import Generic, Self
 from model_check.drive.choosers.rates import AimedMoment, Happening, Rates, Reaction
 from model_check.drive.choosers.requests import KINDS, random_event
 from model_check.drive.rarity import rarest
-from model_check.drive.run import Run, RunMove, SentMessage
+from model_check.drive.run import Run, RunMove, SentMessage, delivery_of, loss_of
 from model_check.drive.servers import M
 from model_check.drive.situation_observer import SituationObserver
 from raft_ref import (
@@ -119,7 +119,7 @@ class Environment(Generic[M]):
         if under_way and draw() < rates.delivery:
             is_oldest = draw() >= rates.reordering
             sending = under_way[0] if is_oldest else self._chance.choice(under_way)
-            return self._delay([sending]) if draw() < rates.delay else iter([_delivery(sending)])
+            return self._delay([sending]) if draw() < rates.delay else iter([delivery_of(sending)])
         if not under_way and writing and draw() < rates.delivery:
             return run.moves_for(self._chance.choice(writing), WriteCompleted())
         if not under_way and self._leader() is None and draw() < 0.7:
@@ -130,7 +130,7 @@ class Environment(Generic[M]):
         """The moves that `notice` has prepared, if any."""
         if self._resent:
             resent, self._resent = self._resent, ()
-            return map(_delivery, resent)
+            return map(delivery_of, resent)
         if self._watched is not None:
             node, self._watched = self._watched, None
             if rare := self._rare_move(node):
@@ -231,11 +231,11 @@ class Environment(Generic[M]):
         leads = self._stances[node - 1].role == "leader"
         names = _OF_LEADERS if leads else ("compact", "restart")
         last = len(run.moves) - 1
-        moves = [_delivery(it) for it in self._under_way() if it.origin == last]
+        moves = [delivery_of(it) for it in self._under_way() if it.origin == last]
         moves += filter(None, (self._drawn(name, node) for name in names))
         old = [each for each in (*run.delivered, *run.delayed) if each.link[1] == node]
         for some in (old, old[-12:]) if old else ():
-            moves += map(_delivery, chance.choices(some, k=3))
+            moves += map(delivery_of, chance.choices(some, k=3))
         if not leads and (others := [each for each in run.nodes if each != node]):
             moves.append(RunMove(chance.choice(others), ElectionTimeout()))
         return rarest(moves, partial(self._frequency, run), RARE)
@@ -326,12 +326,15 @@ class Environment(Generic[M]):
     def _under_way(self) -> list[SentMessage[M]]:
         """The messages that can be delivered. Those on a link that is cut are held back."""
         run = self.run
-        if not self._cut:
-            return run.deliverable()
-        if run.network == "fifo":
-            return [each for each in run.deliverable() if each.link not in self._cut]
-        run.links.hold_back_on(self._cut)
+        if self._cut and run.network == "fifo":
+            return [sent for sent in run.deliverable() if sent.link not in self._cut]
+        self._hold_back_on_cut_links()
         return run.deliverable()
+
+    def _hold_back_on_cut_links(self) -> None:
+        """Set aside the messages that a partition blocks. On FIFO links they stay queued."""
+        if self._cut and self.run.network != "fifo":
+            self.run.links.hold_back_on(self._cut)
 
     def _delay(self, sendings: list[SentMessage[M]]) -> Iterator[RunMove[M]]:
         """Hold these messages back; on links that keep the order, lose them if that is allowed."""
@@ -339,7 +342,7 @@ class Environment(Generic[M]):
             if self.run.network != "fifo":
                 self.run.links.hold_back(sending)
             elif self.run.servers.setup.loss:
-                yield RunMove(sending.link[1], None, sending, is_loss=True)
+                yield loss_of(sending)
 
     def _old_messages(self, count: int) -> list[RunMove[M]]:
         """Deliveries of messages that were held back or delivered before, mostly recent ones."""
@@ -347,7 +350,7 @@ class Environment(Generic[M]):
         drawn: list[SentMessage[M]] = []
         for old in filter(None, (run.delayed, run.delivered or run.deliverable())):
             drawn += chance.choices(old[-chance.choice((6, 20, 60, len(old))) :], k=count // 2)
-        return [*map(_delivery, drawn)]
+        return [*map(delivery_of, drawn)]
 
     def _resend(self, leader: NodeId) -> None:
         """Perhaps let a follower's request and the messages after it arrive again, in order, as
@@ -392,7 +395,3 @@ class Environment(Generic[M]):
         leader = self._leader()
         if leader is not None and HeartbeatTimeout in self.run.servers.events:
             self._aimed = leader, "heartbeat"
-
-
-def _delivery(sending: SentMessage[M]) -> RunMove[M]:
-    return RunMove(sending.link[1], None, sending)

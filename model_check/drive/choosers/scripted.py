@@ -1,23 +1,26 @@
-"""An environment that follows a script of acts, and then goes on at random.
+"""Performs a script of actions on a simulated cluster, and then continues at random.
 
-A script gives each server a part. The *first* is elected first. With its *helpers*, it is exactly a
-quorum. The others are *laggards*; one of them, and one helper, act for their groups.
+An action, such as "elect this server", expands into *moves*: single events and message deliveries.
+This module only yields the moves. The caller must take each before it asks for the next, since the
+next depends on the servers' new states. `model_check.drive.choosers.actions` defines the actions.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
-from functools import partial
-from itertools import islice, permutations
-from typing import NamedTuple, TypeAlias
+from itertools import islice, takewhile
+from typing import NamedTuple, assert_never
 
+from model_check.drive.chooser import ChosenMoves
+from model_check.drive.choosers.actions import ActionScript, Do, ScriptPart
 from model_check.drive.choosers.bursts import queued
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.sizes import draw_size
 from model_check.drive.configurations import change_towards, last_members
-from model_check.drive.run import NEW_COMMAND, RunMove, SentMessage
+from model_check.drive.run import NEW_COMMAND, RunMove, SentMessage, delivery_of
 from model_check.drive.servers import M
+from model_check.drive.stabilize import background_work, never, stabilizing
 from raft_ref import (
     ApplyTurn,
     Compact,
@@ -31,154 +34,181 @@ from raft_ref import (
     TransferRequest,
 )
 from raft_ref.disk import WriteCompleted
-from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.reads.evidence import ALL_ROUNDS
 from spec.monitor.run import MonitoredStep
 
-ScriptMoves: TypeAlias = Iterator[RunMove[M]]
-
-PATIENCE = 16
-"""The moves for each server after which the next act comes, even if the cluster is still busy."""
-KEPT_BACK = 12
-"""So many of the messages that were held back may still arrive after the script."""
-
-_EVENTS: dict[str, EnvironmentEvent] = {
-    "request": NEW_COMMAND,
-    "heartbeat": HeartbeatTimeout(),
-    "read": ReadRequest(0),
-    "restart": Restart(),
-    "timeout": ElectionTimeout(),
-    "check": QuorumCheck(),
-    "expire": LeaseExpired(ALL_ROUNDS),
-}
+MAX_MOVES_PER_SERVER = 16
+"""The limit on stabilizing, per server. Then the script goes on, even if the cluster is busy."""
+MAX_OLD_MESSAGES = 12
+"""The size of a sample of old messages: those that `Do.REDELIVER` repeats, and the held-back
+messages that may still arrive after the script. A large run has thousands."""
 
 
 class ServerParts(NamedTuple):
-    """The parts of the servers in a script."""
+    """The assignment of servers to the parts of a script."""
 
     first: NodeId
+    """The server that is elected first."""
     helpers: Sequence[NodeId]
-    laggards: Sequence[NodeId]
+    """The servers that form exactly a quorum together with the first."""
+    lagging: Sequence[NodeId]
+    """All other servers. Scripts cut them off, so that they fall behind."""
 
 
 class ScriptedEnvironment(Environment[M]):
-    """Set `parts`, and call `follow`, before the first move."""
+    """An environment (network, clients, timers and faults) that follows a script.
+
+    Set `parts`, and call `follow`, before the first move.
+    """
 
     parts: ServerParts
-    size = 0
-    """The number of requests in a ``burst``."""
-    patience = 0
-    """The moves that an act may take beyond `PATIENCE`."""
-    _script: ScriptMoves[M] | None = None
+    burst_size = 0
+    """The number of commands in a `Do.BURST`."""
+    extra_moves = 0
+    """The moves that stabilizing may take beyond its usual limit."""
+    _script: ChosenMoves[M] | None = None
     _random_moves = 0
-    _slow: NodeId = 0
-    """The server whose disk and apply thread pause."""
+    _paused_server: NodeId | None = None
+    """The server whose disk and apply thread have stopped."""
 
-    def follow(self, script: ScriptMoves[M], random_moves: int) -> None:
-        """Take the moves of ``script``, and then choose so many times at random."""
+    def follow(self, script: ChosenMoves[M], random_moves: int) -> None:
+        """Choose the moves of ``script`` next, and then make ``random_moves`` random choices."""
         self._script, self._random_moves = script, random_moves
 
     @property
     def is_in_episode(self) -> bool:
-        """Until the last random move."""
+        """Whether scripted moves or random choices are left, so that the run should go on."""
         return self._script is not None or self._random_moves > 0
 
-    def moves(self) -> ScriptMoves[M]:
-        """The next move of the script, while it has one."""
+    def moves(self) -> ChosenMoves[M]:
+        """The next move of the script; after its end, random moves."""
         if self._script is None:
             self._random_moves -= 1
             return super().moves()
         if (move := next(self._script, None)) is not None:
             return iter([move])
         self._script, delayed = None, self.run.delayed
-        kept = {*delayed[:: -1 - len(delayed) // KEPT_BACK]}
-        self.run.links.discard(each for each in delayed if each not in kept)
+        kept = {*_evenly_spaced(delayed[::-1])}
+        self.run.links.discard(sent for sent in delayed if sent not in kept)
         return iter(())
 
     def notice(self, step: MonitoredStep, count: float) -> None:
-        """No fault is aimed at the steps of a script."""
+        """Perhaps plan a fault in response to ``step``, but only once the script has ended."""
         if self._script is None:
             super().notice(step, count)
 
-    def acts(self, script: str) -> ScriptMoves[M]:
-        """The moves of acts such as ``"request, elect helper"``.
+    def perform(self, script: ActionScript) -> ChosenMoves[M]:
+        """The moves of the actions in ``script``."""
+        for action in script:
+            yield from self._moves_of(action.kind, self._server(action.server))
+            if action.stabilize:
+                yield from self.exchange()
 
-        An act is a verb and a part, by default the latest leader. After each, the servers exchange
-        messages until they are quiet, unless it ends with ``!``. An act that the servers do not
-        support has no moves.
-        """
-        for act in filter(None, script.split(", ")):
-            verb, _, part = act.removesuffix("!").partition(" ")
-            yield from self._act(verb, self._server(part or "leader"))
-            yield from () if act.endswith("!") else self.exchange()
-
-    def _server(self, part: str) -> NodeId:
-        (first, helpers, laggards), states = self.parts, self.run.states
-        leader = max(self._leaders() or [first], key=lambda it: states[it - 1].current_term)
-        helper = (first, *helpers)[-1]
+    def _server(self, part: ScriptPart) -> NodeId:
+        """The server that has ``part`` now."""
+        (first, helpers, lagging), states = self.parts, self.run.states
+        leader = max(self._leaders() or [first], key=lambda node: states[node - 1].current_term)
+        helper = helpers[-1] if helpers else first
         return {
-            "first": first,
-            "leader": leader,
-            "helper": helper,
-            "laggard": (*laggards, helper)[0],
-            "rival": helper if leader == first else first,
+            ScriptPart.FIRST: first,
+            ScriptPart.LEADER: leader,
+            ScriptPart.HELPER: helper,
+            ScriptPart.LAGGING: lagging[0] if lagging else helper,
+            ScriptPart.RIVAL: helper if leader == first else first,
         }[part]
 
-    def _act(self, verb: str, node: NodeId) -> Iterable[RunMove[M]]:
-        run = self.run
-        if verb in _EVENTS:
-            return run.moves_for(node, _EVENTS[verb])
-        match verb:
-            case "burst" | "queue":
-                return self._burst(node) if verb == "burst" else queued(run, node, NEW_COMMAND)
-            case "compact" | "trim" | "shrink":
-                return self._compact(node, verb)
-            case "change":
-                return self._change(node)
-            case "transfer":
-                leader = self._server("leader")
-                return () if leader == node else run.moves_for(leader, TransferRequest(node))
-            case "elect":
-                return self._elect_by(node)
-            case "spread" | "commit" | "sync":
-                return self._replicate(node, verb)
-            case "pause" | "resume":
-                self._slow = node if verb == "pause" else 0
-                return ()
+    def _moves_of(self, kind: Do, node: NodeId) -> ChosenMoves[M]:  # noqa: C901 - one flat case for each kind
+        """The moves of one action at ``node``. Partitions and pauses take effect without a move."""
+        run, (first, helpers, _) = self.run, self.parts
+        match kind:
+            case Do.PROPOSE:
+                yield from run.moves_for(node, NEW_COMMAND)
+            case Do.ENQUEUE:
+                yield from queued(run, node, NEW_COMMAND)
+            case Do.BURST:
+                yield from self._burst(node)
+            case Do.READ:
+                yield from run.moves_for(node, ReadRequest(0))
+            case Do.COMPACT | Do.COMPACT_FEW | Do.COMPACT_MOST:
+                yield from self._compact(node, kind)
+            case Do.CHANGE:
+                yield from self._change_members(node)
+            case Do.TRANSFER_TO:
+                if (leader := self._server(ScriptPart.LEADER)) != node:
+                    yield from run.moves_for(leader, TransferRequest(node))
+            case Do.HEARTBEAT:
+                yield from run.moves_for(node, HeartbeatTimeout())
+            case Do.TIME_OUT:
+                yield from run.moves_for(node, ElectionTimeout())
+            case Do.CHECK_QUORUM:
+                yield from run.moves_for(node, QuorumCheck())
+            case Do.EXPIRE_LEASES:
+                yield from run.moves_for(node, LeaseExpired(ALL_ROUNDS))
+            case Do.RESTART:
+                yield from run.moves_for(node, Restart())
+            case Do.PAUSE:
+                self._paused_server = node
+            case Do.RESUME:
+                self._paused_server = None
+            case Do.ELECT:
+                yield from self._campaign(node)
+            case Do.REPLICATE:
+                yield from self._replicate(node, [self._server(ScriptPart.HELPER)], commits=False)
+            case Do.COMMIT:
+                yield from self._replicate(node, [node], commits=True)
+            case Do.SYNC:
+                yield from self._replicate(node, self._reached_by(node), commits=True)
+            case Do.CONNECT:
+                self._cut = frozenset()
+            case Do.ISOLATE:
+                self._split([node])
+            case Do.MUTE:
+                self._cut = frozenset((node, other) for other in run.nodes if other != node)
+            case Do.SPLIT_QUORUM:
+                self._split([first, *helpers])
+            case Do.SPLIT_MINORITY:
+                self._split([first, *helpers[:-1]])
+            case Do.RELEASE_OLDEST:
+                yield from self._release(node, slice(2))
+            case Do.RELEASE_NEWEST:
+                yield from self._release(node, slice(-1, None))
+            case Do.RELEASE_ALL:
+                yield from self._release(node, slice(None))
+            case Do.REDELIVER:
+                delivered = [sent for sent in run.delivered if node in sent.link]
+                yield from map(delivery_of, _evenly_spaced(delivered))
             case _:
-                return self._on_the_network(verb, node)
+                assert_never(kind)
 
-    # --- clients and operators -----------------------------------------------------------------
-
-    def _burst(self, node: NodeId) -> ScriptMoves[M]:
-        """Requests whose messages are held back."""
+    def _burst(self, node: NodeId) -> ChosenMoves[M]:
+        """Send `burst_size` commands to ``node``, and hold back the messages that they cause."""
         cut = self._cut
         self._split([node])
-        for _ in range(self.size):
+        for _ in range(self.burst_size):
             yield from queued(self.run, node, NEW_COMMAND)
         yield from self.exchange()
         self._cut = cut
 
-    def _compact(self, node: NodeId, verb: str) -> ScriptMoves[M]:
-        """All committed entries, a few of them (*trim*), or all but a few (*shrink*)."""
+    def _compact(self, node: NodeId, kind: Do) -> ChosenMoves[M]:
+        """Compact all committed entries, a few, or all but a few. Of 640, a few are at most 11."""
         state = self.run.states[node - 1]
         base, index = state.log.snapshot_index, state.commit_index
-        if verb != "compact":
+        if kind is not Do.COMPACT:
             few = draw_size(self._chance, 1 + (index - base) // 64)
-            index = base + few if verb == "trim" else index - few
+            index = base + few if kind is Do.COMPACT_FEW else index - few
         return self.run.moves_for(node, Compact(index))
 
-    def _change(self, node: NodeId) -> ScriptMoves[M]:
-        """The last laggard becomes a learner; if it is one, a voter, or else it is removed."""
-        log, one = self.run.states[node - 1].log, frozenset(self.parts.laggards[-1:])
+    def _change_members(self, node: NodeId) -> ChosenMoves[M]:
+        """Ask ``node`` to make the last lagging server a learner, or to promote or remove it."""
+        log, changed = self.run.states[node - 1].log, frozenset(self.parts.lagging[-1:])
         old = last_members(log)
-        is_promoted = one <= old.learners.intersection(self._reached_by(node))
-        voters = old.voters | one if is_promoted else old.voters - one
-        goal = replace(old, voters=voters, outgoing=frozenset(), learners=old.learners ^ one)
+        is_promoted = changed <= old.learners.intersection(self._reached_by(node))
+        voters = old.voters | changed if is_promoted else old.voters - changed
+        goal = replace(old, voters=voters, outgoing=frozenset(), learners=old.learners ^ changed)
         return self.run.moves_for(node, change_towards(goal, log, self._features))
 
-    def _elect_by(self, node: NodeId) -> ScriptMoves[M]:
-        """A second timeout helps a server that was a term behind."""
+    def _campaign(self, node: NodeId) -> ChosenMoves[M]:
+        """Try to elect ``node``. A second attempt helps a server that was a term behind."""
         run = self.run
         for _ in range(2):
             for other in self._reached_by(node):
@@ -190,34 +220,19 @@ class ScriptedEnvironment(Environment[M]):
             if node in self._leaders():
                 return
 
-    # --- the network ---------------------------------------------------------------------------
-
-    def _on_the_network(self, verb: str, node: NodeId) -> ScriptMoves[M]:
-        run, (first, helpers, _) = self.run, self.parts
-        match verb:
-            case "oldest" | "newest" | "flood":
-                yield from self._deliver_held(node, verb)
-            case "stale":
-                old = [each for each in run.delivered if node in each.link]
-                yield from map(_delivery, old[:: 1 + len(old) // KEPT_BACK])
-            case "mute":
-                self._cut = frozenset(it for it in permutations(run.nodes, 2) if it[0] == node)
-            case _:
-                sides = {"quorum": [first, *helpers], "minority": [first, *helpers[:-1]]}
-                self._split({**sides, "isolate": [node], "connect": []}[verb])
-
-    def _replicate(self, leader: NodeId, goal: str) -> ScriptMoves[M]:
-        """Heartbeats, until the helper has the leader's log (*spread*), the leader has committed
-        it (*commit*), or all servers in reach have (*sync*)."""
-        states, helper = self.run.states, self._server("helper")
-        nodes = {"spread": [helper], "commit": [leader], "sync": self._reached_by(leader)}[goal]
+    def _replicate(
+        self, leader: NodeId, nodes: Sequence[NodeId], *, commits: bool
+    ) -> ChosenMoves[M]:
+        """Send up to two heartbeats, until ``nodes`` have the leader's whole log; with ``commits``,
+        until they have also committed it."""
+        states = self.run.states
 
         def is_reached() -> bool:
-            own = states[leader - 1].log
+            log = states[leader - 1].log
             return all(
-                (each.log.last_index, each.log.last_term) == (own.last_index, own.last_term)
-                and (goal == "spread" or each.commit_index == own.last_index)
-                for each in (states[node - 1] for node in nodes)
+                (state.log.last_index, state.log.last_term) == (log.last_index, log.last_term)
+                and (not commits or state.commit_index == log.last_index)
+                for state in (states[node - 1] for node in nodes)
             )
 
         for _ in range(2):
@@ -226,32 +241,50 @@ class ScriptedEnvironment(Environment[M]):
             if is_reached():
                 return
 
-    def _deliver_held(self, sender: NodeId, which: str) -> ScriptMoves[M]:
-        """On each link that works, some of the messages that were held back, in their order."""
-        some = {"oldest": slice(2), "newest": slice(-1, None), "flood": slice(None)}[which]
+    def _release(self, sender: NodeId, selection: slice) -> ChosenMoves[M]:
+        """Deliver a ``selection`` of the held-back messages on each working link from ``sender``.
+        After each message, its receiver completes up to two writes."""
         for node in self._reached_by(sender):
-            for sending in [it for it in self.run.delayed if it.link == (sender, node)][some]:
-                yield _delivery(sending)
-                yield from islice(iter(partial(self._work, [node], WriteCompleted), None), 2)
+            held_back = [sent for sent in self.run.delayed if sent.link == (sender, node)]
+            for sent in held_back[selection]:
+                yield delivery_of(sent)
+                yield from islice(background_work(self.run, [node], self._is_unpaused_write), 2)
 
-    def exchange(self, until: Callable[[], bool] | None = None) -> ScriptMoves[M]:
-        """As `stabilizing`, but over the links that work, and without the slow server's work.
-        Entries are applied last: there may be thousands."""
-        nodes = self.run.nodes
-        for _ in range(PATIENCE * len(nodes) + self.patience):
-            move = (
-                self._work(nodes, WriteCompleted)
-                or next(map(_delivery, self._under_way()), None)
-                or self._work(nodes, ApplyTurn)
-            )
-            if move is None or (until is not None and until()):
+    # --- stabilizing ---------------------------------------------------------------------------
+
+    def exchange(self, until: Callable[[], bool] = never) -> ChosenMoves[M]:
+        """The moves that stabilize the cluster, ``until`` a goal or the limit is reached."""
+        limit = MAX_MOVES_PER_SERVER * len(self.run.nodes) + self.extra_moves
+        return islice(takewhile(lambda _: not until(), self._moves_until_quiet()), limit)
+
+    def _moves_until_quiet(self) -> ChosenMoves[M]:
+        """Writes, and deliveries over the links that work. An entry is applied only when neither
+        is left: thousands of entries may wait, and would use up the limit."""
+        run = self.run
+        while True:
+            for move in stabilizing(run, run.nodes, self._can_arrive, self._is_unpaused_write):
+                if move.event is None:
+                    self._hold_back_on_cut_links()
+                yield move
+            self._hold_back_on_cut_links()
+            apply_turn = next(background_work(run, run.nodes, self._is_unpaused_apply), None)
+            if apply_turn is None:
                 return
-            yield move
+            yield apply_turn
 
-    def _work(self, nodes: Iterable[NodeId], kind: type) -> RunMove[M] | None:
-        left = self.run.work_left(nodes) if kind in self.run.servers.events else ()
-        return next((it for it in left if type(it.event) is kind and it.node != self._slow), None)
+    def _can_arrive(self, sent: SentMessage[M]) -> bool:
+        return sent.link not in self._cut
+
+    def _is_unpaused_write(self, move: RunMove[M]) -> bool:
+        return isinstance(move.event, WriteCompleted) and self._can_work(move)
+
+    def _is_unpaused_apply(self, move: RunMove[M]) -> bool:
+        return isinstance(move.event, ApplyTurn) and self._can_work(move)
+
+    def _can_work(self, move: RunMove[M]) -> bool:
+        return move.node != self._paused_server and type(move.event) in self.run.servers.events
 
 
-def _delivery(sending: SentMessage[M]) -> RunMove[M]:
-    return RunMove(sending.link[1], None, sending)
+def _evenly_spaced(messages: Sequence[SentMessage[M]]) -> Sequence[SentMessage[M]]:
+    """At most `MAX_OLD_MESSAGES` of ``messages``, beginning with the first: of 30, every third."""
+    return messages[:: 1 + len(messages) // MAX_OLD_MESSAGES]

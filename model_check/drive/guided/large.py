@@ -11,9 +11,11 @@ from itertools import chain, count
 from random import Random
 from typing import Generic, NamedTuple
 
+from model_check.drive.chooser import ChosenMoves
+from model_check.drive.choosers.actions import ActionScript, interrupted_after
 from model_check.drive.choosers.loads import START, RunLoad
 from model_check.drive.choosers.rates import draw_rates
-from model_check.drive.choosers.scripted import ScriptedEnvironment, ScriptMoves, ServerParts
+from model_check.drive.choosers.scripted import ScriptedEnvironment, ServerParts
 from model_check.drive.choosers.sizes import draw_size, round_sizes
 from model_check.drive.configurations import voters_at_start
 from model_check.drive.servers import M, Scale, Servers
@@ -94,13 +96,13 @@ class LargeRuns(Generic[M]):
             order.sort(key=lambda node: node != 1)
         return ServerParts(order[0], order[1 : voters // 2 + 1], order[voters // 2 + 1 :])
 
-    def _laps(self, environment: ScriptedEnvironment[M], stratum: Stratum) -> ScriptMoves[M]:
+    def _laps(self, environment: ScriptedEnvironment[M], stratum: Stratum) -> ChosenMoves[M]:
         most = stratum.size
         kept = {*round_sizes(most), *(draw_size(self._chance, most) for _ in range(DRAWN_SIZES))}
         kept.update(each + each // 32 + 2 for each in round_sizes(most))
-        yield from environment.acts(f"{START}, {stratum.load.before}")
+        yield from environment.perform((*START, *stratum.load.before))
         for size in count(1):
-            yield from environment.acts(stratum.load.lap)
+            yield from environment.perform(stratum.load.repeated)
             is_last = size >= most or self._left < (1 - FOR_LAPS) * stratum.steps
             yield from environment.exchange() if is_last else ()
             if is_last or size in kept:
@@ -112,25 +114,25 @@ class LargeRuns(Generic[M]):
         chance, sizes, (few, many) = self._chance, [*self._prefixes], RANDOM_MOVES
         if not sizes:  # a server has failed
             return
-        for script in load.sequels:
+        for script in load.continuations:
             yield self._sequel(sizes[-1], script, few)
         for size in reversed(round_sizes(sizes[-1] - 1)):
-            yield self._sequel(size, load.sequels[0], 0)
-        for script in load.long_sequels:  # one takes about two steps for each of the load
+            yield self._sequel(size, load.continuations[0], 0)
+        for script in load.long_continuations:  # one takes about two steps for each of the load
             moves = {size: len(each.run.moves) for size, each in self._prefixes.items()}
             size = max([sizes[0], *(it for it in sizes if 2 * moves[it] <= self._left)])
-            yield self._sequel(size, script, few, patience=2 * size)
+            yield self._sequel(size, script, few, extra_moves=2 * size)
         while True:
-            acts = chance.choice(load.sequels).split(", ")
-            script = ", ".join(acts[: chance.randint(1, len(acts))])
-            yield self._sequel(chance.choice(sizes), script.removesuffix("!") + "!", many)
+            script = chance.choice(load.continuations)
+            script = interrupted_after(script, chance.randint(1, len(script)))
+            yield self._sequel(chance.choice(sizes), script, many)
 
     def _sequel(
-        self, size: int, script: str, random_moves: int, patience: int = 0
+        self, size: int, script: ActionScript, random_moves: int, extra_moves: int = 0
     ) -> ScriptedEnvironment[M]:
         prefix = self._prefixes[size]
         environment = prefix.with_run(prefix.run.resume())
-        environment.size, environment.patience = size, patience
+        environment.burst_size, environment.extra_moves = size, extra_moves
         environment.set_rates(draw_rates(self._chance))
-        environment.follow(chain(environment.exchange(), environment.acts(script)), random_moves)
+        environment.follow(chain(environment.exchange(), environment.perform(script)), random_moves)
         return environment

@@ -35,10 +35,11 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from operator import attrgetter
 
-from model_check.drive.stabilize import never
+from model_check.drive.run import delivery_of
+from model_check.drive.stabilize import never, take_moves
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import ObservedState
-from model_check.oracle.play.recording import RecordingDriver
+from model_check.oracle.play.recording import ForeignMove, RecordingDriver
 from model_check.oracle.play.similarity import Similarity, most_similar, shifted
 from model_check.oracle.play.terms import TermMap
 from model_check.oracle.wire.messages import (
@@ -290,17 +291,23 @@ class Translation:
         the number of deliveries is limited.
         """
         driver = self._driver
-        for _ in range(MOST_UNKNOWN * len(driver.run.nodes)):
-            wanted = (
-                each
-                for each, sent in driver.unknown.items()
-                if is_wanted(each, sent)
-                and driver.sending_of(each)
-                and not (self._is_literal and understood(each))
-            )
-            if (message := next(wanted, None)) is None or is_done():
-                return
-            self._delivery(message)
+
+        def oldest_delivery() -> ForeignMove | None:
+            for message, sent_at in driver.unknown.items():
+                if (
+                    is_wanted(message, sent_at)
+                    and (sent := driver.sending_of(message))
+                    and not (self._is_literal and understood(message))
+                ):
+                    return delivery_of(sent)
+            return None
+
+        def take(move: ForeignMove) -> None:
+            assert move.sending is not None
+            self._delivery(move.sending.message)
+
+        limit = MOST_UNKNOWN * len(driver.run.nodes)
+        take_moves(driver.run, iter(oldest_delivery, None), limit=limit, until=is_done, take=take)
 
     def _most_similar(self, wanted: Message) -> tuple[ForeignMessage, Similarity] | None:
         run, link = self._driver.run, (wanted.source, wanted.destination)

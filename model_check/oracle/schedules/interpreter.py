@@ -1,6 +1,8 @@
-"""Playing a schedule on the servers behind an adapter.
+"""Plays a schedule, a text file of events, deliveries and expectations, on another implementation.
 
-A run goes on past a broken rule, up to a violated property, so that it shows what comes of it.
+The implementation runs behind an *adapter*, a process that takes one step at a time. Each step is
+checked. The run goes on past a broken *rule* (a condition on one step of one server), up to a
+violated safety *property* of the cluster, so that it shows the consequence of a bug.
 """
 
 from __future__ import annotations
@@ -12,7 +14,8 @@ from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
 from model_check.drive.goals import RunEnded
-from model_check.drive.run import RunMove
+from model_check.drive.run import RunMove, SentMessage, delivery_of, loss_of
+from model_check.drive.stabilize import Stabilized, never, take_moves
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose
 from model_check.oracle.coverage import Coverage
@@ -21,7 +24,7 @@ from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.step import can_occur
 from model_check.oracle.play.player import Player
-from model_check.oracle.play.recording import RecordingDriver
+from model_check.oracle.play.recording import ForeignMove, RecordingDriver
 from model_check.oracle.play.translation import MOST_UNKNOWN
 from model_check.oracle.schedules.healing import foreign_healing
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
@@ -53,7 +56,7 @@ ScheduleVerdict: TypeAlias = Literal[
     "played", "violates", "failed-step", "unexpected", "inconclusive"
 ]
 MOST_SETTLED = 5000
-"""The deliveries of one ``settle``, since some servers answer each other for ever."""
+"""The limit on the deliveries of one ``settle`` line: some servers answer each other for ever."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -72,6 +75,8 @@ class PlayedSchedule:
 
 
 class _EndOfRun(Exception):
+    """A line cannot be played, or its expectation is not met."""
+
     def __init__(self, verdict: ScheduleVerdict, reason: str) -> None:
         super().__init__(verdict, reason)
         self.verdict, self.reason = verdict, reason
@@ -107,9 +112,12 @@ def play_on(
     ``before_each`` is called before each action, and may raise an exception.
     """
     setup = setup.declaring(player.reader.init.features)
-    it = _Interpreter(schedule, player.reader, setup)
-    played = player.drive(it.play_all, before_each, passes_rules=True)
-    run, verdict = replace(played.run, violation=played.run.violation or it.stall), it.verdict
+    interpreter = _Interpreter(schedule, player.reader, setup)
+    played = player.drive(interpreter.play_all, before_each, passes_rules=True)
+    run, verdict = (
+        replace(played.run, violation=played.run.violation or interpreter.stall),
+        interpreter.verdict,
+    )
     replay = ReplayResult.of(setup, player.reader, run, played.breach, played.coverage.undecided)
     for finding in replay.findings:
         verdict = "failed-step" if finding.is_failure else "violates"
@@ -117,9 +125,9 @@ def play_on(
         replay=replay,
         coverage=played.coverage,
         verdict=verdict,
-        line=it.line,
-        reason=it.reason,
-        skipped=tuple(it.skipped),
+        line=interpreter.line,
+        reason=interpreter.reason,
+        skipped=tuple(interpreter.skipped),
     )
 
 
@@ -141,17 +149,18 @@ class _Interpreter:
     @property
     def _mailbox(self) -> Mailbox:
         """The messages after all moves so far."""
-        for each in self._driver.moments[self._recorded :]:
-            self._box.record(each.action, each.outcome.messages if each.outcome else ())
+        for moment in self._driver.moments[self._recorded :]:
+            self._box.record(moment.action, moment.outcome.messages if moment.outcome else ())
         self._recorded = self._driver.now
         return self._box
 
     def play_all(self, driver: RecordingDriver) -> None:
+        """Play the lines in order, until one ends the run."""
         self._driver, driver.applies_wait = driver, APPLIES in self._manual
         driver.writes_wait = lambda _: WRITES in self._manual
         for number, text, step, times in self._lines:
             self.line = number
-            if self._is_foreign(step):
+            if self._is_inapplicable(step):
                 self.skipped.append(number)
                 continue
             try:
@@ -163,7 +172,7 @@ class _Interpreter:
                 return
         self.line = None
 
-    def _is_foreign(self, step: ScheduleStep) -> bool:
+    def _is_inapplicable(self, step: ScheduleStep) -> bool:
         """Whether a step is about something that only another implementation has."""
         if isinstance(step, MessageStep):
             return step.kind in self._manual and step.kind not in self._driver.coverage.sent
@@ -177,8 +186,9 @@ class _Interpreter:
             case EventStep():
                 self._cause(step)
             case MessageStep():
+                move_of = loss_of if step.verb == "lose" else delivery_of
                 for message in self._messages(step):
-                    self._carry(message, is_lost=step.verb == "lose")
+                    self._take_in_link_order(move_of(self._in_network(message)))
             case SettleStep(nodes):
                 self._settle(nodes)
             case HealStep(down):
@@ -192,6 +202,7 @@ class _Interpreter:
                     raise _EndOfRun("unexpected", f"S{node} has {test.name} {json.dumps(found)}")
 
     def _cause(self, step: EventStep) -> None:
+        """Cause the event of a line. An election timeout also gets the pre-votes that it needs."""
         driver, node, start = self._driver, step.node, self._driver.now
         if name := driver.unsupported(step.event):
             raise _EndOfRun("inconclusive", f"the adapter does not support {name}")
@@ -212,12 +223,13 @@ class _Interpreter:
         driver.take(RunMove(node, event))
         if isinstance(step.event, ElectionTimeout):
             self._deliver_other_kinds(
-                lambda each: node in link_of(each) and each in driver.sent_since(start),
-                lambda: any(each.kind == "RequestVote" for each in driver.sent_since(start)),
+                lambda message: node in link_of(message) and message in driver.sent_since(start),
+                lambda: any(message.kind == "RequestVote" for message in driver.sent_since(start)),
             )
 
     def _messages(self, step: MessageStep) -> list[ForeignMessage]:
-        """The messages of a step, after what may make their sender send them."""
+        """The messages that a line selects. If a message to deliver is missing, a heartbeat and the
+        implementation's own kinds of messages may first prompt its sender."""
         link = step.source, step.destination
         if step.position is None:
             return self._mailbox.selected(step)
@@ -225,37 +237,39 @@ class _Interpreter:
             if step.kind == "AppendEntries" and self._driver.leads(step.source):
                 self._driver.occur(step.source, HeartbeatTimeout())
             self._deliver_other_kinds(
-                lambda each: {*link_of(each)} == {*link}, lambda: bool(self._mailbox.selected(step))
+                lambda message: {*link_of(message)} == {*link},
+                lambda: bool(self._mailbox.selected(step)),
             )
         if found := self._mailbox.selected(step):
             return found
-        others = [each for each in self._mailbox.pending if link_of(each) == link]
+        others = [message for message in self._mailbox.pending if link_of(message) == link]
         newest = "; ".join(map(describe_message, others[-3:])) or "none"
         raise _EndOfRun("inconclusive", f"no such message; the newest on that link: {newest}")
 
     def _deliver_other_kinds(
         self, is_wanted: Callable[[ForeignMessage], bool], is_done: Callable[[], bool]
     ) -> None:
-        def is_automatic(each: ForeignMessage) -> bool:
-            return each.kind not in FIGURE_2_KINDS | self._manual and is_wanted(each)
+        """Deliver wanted messages outside Figure 2, such as pre-votes, until ``is_done``. So one
+        schedule fits implementations with and without them. Kinds declared ``manual`` are left."""
 
-        for message in self._oldest(is_automatic, MOST_UNKNOWN * len(self._driver.run.nodes)):
-            if is_done():
-                return
-            self._carry(message)
+        def is_automatic(message: ForeignMessage) -> bool:
+            return message.kind not in FIGURE_2_KINDS | self._manual and is_wanted(message)
+
+        self._deliver_oldest(is_automatic, MOST_UNKNOWN * len(self._driver.run.nodes), is_done)
 
     def _settle(self, nodes: frozenset[int]) -> None:
+        """Deliver the messages among ``nodes`` until none is left."""
+
         def is_inside(message: ForeignMessage) -> bool:
             return nodes.issuperset(link_of(message))
 
-        for message in self._oldest(is_inside, MOST_SETTLED):
-            self._carry(message)
-        if any(map(is_inside, self._mailbox.pending)):
+        if self._deliver_oldest(is_inside, MOST_SETTLED) is Stabilized.LIMIT:
             raise _EndOfRun("inconclusive", f"messages remain after {MOST_SETTLED:,} deliveries")
 
     def _heal(self, down: frozenset[int]) -> None:
-        """Another process finds the actions of the phase; here they are checked like any other."""
-        before = [each.action for each in self._driver.moments]
+        """Play a fault-free phase without the servers that are ``down``, and check for progress.
+        Another process finds its actions; here they are checked like any other."""
+        before = [moment.action for moment in self._driver.moments]
         healing = foreign_healing(self._setup, before, down)
         for move in healing.run.moves[len(before) :]:
             if own := self._driver.move_of(move.action):
@@ -268,23 +282,40 @@ class _Interpreter:
         for message in () if self._mailbox.is_fifo else [*self._mailbox.pending]:
             self._mailbox.record(Lose(message))
 
-    def _oldest(
-        self, is_wanted: Callable[[ForeignMessage], bool], most: int
-    ) -> Iterator[ForeignMessage]:
-        """The oldest wanted message, again and again. The caller delivers each."""
-        for _ in range(most):
-            message = next(filter(is_wanted, self._mailbox.pending), None)
-            if message is None:
-                return
-            yield message
+    def _deliver_oldest(
+        self,
+        is_wanted: Callable[[ForeignMessage], bool],
+        limit: int,
+        until: Callable[[], bool] = never,
+    ) -> Stabilized:
+        """Deliver the wanted messages and their wanted answers, oldest first.
 
-    def _carry(self, message: ForeignMessage, *, is_lost: bool = False) -> None:
-        driver = self._driver
-        if (sending := driver.sending_of(message)) is None:
+        The order is the mailbox's, not that of the run's links: in a schedule, a message that is
+        sent again counts once, and a lost message is gone on every kind of network.
+        """
+
+        def deliveries() -> Iterator[ForeignMove]:
+            while (message := next(filter(is_wanted, self._mailbox.pending), None)) is not None:
+                yield delivery_of(self._in_network(message))
+
+        run, take = self._driver.run, self._take_in_link_order
+        return take_moves(run, deliveries(), limit=limit, until=until, take=take)
+
+    def _in_network(self, message: ForeignMessage) -> SentMessage[ForeignMessage]:
+        """The copy of ``message`` that can still arrive. Without one, the run is inconclusive."""
+        if (sent := self._driver.sending_of(message)) is None:
             raise _EndOfRun("inconclusive", "this network delivers a message only once")
-        while head := driver.run.links.ahead_of(sending):
-            driver.take(RunMove(message.destination, None, head, self._setup.space.loss))
-        if move := driver.move_of(Lose(message) if is_lost else Deliver(message)):
-            driver.take(move)
+        return sent
+
+    def _take_in_link_order(self, move: ForeignMove) -> None:
+        """Deliver or lose a message. The messages ahead of it on a FIFO link are lost first, or
+        delivered if the network loses none."""
+        driver, (receiver, _, sent, is_lost) = self._driver, move
+        assert sent is not None
+        message = sent.message
+        while head := driver.run.links.ahead_of(sent):
+            driver.take(RunMove(receiver, None, head, self._setup.space.loss))
+        if allowed := driver.move_of(Lose(message) if is_lost else Deliver(message)):
+            driver.take(allowed)
         else:  # the network loses it by never delivering it
             self._mailbox.record(Lose(message))

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from model_check.drive.chooser import ChosenMoves
 from model_check.drive.choosers.phases.partitions import PartitionChooser
-from model_check.drive.choosers.scripted import ScriptMoves
 from model_check.drive.run import NEW_COMMAND
 from model_check.drive.servers import M
 from raft_ref import (
@@ -30,7 +30,7 @@ TURNS = 5
 class ElectionChooser(PartitionChooser[M]):
     """In each phase, events occur at any server, while a majority is connected."""
 
-    def _phase(self) -> ScriptMoves[M]:
+    def _phase(self) -> ChosenMoves[M]:
         chance, servers = self._chance, self._nodes
         connected = chance.sample(servers, chance.randint(len(servers) // 2 + 1, len(servers)))
         if chance.random() < 0.7:

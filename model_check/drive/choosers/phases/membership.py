@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Generator
 from dataclasses import replace
 
+from model_check.drive.chooser import ChosenMoves
 from model_check.drive.choosers.phases.partitions import PartitionChooser
 from model_check.drive.choosers.requests import random_event
-from model_check.drive.choosers.scripted import ScriptMoves
 from model_check.drive.configurations import change_towards, last_members, random_members
 from model_check.drive.run import RunMove
 from model_check.drive.servers import M
@@ -37,7 +37,7 @@ class MembershipChooser(PartitionChooser[M]):
     phases = 4
     uses_spare_servers = True
 
-    def _phase(self) -> ScriptMoves[M]:
+    def _phase(self) -> ChosenMoves[M]:
         chance, leader = self._chance, (yield from self._new_leader())
         if leader is None:
             return
@@ -78,7 +78,7 @@ class MembershipChooser(PartitionChooser[M]):
         """A server, and about this share of the others."""
         return [each for each in self._nodes if each == node or self._chance.random() < share]
 
-    def _change(self, leader: NodeId) -> ScriptMoves[M]:
+    def _change(self, leader: NodeId) -> ChosenMoves[M]:
         """Mostly a change that is adjacent to the last one; sometimes any."""
         chance, log = self._chance, self._state(leader).log
         goal = random_members(self._nodes, chance)
@@ -91,7 +91,7 @@ class MembershipChooser(PartitionChooser[M]):
         else:
             yield from self._cause(leader, change_towards(goal, log, self._bounds.features))
 
-    def _use_features(self) -> ScriptMoves[M]:
+    def _use_features(self) -> ChosenMoves[M]:
         """A compaction, read, transfer or timer at some of the servers."""
         chance, features = self._chance, self._bounds.features
         kinds = [it for it in _OF_LEADERS if it in self.run.servers.events]

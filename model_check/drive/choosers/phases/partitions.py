@@ -13,7 +13,7 @@ from functools import partial
 from itertools import takewhile
 from typing import Generic
 
-from model_check.drive.choosers.scripted import ScriptMoves
+from model_check.drive.chooser import ChosenMoves
 from model_check.drive.run import NEW_COMMAND, Run, RunMove, SentMessage
 from model_check.drive.servers import M
 from model_check.drive.stabilize import any_message, never
@@ -53,12 +53,12 @@ class PartitionChooser(Generic[M]):
         self.unsupported: list[EnvironmentEvent] = []
         """The events that it has chosen, and that the servers do not take."""
 
-    def moves(self) -> ScriptMoves[M]:
+    def moves(self) -> ChosenMoves[M]:
         """The moves of all phases. Take each before asking for the next."""
         for _ in range(self.phases):
             yield from self._phase()
 
-    def _phase(self) -> ScriptMoves[M]:
+    def _phase(self) -> ChosenMoves[M]:
         chance, count = self._chance, len(self._nodes)
         leader, others = yield from self._elect()
         for _ in range(chance.randint(1, 2) if self._leads(leader) else 0):
@@ -92,24 +92,24 @@ class PartitionChooser(Generic[M]):
                 yield from self._campaign(leader, voters[: count // 2])
         return leader, others
 
-    def _propose(self, leader: NodeId, times: int) -> ScriptMoves[M]:
+    def _propose(self, leader: NodeId, times: int) -> ChosenMoves[M]:
         for _ in range(times):
             yield from self._cause(leader, NEW_COMMAND)
 
-    def _campaign(self, candidate: NodeId, voters: Collection[NodeId]) -> ScriptMoves[M]:
+    def _campaign(self, candidate: NodeId, voters: Collection[NodeId]) -> ChosenMoves[M]:
         yield from self._end_contacts(voters)
         yield from self._cause(candidate, ElectionTimeout())
         connected = {candidate, *voters}
         yield from self._deliver(connected, 6 * len(connected), partial(self._leads, candidate))
 
-    def _end_contacts(self, voters: Iterable[NodeId]) -> ScriptMoves[M]:
+    def _end_contacts(self, voters: Iterable[NodeId]) -> ChosenMoves[M]:
         """The timers after which these servers listen to a candidate, if they have them."""
         for voter in voters:
             for _ in range(2 if self._leads(voter) else 0):  # the first may still find a quorum
                 yield from self.run.moves_for(voter, QuorumCheck())
             yield from self.run.moves_for(voter, ContactLost())
 
-    def _cause(self, node: NodeId, event: EnvironmentEvent) -> ScriptMoves[M]:
+    def _cause(self, node: NodeId, event: EnvironmentEvent) -> ChosenMoves[M]:
         if type(event) not in self.run.servers.events:
             self.unsupported.append(event)
         return self.run.moves_for(node, event)
@@ -122,7 +122,7 @@ class PartitionChooser(Generic[M]):
 
     # --- the network ---------------------------------------------------------------------------
 
-    def _settle(self, leader: NodeId, connected: Collection[NodeId]) -> ScriptMoves[M]:
+    def _settle(self, leader: NodeId, connected: Collection[NodeId]) -> ChosenMoves[M]:
         """A heartbeat, and all messages between the ``connected`` servers, in order."""
         yield from self._cause(leader, HeartbeatTimeout())
         for _ in range(PATIENCE * len(connected)):
@@ -132,7 +132,7 @@ class PartitionChooser(Generic[M]):
 
     def _deliver(
         self, connected: Collection[NodeId], most: int, until: Callable[[], bool] = never
-    ) -> ScriptMoves[M]:
+    ) -> ChosenMoves[M]:
         """At most so many messages between the ``connected`` servers, with faults in between."""
         chance = self._chance
         for _ in takewhile(lambda _: not until(), range(most)):
@@ -166,16 +166,16 @@ class PartitionChooser(Generic[M]):
         disk = disk_of(self._state(node))
         return disk is not None and any(each.messages for each in disk.writes)
 
-    def _repeat(self, is_wanted: Callable[[SentMessage[M]], bool], most: int) -> ScriptMoves[M]:
+    def _repeat(self, is_wanted: Callable[[SentMessage[M]], bool], most: int) -> ChosenMoves[M]:
         """Some of the wanted messages arrive, however long ago they were sent."""
         run = self.run
         wanted = [*filter(is_wanted, (*run.delivered, *run.delayed, *run.deliverable()))]
         return self._arrive(self._chance.sample(wanted, min(most, len(wanted))))
 
-    def _arrive(self, sendings: Iterable[SentMessage[M]]) -> ScriptMoves[M]:
+    def _arrive(self, sendings: Iterable[SentMessage[M]]) -> ChosenMoves[M]:
         return (RunMove(each.link[1], None, each) for each in sendings)
 
-    def _cut_off(self) -> ScriptMoves[M]:
+    def _cut_off(self) -> ChosenMoves[M]:
         """Hold all messages back; on links that keep the order, lose them if that is allowed."""
         for each in [*self.run.pending]:
             if self.run.network != "fifo":

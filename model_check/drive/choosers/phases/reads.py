@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from model_check.drive.chooser import ChosenMoves
 from model_check.drive.choosers.phases.partitions import PartitionChooser
-from model_check.drive.choosers.scripted import ScriptMoves
 from model_check.drive.goals import content
 from model_check.drive.servers import M
 from raft_ref import (
@@ -31,7 +31,7 @@ class ReadChooser(PartitionChooser[M]):
 
     phases = 3
 
-    def _phase(self) -> ScriptMoves[M]:
+    def _phase(self) -> ChosenMoves[M]:
         chance, half = self._chance, len(self._nodes) // 2
         leader, others = yield from self._elect(avoids_leader=True)
         connected = {leader, *others[:half]}  # a deposed leader is the last of the others
@@ -57,7 +57,7 @@ class ReadChooser(PartitionChooser[M]):
             yield from self._propose(leader, 1)
             yield from self._deliver(connected, 2 * half)
 
-    def _read(self, node: NodeId, connected: Collection[NodeId]) -> ScriptMoves[M]:
+    def _read(self, node: NodeId, connected: Collection[NodeId]) -> ChosenMoves[M]:
         """A read, perhaps old answers, and then its own round among the ``connected`` servers."""
         yield from self._cause(node, ReadRequest(0))
         yield from self._repeat(
@@ -66,7 +66,7 @@ class ReadChooser(PartitionChooser[M]):
         )
         yield from self._deliver(connected, self._chance.choice((0, 2, 2)) * len(connected))
 
-    def _endanger_lease(self, leader: NodeId, others: list[NodeId]) -> ScriptMoves[M]:
+    def _endanger_lease(self, leader: NodeId, others: list[NodeId]) -> ChosenMoves[M]:
         """A read after a transfer, after a rival's campaign, or after late answers."""
         chance = self._chance
         if self._bounds.transfer and chance.random() < 0.4:

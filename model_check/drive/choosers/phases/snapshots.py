@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Generator
 
+from model_check.drive.chooser import ChosenMoves
 from model_check.drive.choosers.phases.partitions import PATIENCE, PartitionChooser
-from model_check.drive.choosers.scripted import ScriptMoves
 from model_check.drive.goals import content
 from model_check.drive.run import RunMove, SentMessage
 from model_check.drive.servers import M
@@ -29,7 +29,7 @@ class SnapshotChooser(PartitionChooser[M]):
 
     phases = 4
 
-    def _phase(self) -> ScriptMoves[M]:
+    def _phase(self) -> ChosenMoves[M]:
         chance = self._chance
         leader, others = yield from self._leader()
         if not self._leads(leader):
@@ -62,7 +62,7 @@ class SnapshotChooser(PartitionChooser[M]):
                 yield from self._cause(node, Restart())
         return (yield from self._elect())
 
-    def _leave_behind(self, leader: NodeId, ahead: list[NodeId]) -> ScriptMoves[M]:
+    def _leave_behind(self, leader: NodeId, ahead: list[NodeId]) -> ChosenMoves[M]:
         """The leader commits with the servers ``ahead``, compacts, and then reaches all."""
         yield from self._propose(leader, self._chance.randint(1, 3))
         yield from self._settle(leader, {leader, *ahead})
@@ -76,7 +76,7 @@ class SnapshotChooser(PartitionChooser[M]):
 
     def _overtake_snapshot(
         self, leader: NodeId, ahead: list[NodeId], behind: list[NodeId]
-    ) -> ScriptMoves[M]:
+    ) -> ChosenMoves[M]:
         """Two entries are reordered on their way to the servers ``behind``, so the leader sends a
         snapshot of the first. Both entries arrive before it."""
         yield from self._settle(leader, self._nodes)
@@ -111,7 +111,7 @@ class SnapshotChooser(PartitionChooser[M]):
             self.run.links.hold_back(each)
         return taken
 
-    def _compact(self, node: NodeId) -> ScriptMoves[M]:
+    def _compact(self, node: NodeId) -> ChosenMoves[M]:
         """A compaction of committed entries; before it, sometimes, one that must be refused."""
         state = self._state(node)
         if state.commit_index < state.log.last_index and self._chance.random() < 0.3:

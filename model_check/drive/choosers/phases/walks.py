@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from functools import cached_property
 
+from model_check.drive.chooser import ChosenMoves
 from model_check.drive.choosers.phases.partitions import PartitionChooser
-from model_check.drive.choosers.scripted import ScriptMoves
 from model_check.drive.run import NEW_COMMAND, RunMove
 from model_check.drive.servers import M
 from model_check.raft.situations import Situation, situation_of, state_class_of
@@ -27,7 +27,7 @@ class WalkChooser(PartitionChooser[M]):
     def _times_taken(self) -> Counter[Situation]:
         return Counter()
 
-    def _phase(self) -> ScriptMoves[M]:
+    def _phase(self) -> ChosenMoves[M]:
         run, chance, node = self.run, self._chance, self._chance.choice(self._nodes)
         leaders = [*filter(self._leads, self._nodes)]
         messages = (*run.deliverable(), *chance.sample(run.delivered, min(2, len(run.delivered))))
