@@ -47,7 +47,7 @@ _REMEDY = "correct the file, or delete it and run with --update-baseline"
 _NAMES = (*RULES_BY_ID, *PROPERTY_NAMES, TOTALITY, PROGRESS)
 _NEEDS = (
     *OF_RUNS,
-    *(AFTER + each for each in RULES_BY_ID),
+    *(AFTER + rule for rule in RULES_BY_ID),
     *(DUPLICATE + kind.__name__ for kind in members_of(Message)),
 )
 
@@ -61,7 +61,7 @@ class StoredBaseline(NamedTuple):
 
 
 class NewEntry(NamedTuple):
-    """A signature, with lines of explanation for the reader."""
+    """An entry to append: its signature, and the comment lines above it."""
 
     signature: Signature
     comments: tuple[str, ...] = ()
@@ -119,15 +119,18 @@ def _signature(entry: _Entry, conditions: Collection[str]) -> Signature:
     _require_known("rule or property", [entry.violates], _NAMES)
     _require_known("condition", entry.needs, (*_NEEDS, *conditions))
     _require_known("field of a step", entry.step, OF_STEPS)
-    step = frozenset((name, each) for name, values in entry.step.items() for each in values)
+    step = frozenset((name, value) for name, values in entry.step.items() for value in values)
     needs, detail = frozenset(entry.needs), entry.detail or ""
     return Signature(entry.violates, key, needs, step, entry.max_rate, detail)
 
 
 def _require_known(what: str, names: Iterable[str], known: tuple[str, ...]) -> None:
+    """Refuse a name that is not ``known``, and suggest the most similar known name."""
     for name in names:
         if name not in known:
-            hint = "".join(f" (did you mean {it!r}?)" for it in get_close_matches(name, known, 1))
+            hint = "".join(
+                f" (did you mean {similar!r}?)" for similar in get_close_matches(name, known, 1)
+            )
             raise msgspec.ValidationError(f"there is no {what} {name!r}{hint}")
 
 
@@ -148,10 +151,10 @@ def extend_baseline(
     with _locked(path.parent):  # checks with several seeds may end at the same time
         exists = path.exists()
         known = read_baseline(path, conditions).entries if exists else ()
-        new = [_text(each) for each in entries if not _is_listed(each.signature, known)]
+        new = [_entry_text(entry) for entry in entries if not _is_listed(entry.signature, known)]
         if exists and not new:
             return
-        header = _HEADER if library is None else f"{_HEADER}library = {_value(library)}\n"
+        header = _HEADER if library is None else f"{_HEADER}library = {_toml_value(library)}\n"
         old = read_text(path).rstrip("\n") + "\n" if exists else header
         line_end = "\r\n" if exists and b"\r\n" in path.read_bytes() else "\n"
         draft = path.with_name(f".{path.name}.new")
@@ -166,10 +169,12 @@ def extend_baseline(
 
 
 def _is_listed(entry: Signature, known: Baseline) -> bool:
-    return any(each.covers(entry) and each.max_rate >= entry.max_rate for each in known)
+    """Return whether a ``known`` entry already accepts everything that ``entry`` accepts."""
+    return any(listed.covers(entry) and listed.max_rate >= entry.max_rate for listed in known)
 
 
 def _require_extended(draft: Path, path: Path, conditions: Collection[str]) -> None:
+    """Refuse the update of ``path`` if the extended copy is no valid baseline."""
     try:
         read_baseline(draft, conditions)
     except InputError:  # TOML cannot extend `finding = [...]`
@@ -179,6 +184,7 @@ def _require_extended(draft: Path, path: Path, conditions: Collection[str]) -> N
 
 @contextmanager
 def _locked(directory: Path) -> Iterator[None]:
+    """Hold an exclusive lock on a directory. A lock on the file would not survive its renaming."""
     import fcntl  # Windows lacks it, and starts no adapters
 
     descriptor = os.open(directory, os.O_RDONLY)
@@ -189,21 +195,25 @@ def _locked(directory: Path) -> Iterator[None]:
         os.close(descriptor)
 
 
-def _text(entry: NewEntry) -> str:
+def _entry_text(entry: NewEntry) -> str:
+    """Return an entry as a TOML table, below its comments."""
     signature = entry.signature
-    fields = ", ".join(f"{name} = {_value(it)}" for name, it in signature.step_table.items())
+    fields = ", ".join(
+        f"{name} = {_toml_value(values)}" for name, values in signature.step_table.items()
+    )
     lines = (
-        *(f"# {abridged(printable(each))}" for each in entry.comments),
+        *(f"# {abridged(printable(comment))}" for comment in entry.comments),
         "[[finding]]",
-        f"violates = {_value(signature.violates)}",
-        f"key = {_value(signature.key)}",
-        f"detail = {_value(signature.detail)}",
+        f"violates = {_toml_value(signature.violates)}",
+        f"key = {_toml_value(signature.key)}",
+        f"detail = {_toml_value(signature.detail)}",
         f"step = {{{fields}}}",
-        f"needs = {_value(sorted(signature.needs))}",
-        *[f"max_rate = {signature.max_rate}"] * (signature.max_rate < 1),
+        f"needs = {_toml_value(sorted(signature.needs))}",
+        *([f"max_rate = {signature.max_rate}"] if signature.max_rate < 1 else []),
     )
     return "\n".join(lines) + "\n"
 
 
-def _value(value: str | list[str]) -> str:
+def _toml_value(value: str | list[str]) -> str:
+    """Return a string or a list of strings as TOML, which has JSON's syntax for these."""
     return json.dumps(value, ensure_ascii=False)

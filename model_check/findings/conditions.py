@@ -1,6 +1,10 @@
-"""The conditions of a violation: the history of its run, and the kind of its step.
+"""The conditions of a violation: what had happened in its run, and the kind of its step.
 
-Baselines store these words, so they never change.
+Conditions tell apart two bugs that break the same rule. For example, one stale read may need a
+``duplicate ReadIndex``, and another a ``leader without a vote``. This module derives the conditions
+from a run's steps, and has the heuristics for which conditions a bug really needs.
+
+A baseline, the user's file of known findings, stores the names below, so they never change.
 """
 
 from __future__ import annotations
@@ -33,21 +37,25 @@ READ, FOLLOWER_READ = "read", "follower read"
 CHANGE, JOINT, LEARNER = "membership change", "joint configuration", "learner"
 SINGLE_VOTER, LEADER_WITHOUT_VOTE = "single voter", "leader without a vote"
 OLD_CLUSTER = "old cluster"
+"""The condition that a run begins with a high term or index instead of an empty log."""
 DUPLICATE = "duplicate "
-"""The kind of the message follows."""
+"""The prefix of the condition that a message arrived twice, as in ``duplicate ReadIndex``."""
 AFTER = "after "
-"""The id of another rule follows, which an earlier step has broken."""
+"""The prefix of the condition that an earlier step broke a rule, as in ``after VOTE-ONCE``."""
 
 OF_RUNS = (
     *(RESTART, LOST_WRITE, COMPACTION, TRUNCATION, TRANSFER, READ, FOLLOWER_READ),
     *(CHANGE, JOINT, LEARNER, SINGLE_VOTER, LEADER_WITHOUT_VOTE, OLD_CLUSTER),
 )
+"""The conditions that a run can meet, apart from the conditions with a prefix."""
 OF_STEPS = "role", "event", "term", "entry", "voters"
+"""The fields that describe a step: the server's role, the kind of event, how the event's term and
+entry compare with the server's, and whether the number of voters is odd or even."""
 
 _UNUSUAL = frozenset(
     {
         LEADER_WITHOUT_VOTE,
-        *(DUPLICATE + each for each in ("ReadIndex", "ReadIndexReply", "TimeoutNow")),
+        *(DUPLICATE + kind for kind in ("ReadIndex", "ReadIndexReply", "TimeoutNow")),
     }
 )
 OF_ELECTIONS = frozenset(
@@ -55,29 +63,33 @@ OF_ELECTIONS = frozenset(
         RESTART,
         TRANSFER,
         *(
-            DUPLICATE + each
-            for each in ("PreVote", "PreVoteReply", "RequestVote", "RequestVoteReply")
+            DUPLICATE + kind
+            for kind in ("PreVote", "PreVoteReply", "RequestVote", "RequestVoteReply")
         ),
     }
 )
-"""Shortcuts to a new leader, which shortened runs tend to keep."""
+"""The conditions that are quick ways to a new leader. A shortened run often keeps such a condition
+only because its bug needs an election."""
 COUNTING = frozenset(
     {
         *("ELECT-QUORUM", "PREVOTE-QUORUM", "COMMIT-QUORUM", "QUORUM-CHECK"),
         *("READ-CONFIRMED", "READ-REPLY", PROGRESS),
     }
 )
-"""These depend on who counts in a quorum, so learners and joint configurations tell bugs apart."""
+"""The rules, and `Progress`, that depend on who counts in a quorum. For these, learners and joint
+configurations tell bugs apart."""
 
 
 def unusual(conditions: Iterable[str]) -> frozenset[str]:
-    """The conditions that few bugs need. Findings that share one probably share their cause."""
+    """Return the ``conditions`` that few bugs need, such as a duplicate ReadIndex. Findings that
+    share an unusual condition probably share their cause."""
     return _UNUSUAL.intersection(conditions)
 
 
 def without_background(conditions: frozenset[str]) -> frozenset[str]:
-    """The `unusual` conditions and those on reads and voters, without the way to them: a run may
-    get there by a snapshot, a transfer or a restart, or by none."""
+    """Return the `unusual` conditions and the conditions on reads, voters and age. The others say
+    only how the run got there: a leader may lose its vote after a snapshot, after a transfer, or
+    after neither."""
     return unusual(conditions) | conditions & {
         READ,
         FOLLOWER_READ,
@@ -88,19 +100,23 @@ def without_background(conditions: frozenset[str]) -> frozenset[str]:
 
 
 def without_variations(conditions: frozenset[str], name: str) -> frozenset[str]:
-    """The kinds of requests and faults, without the form that these took in a run that violates
-    ``name``. Shortening leaves moves out, but never varies them."""
+    """Return the conditions that name a kind of request or fault, without the conditions that name
+    its exact form, for a run that violates the rule or property ``name``.
+
+    For example, ``restart`` stays and ``lost write`` goes. Shortening removes moves but never
+    varies them, so it does not show whether a plain restart would have done.
+    """
     kept = {RESTART, COMPACTION, TRUNCATION, TRANSFER, READ, FOLLOWER_READ, CHANGE, OLD_CLUSTER}
-    kept.update(each for each in conditions if each.startswith(DUPLICATE))
+    kept.update(condition for condition in conditions if condition.startswith(DUPLICATE))
     if name in COUNTING:
         kept |= {JOINT, LEARNER}
     return conditions & kept or conditions
 
 
 def essential(conditions: frozenset[str]) -> frozenset[str]:
-    """The conditions that tell causes apart. A shortened run often has the others by chance: it
-    may demote a server where a removal would do."""
-    duplicates = (each for each in conditions if each.startswith(DUPLICATE))
+    """Return the conditions that tell causes apart. A shortened run often has the others by chance:
+    it may have a ``learner`` because it demotes a server where a removal would do."""
+    duplicates = (condition for condition in conditions if condition.startswith(DUPLICATE))
     telling = {RESTART, COMPACTION, TRANSFER, CHANGE, *duplicates}
     return unusual(conditions) or conditions & {OLD_CLUSTER} or conditions & telling
 
@@ -112,27 +128,31 @@ class RunConditions:
     steps: int = 0
     met: frozenset[str] = frozenset()
     undelivered: Mapping[Message, int] = field(default_factory=dict)
-    """How much more often each message was sent than delivered."""
+    """For each message, the number of times that it was sent and not yet delivered. A delivery at
+    zero is a duplicate."""
 
     def after(self, steps: Iterable[MonitoredStep]) -> RunConditions:
-        """The conditions after these further steps."""
+        """Return the conditions after these further steps."""
         count, met, undelivered = self.steps, {*self.met}, Counter(self.undelivered)
         for step in steps:
             if not count and age_of([step.before]):
                 met.add(OLD_CLUSTER)
             count += 1
-            met.update(_of_event(step), _of_log(step))
+            met.update(_event_conditions(step), _log_conditions(step))
             if isinstance(step.event, Receive):
                 # The sending of a relayed read is not observed.
                 if undelivered.setdefault(message := step.event.message, 1):
                     undelivered[message] -= 1
                 else:
                     met.add(DUPLICATE + type(message).__name__)
-            undelivered.update(each.message for each in step.outputs if isinstance(each, Send))
+            undelivered.update(
+                output.message for output in step.outputs if isinstance(output, Send)
+            )
         return RunConditions(count, frozenset(met), undelivered)
 
 
-def _of_event(step: MonitoredStep) -> Iterator[str]:
+def _event_conditions(step: MonitoredStep) -> Iterator[str]:
+    """Yield the conditions that a step meets by its event."""
     if isinstance(step.event, Restart):
         yield RESTART
         if (disk := disk_of(step.before)) is not None and disk.writes:
@@ -147,10 +167,11 @@ def _of_event(step: MonitoredStep) -> Iterator[str]:
             yield FOLLOWER_READ
 
 
-def _of_log(step: MonitoredStep) -> Iterator[str]:
+def _log_conditions(step: MonitoredStep) -> Iterator[str]:
+    """Yield the conditions that a step meets by its effect on the server's log and members."""
     old, new = step.before.log, step.after.log
     # A library may send a snapshot without compacting its log.
-    sent = {type(each.message) for each in step.outputs if isinstance(each, Send)}
+    sent = {type(output.message) for output in step.outputs if isinstance(output, Send)}
     if new.snapshot_index > old.snapshot_index or InstallSnapshot in sent:
         yield COMPACTION
     elif isinstance(step.event, Receive) and new.term_at(old.last_index) != old.last_term:
@@ -171,7 +192,8 @@ def _of_log(step: MonitoredStep) -> Iterator[str]:
 
 
 def of_step(step: MonitoredStep, servers: int) -> frozenset[tuple[str, str]]:
-    """The values of `OF_STEPS` for a step in a cluster of this size."""
+    """Return the fields of `OF_STEPS` that apply to a step, as pairs of a name and a value.
+    ``servers`` is the number of voters if the log names no members."""
     state = step.before
     role = role_name(state.role)
     _, event, term, entry, _ = situation_of(ServerStateClass(role, ()), state, step.event)

@@ -1,4 +1,10 @@
-"""The cost of a finding: its consequences in a user's words, the worst first."""
+"""The consequences that a bug can have, in a user's words, and ranked from the worst.
+
+A broken rule says little about harm. So for each cause of findings, the checker searches for a run
+in which that cause violates a property, crashes a server (`Totality`) or stops the cluster
+(`Progress`). The result of that search is the cause's `Cost`. It orders the causes in a report, and
+decides with ``--fail-on`` whether the command fails.
+"""
 
 from __future__ import annotations
 
@@ -11,12 +17,12 @@ from model_check.kernel.monitor import TOTALITY
 from spec.rules import RULES_BY_ID
 
 CostKind: TypeAlias = Literal["safety", "failure", "progress", "unknown", "none"]
-"""`safety`: a property is violated. `failure`: a server fails on a step. `progress`: the cluster
-does not recover. `unknown`: the search for a consequence was not completed. `none`: it was, and
-found nothing."""
+"""The kind of a cause's worst consequence. `safety`: a property is violated. `failure`: a server
+fails on a step. `progress`: the cluster does not recover. `unknown`: the search for a consequence
+was not completed. `none`: the search was completed, and found nothing."""
 COST_KINDS: tuple[CostKind, ...] = get_args(CostKind)
 FailOn: TypeAlias = Literal["safety", "failure", "progress", "any"]
-"""The least kind of finding that makes a command fail."""
+"""The mildest kind of consequence that makes a command fail."""
 
 ANSWERS = "ClientAnswers"
 """The only property of safety that the rules do not imply."""
@@ -46,22 +52,25 @@ SAFETY: Mapping[str, str] = {
     "MonotonicTerm": "returns to an earlier term",
     "ClientRedirection": "sends a client to a server that is not the leader",
 }
+"""The consequence of each violation of safety, by the name of the property or rule."""
 
 HARM = "ElectionSafety", "LeaderCompleteness", "StateMachineSafety"
-"""After two leaders or a wrong commit, correct servers break rules and fail, too."""
+"""The properties after whose violation correct servers break rules and fail, too. So later findings
+in such a run are not reported as separate bugs."""
 
 SPOILS_ANSWERS = *HARM, "LogMatching", "LeaderAppendOnly", "CommitStability", "MonotonicTerm"
-"""After these, the answers of correct servers turn out wrong, too."""
+"""The properties after whose violation correct servers give clients wrong answers, too."""
 
 CONSEQUENCES: Mapping[str, str] = {
     **SAFETY,
     TOTALITY: "crashes a server",
     PROGRESS: "can stop progress",
 }
-"""By the name of what is violated, the worst first."""
+"""All consequences, by the name of the violated property or rule, the worst first."""
 
 SURVIVED = "survived"
-"""The first word of a failure that the implementation catches, after which it keeps running."""
+"""The first word by which an adapter marks a failure that the implementation catches, after which
+it keeps running."""
 THROWS = "throws an exception"
 """The consequence of such a failure."""
 
@@ -69,14 +78,15 @@ _RANKS = {name: rank for rank, name in enumerate(CONSEQUENCES)}
 
 
 def risks_no_data(name: str) -> bool:
-    """Whether this is a rule that a server can break and still be safe. The proof does not need the
-    rules on reported members, but a server with the wrong members counts the wrong quorums."""
+    """Return whether ``name`` is a rule that a server can break and still be safe. The proof does
+    not need the rules on reported members, but a server with the wrong members counts the wrong
+    quorums."""
     rule = RULES_BY_ID.get(name)
     return bool(rule and rule.serves_liveness) and name not in ("MEMBERS-LATEST", "MEMBERS-APPLIED")
 
 
 def rank(name: str) -> int:
-    """The place of a violation among the `CONSEQUENCES`; a mere rule comes after all."""
+    """Return the index of a violation among the `CONSEQUENCES`; any other rule ranks last."""
     return _RANKS.get(name, len(_RANKS))
 
 
@@ -85,20 +95,20 @@ class Cost:
     """The consequences that were found for one cause of findings."""
 
     cause: int = 1
-    """Its number in a report, from 1."""
+    """The number of the cause in a report, from 1."""
     rules: tuple[str, ...]
-    """The rules that it breaks."""
+    """The rules that the cause breaks."""
     violated: tuple[str, ...]
     """The `CONSEQUENCES` that runs have shown, the worst first."""
     steps: int = 0
-    """The steps of the search for consequences."""
+    """The number of steps that the search for consequences has taken."""
     stopped_by: str | None = None
-    """Why that search was not completed."""
+    """The reason why that search was not completed; None if it was."""
     fail_on: FailOn = "any"
     needs: tuple[str, ...] = ()
-    """The conditions that all its runs have; see `model_check.findings.conditions`."""
+    """The conditions, such as ``restart``, that all runs of the cause have met."""
     tolerated: tuple[str, ...] = ()
-    """The rules that the run to its worst consequence breaks in a way that the profile allows."""
+    """The rules from which the worst run deviates in a way that the user has allowed."""
     hangs: bool = False
     """Whether a server that fails does not answer any more."""
     survives: bool = False
@@ -106,13 +116,13 @@ class Cost:
 
     @property
     def order(self) -> tuple[int, int]:
-        """A key that puts the worst first."""
+        """A sort key that puts the worst cause first."""
         is_safe = all(map(risks_no_data, self.rules))
         return COST_KINDS.index(self.kind), rank(self.violated[0]) if self.violated else is_safe
 
     @property
     def fails(self) -> bool:
-        """Whether it is at least as bad as `fail_on`."""
+        """Whether the cause is at least as bad as `fail_on`."""
         return self.fail_on == "any" or self.order[0] <= COST_KINDS.index(self.fail_on)
 
     @property
@@ -133,14 +143,19 @@ class Cost:
         found = [*dict.fromkeys(map(self._words, self.violated))]
         is_final = bool(found) and self.violated[0] in DAMAGE
         is_searched = self.steps or self.stopped_by or not found
-        return "; ".join([*found, *([self._search()] if is_searched and not is_final else [])])
+        if is_searched and not is_final:
+            found.append(self._search())
+        return "; ".join(found)
 
     def _words(self, name: str) -> str:
+        """Return the consequence of violating ``name``, telling a crash from a hang or an
+        exception."""
         if name == TOTALITY and self.survives:
             return THROWS
         return "hangs a server" if name == TOTALITY and self.hangs else CONSEQUENCES[name]
 
     def _search(self) -> str:
+        """Return how far the search for a worse consequence got, in words."""
         what = "nothing worse" if self.violated else "no consequence"
         if self.stopped_by is None:
             return f"{what} found within {self.steps:,} steps"

@@ -1,4 +1,9 @@
-"""Telling known violations from new ones while a run goes on."""
+"""Tells known violations from new violations while a run goes on.
+
+A *signature* identifies a violation across runs: the rule, a key, what had happened in the run, and
+the kind of step. A *baseline* is the user's list of the signatures of known findings. A search asks
+this monitor about each violation, and continues the run if the baseline accepts it.
+"""
 
 from __future__ import annotations
 
@@ -13,34 +18,37 @@ from spec.observation.changed import shallow_copy
 from spec.rule_forms import Mismatch, Rule
 
 MOST_UNCOUNTED = 1024
+"""The maximum number of steps that are buffered before their conditions are computed."""
 _ONLY_FOR = {"read": "LinearizableReads", "client": "ClientRedirection"}
-"""The groups of rules on which a single property depends."""
+"""For each group of rules that guards just one property, the name of that property."""
 
 
 def protects(rule: Rule, name: str) -> bool:
-    """Whether breaking ``rule`` can explain a violation of the property of this name."""
+    """Return whether breaking ``rule`` can explain a violation of the property ``name``. For
+    example, a broken rule on reads can explain a stale read, but not two leaders."""
     return name != ANSWERS and not rule.serves_liveness and _ONLY_FOR.get(rule.group, name) == name
 
 
 class BaselineMonitor:
     """Gives the violations of one run their signatures, and compares these with a ``baseline``.
-    A step without a violation costs almost nothing."""
+    Conditions are computed lazily, so a step without a violation costs almost nothing."""
 
     def __init__(self, baseline: Baseline, servers: int) -> None:
         self.baseline, self._servers = baseline, servers
         self._steps: list[MonitoredStep] = []
-        """Those that the conditions do not include yet."""
+        """The buffered steps, which `_conditions` does not include yet."""
         self._last: MonitoredStep | None = None
         self._conditions = RunConditions()
         self._breaches: dict[Signature, Rule] = {}
-        """Replaced, never changed: copies share it."""
+        """The signature of each breach of a rule so far. Copies of the monitor share this
+        dictionary, so it is replaced and never changed."""
         self._earlier = self._breaches
         """The breaches before the last step."""
         self.seen = frozenset[int]()
-        """The entries that have covered a violation."""
+        """The indexes of the baseline's entries that have covered a violation."""
 
     def copy(self) -> BaselineMonitor:
-        """A monitor that knows the same, for another continuation of the run."""
+        """Return an independent monitor in the same state, for another continuation of the run."""
         other = shallow_copy(self)
         other._steps = [*self._steps]
         return other
@@ -53,7 +61,7 @@ class BaselineMonitor:
         if len(self._steps) > MOST_UNCOUNTED or (
             len(self._steps) > 64 and len(step.after.persistent.log.entries) > 256
         ):
-            self._count()
+            self._flush_steps()
         self._earlier = self._breaches
 
     def of_breach(self, rule: Rule, mismatch: Mismatch) -> Signature:
@@ -65,40 +73,46 @@ class BaselineMonitor:
         return signature
 
     def of_failure(self, label: str) -> Signature:
-        """The signature if the last step has failed with this label."""
+        """Return the signature of the last step, at which a server has crashed or hung. ``label``
+        is ``Totality:`` with the first words of the failure."""
         words = label.removeprefix(f"{TOTALITY}: ")
         return self._of_last_step(TOTALITY, failure_key(words), words or "no message")
 
     def of_stall(self, stall: Stall) -> Signature:
-        """The signature if the run has ended with ``stall``."""
+        """Return the signature of a run that has ended without making progress."""
         detail = without_numbers(stall.goal)
         return Signature(PROGRESS, stall.key or "", self._needs(PROGRESS), detail=detail)
 
     def of_property(self, name: str) -> list[Signature]:
-        """The signatures if the last step violates a property. The rules imply the properties, so
-        these are the breaches so far, unless the broken rule could not be observed."""
-        causes = [each for each, rule in self._breaches.items() if protects(rule, name)]
+        """Return the signatures of a violation of the property ``name`` by the last step.
+
+        The rules imply the properties, so these are the signatures of the breaches that can explain
+        the violation. The property gets its own signature only if no such breach was observed.
+        """
+        causes = [breach for breach, rule in self._breaches.items() if protects(rule, name)]
         return causes or [self._of_last_step(name)]
 
     def accepts(self, *signatures: Signature) -> bool:
-        """Whether the baseline covers all ``signatures``. The entries count as `seen`."""
-        entries = [covering(self.baseline, each) for each in signatures]
+        """Return whether the baseline covers all ``signatures``, and add the entries to `seen`."""
+        entries = [covering(self.baseline, signature) for signature in signatures]
         self.seen = self.seen.union(*entries)
         return all(entries)
 
     def accepts_breach(self, rule: Rule, mismatch: Mismatch) -> bool:
-        """Whether the baseline covers this breach by the last step."""
+        """Return whether the baseline covers this breach by the last step."""
         return bool(self.baseline) and self.accepts(self.of_breach(rule, mismatch))
 
     def _of_last_step(self, name: str, key: str = "", detail: str = "") -> Signature:
         step = of_step(self._last, self._servers) if self._last else frozenset()
         return Signature(name, key, self._needs(name), step, detail=detail)
 
-    def _count(self) -> None:
+    def _flush_steps(self) -> None:
+        """Add the buffered steps to the run's conditions, and empty the buffer."""
         if self._steps:
             self._conditions, self._steps = self._conditions.after(self._steps), []
 
     def _needs(self, name: str) -> frozenset[str]:
-        self._count()
-        others = {each.violates for each in self._earlier} - {name}
-        return self._conditions.met.union(AFTER + each for each in others)
+        """Return the run's conditions, including each earlier broken rule other than ``name``."""
+        self._flush_steps()
+        others = {breach.violates for breach in self._earlier} - {name}
+        return self._conditions.met.union(AFTER + rule for rule in others)

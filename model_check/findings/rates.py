@@ -1,20 +1,26 @@
-"""The share of the runs in which an entry of a baseline accepts its finding.
+"""Notices when a known finding has become much more frequent.
 
-A second cause of a known symptom looks like the first, but makes it more frequent. Runs are
-independent, so the number of those with a finding is binomial.
+A second bug with a known symptom looks like the first bug, but makes the symptom more frequent. So
+an entry of a baseline, the user's list of known findings, accepts its finding only in a share of
+the runs. This needs independent runs, as a library with its own threads has: the number of runs
+with a finding is then binomial.
 """
 
 from __future__ import annotations
 
 from math import log
 
-_MARGIN, _UNSEEN = 3, 3
+_MARGIN = 3
+"""The factor by which a finding may become more frequent."""
+_UNSEEN = 3
+"""The number of findings that is added to a count, since a small count may be low by chance."""
 _CHANCE = 1e-4
+"""The greatest probability that a finding at its allowed rate is reported as too frequent."""
 
 
 def max_rate(seen: int, runs: int) -> float:
-    """The limit for a finding that was ``seen`` in some of the ``runs``. It leaves room for chance,
-    and for edits that change the timing.
+    """Return the share of runs to allow for a finding that was ``seen`` in this many of the
+    ``runs``. The share leaves room for chance, and for edits that change the timing.
 
     >>> max_rate(1, 4000), max_rate(34, 4000), max_rate(1800, 4000)
     (0.003, 0.028, 1.0)
@@ -23,7 +29,8 @@ def max_rate(seen: int, runs: int) -> float:
 
 
 def exceeds(seen: int, runs: int, rate: float) -> bool:
-    """Whether chance cannot explain this count of findings at this rate, by the Chernoff bound.
+    """Return whether ``seen`` findings in ``runs`` are more than chance explains at this ``rate``,
+    by the Chernoff bound.
 
     >>> exceeds(1, 1, 0.028), exceeds(25, 500, 0.028), exceeds(35, 500, 0.028)
     (False, False, True)
@@ -31,4 +38,6 @@ def exceeds(seen: int, runs: int, rate: float) -> bool:
     if seen <= rate * runs:
         return False
     outcomes = (seen, rate), (runs - seen, 1 - rate)
-    return sum(n * log(n / (runs * share)) for n, share in outcomes if n) > -log(_CHANCE)
+    return sum(count * log(count / (runs * share)) for count, share in outcomes if count) > -log(
+        _CHANCE
+    )

@@ -1,4 +1,12 @@
-"""The signature of a violation, and lists of known signatures."""
+"""The signature of a violation, by which the same bug is recognized in another run.
+
+A signature has no term, index or server. It has the violated rule, a stable key, the *conditions*
+that the run had met (such as ``restart``), and the kind of the violating step. A *baseline* is the
+user's list of the signatures of known findings; each is an *entry*.
+
+`Signature.generalized` makes an entry from one finding. An entry that is too narrow reports the
+known bug again on another seed, and an entry that is too wide hides a new bug.
+"""
 
 from __future__ import annotations
 
@@ -23,16 +31,18 @@ from model_check.kernel.monitor import TOTALITY
 from spec.monitor.run import RuleViolation
 
 MIN_SAMPLES = 12
-"""A kind of step counts as a condition once violations with this many histories all had it."""
+"""The number of differing runs that must all share a condition before it counts as needed."""
 MOST_VALUES = 2
-"""A violation that occurs in more roles, or on more kinds of events, is taken to occur in any."""
+"""The maximum number of roles, or of kinds of events, that an entry lists. A violation that occurs
+in three roles is taken to occur in any role."""
 _BACKGROUND = frozenset({"WriteCompleted", "ApplyTurn"})
-_NON_LEADERS = frozenset(("role", each) for each in ("follower", "pre_candidate", "candidate"))
+"""The events of a server's disk and apply thread, which release outputs of earlier steps."""
+_NON_LEADERS = frozenset(("role", role) for role in ("follower", "pre_candidate", "candidate"))
 
 
 @dataclass(frozen=True)
 class Signature:
-    """A violation without its numbers; see `model_check.findings`."""
+    """The identity of a violation, or an entry of a baseline."""
 
     violates: str
     """The name of a rule or a property."""
@@ -40,30 +50,33 @@ class Signature:
     """The stable name of the broken part of the rule, of the kind of failure, or of the missed
     goal. An entry of a baseline with an empty key fits any key."""
     needs: frozenset[str] = frozenset()
-    """The conditions of its run."""
+    """The conditions that the run had met; for an entry, the conditions that a run must have
+    met."""
     step: frozenset[tuple[str, str]] = frozenset()
-    """The conditions of its step, by name. Several values of one name are alternatives."""
+    """The kind of the step, as pairs such as ``("role", "leader")``. Several values of one name are
+    alternatives."""
     max_rate: float = 1
-    """As an entry for a library with threads: the share of the runs in which it is known."""
+    """The greatest share of all runs in which an entry accepts its finding. It applies only to a
+    library that runs on its own threads."""
     detail: str = field(default="", compare=False)
     """The meaning of the key in words, for readers. It is never compared."""
 
     def covers(self, other: Signature) -> bool:
-        """Whether ``other`` is the same violation, and has all of these conditions."""
+        """Return whether ``other`` has this rule and key, and all of these conditions."""
         return (
             self.violates == other.violates
             and self.key in ("", other.key)
             and self.needs <= other.needs
-            and all(set() < other.values(it) <= self.values(it) for it, _ in self.step)
+            and all(set() < other.values(name) <= self.values(name) for name, _ in self.step)
         )
 
     def values(self, name: str) -> set[str]:
-        """The values of a condition of its step; none if any will do."""
+        """Return the allowed values of one field of the step; an empty set allows any value."""
         return {value for key, value in self.step if key == name}
 
     @property
     def step_table(self) -> dict[str, list[str]]:
-        """The conditions of its step, as files and reports give them."""
+        """The allowed values of each field of the step, as files and reports give them."""
         return {name: sorted(self.values(name)) for name in OF_STEPS if self.values(name)}
 
     @property
@@ -73,24 +86,32 @@ class Signature:
 
     @property
     def of_cause(self) -> Signature:
-        """A wider signature, which covers what probably has the same cause."""
+        """A wider signature, which covers the violations that probably have the same cause."""
         return Signature(self.violates, needs=essential(self.needs))
 
     def generalized(
         self, *searches: Collection[Signature], others: Iterable[Signature] = ()
     ) -> Signature:
-        """The signature of a shortened run as an entry of a baseline: without the conditions that
-        it has by chance, as far as the violations of independent ``searches`` and ``others``
-        tell."""
+        """Return an entry of a baseline for this signature of a shortened run, without the
+        conditions that the run has only by chance.
+
+        The evidence is the signatures that each of several independent ``searches`` has seen, and
+        any ``others``.
+        """
         observed = [*chain(others, *searches)]
-        needs = self._lasting_needs(observed) or self._confirmed_needs(searches)
+        needs = self._identifying_needs(observed) or self._confirmed_needs(searches)
         wider = replace(self.at_any_step, needs=needs)
         return replace(wider, step=self._common_step([self, *filter(wider.covers, observed)]))
 
-    def _lasting_needs(self, observed: Collection[Signature]) -> frozenset[str] | None:
+    def _identifying_needs(self, observed: Collection[Signature]) -> frozenset[str] | None:
+        """Return the conditions for a finding that a rare circumstance identifies; otherwise None.
+
+        For example, a stale read that needs a ``leader without a vote`` keeps that condition, and
+        loses the ``transfer`` by which its run got a new leader.
+        """
         if rare := unusual(self.needs):
             alike = filter(replace(self.at_any_step, needs=rare).covers, observed)
-            return without_background(self.needs.intersection(*(each.needs for each in alike)))
+            return without_background(self.needs.intersection(*(other.needs for other in alike)))
         if self.violates == TOTALITY and (events := essential(self.needs - OF_ELECTIONS)):
             return events  # its text and its file say the rest
         if SINGLE_VOTER in self.needs:  # by a change, or from the start
@@ -98,29 +119,38 @@ class Signature:
         return None
 
     def _confirmed_needs(self, searches: Iterable[Collection[Signature]]) -> frozenset[str]:
-        """The runs of a search extend each other, so they share conditions by descent. A finding
-        of no search is that of a fixed run, which recurs as it is."""
+        """Return all conditions, or only the general conditions if just one search saw the finding.
+
+        The runs of a search extend each other, so all of them may have a ``lost write`` only
+        because their common prefix has it. A finding that no search saw comes from a fixed run,
+        which recurs unchanged.
+        """
         wider = replace(self.at_any_step, needs=without_variations(self.needs, self.violates))
-        is_rare = sum(any(map(wider.covers, each)) for each in searches) == 1
+        is_rare = sum(any(map(wider.covers, search)) for search in searches) == 1
         return wider.needs if is_rare else self.needs
 
     def _common_step(self, similar: Collection[Signature]) -> frozenset[tuple[str, str]]:
-        most = {"role": MOST_VALUES, "event": MOST_VALUES}
-        is_frequent = len({each.needs - {OLD_CLUSTER} for each in similar}) >= MIN_SAMPLES
+        """Return the fields of the step on which all ``similar`` violations agree.
+
+        For example, if each violation is at a leader, but on five kinds of events, the result names
+        the role and no event. The more samples there are, the more fields are trusted.
+        """
+        max_values = {"role": MOST_VALUES, "event": MOST_VALUES}
+        is_frequent = len({other.needs - {OLD_CLUSTER} for other in similar}) >= MIN_SAMPLES
         if unusual(self.needs) or (self.violates == TOTALITY and essential(self.needs)):
-            most = {}  # the entry is narrow already
+            max_values = {}  # the entry is narrow already
         elif is_frequent:
-            most = dict.fromkeys(OF_STEPS, 1) | most
+            max_values = dict.fromkeys(OF_STEPS, 1) | max_values
         elif essential(self.needs):
-            del most["event"]  # it may be a write that is completed, or the step before it
-        events = set[str]().union(*(each.values("event") for each in similar))
+            del max_values["event"]  # it may be a write that is completed, or the step before it
+        events = set[str]().union(*(other.values("event") for other in similar))
         if len(events) > 1 and events & _BACKGROUND:
             # It shows whenever an output leaves, which may be at any step.
-            most = {"role": 1, "voters": most.get("voters", 0)}
+            max_values = {"role": 1, "voters": max_values.get("voters", 0)}
         step: set[tuple[str, str]] = set()
-        for name, limit in most.items():
-            each = [it.values(name) for it in similar]
-            if all(each) and len(values := set[str]().union(*each)) <= limit:
+        for name, limit in max_values.items():
+            value_sets = [other.values(name) for other in similar]
+            if all(value_sets) and len(values := set[str]().union(*value_sets)) <= limit:
                 step.update((name, value) for value in values)
         if step & _NON_LEADERS and essential(self.needs) and not is_frequent:
             step |= _NON_LEADERS  # a timeout may come at any point of a long run
@@ -128,29 +158,31 @@ class Signature:
         return frozenset(step - {("voters", "odd")})
 
     def __str__(self) -> str:
-        step = ", ".join(f"{name} {' or '.join(it)}" for name, it in self.step_table.items())
+        step = ", ".join(
+            f"{name} {' or '.join(values)}" for name, values in self.step_table.items()
+        )
         needs = f"needs {', '.join(sorted(self.needs))}" if self.needs else ""
         words = "; ".join(filter(None, (self.detail or self.key, step, needs)))
         return f"{self.violates} ({words})" if words else self.violates
 
 
 Baseline: TypeAlias = tuple[Signature, ...]
-"""The signatures of known findings. Other code names an entry by its place."""
+"""The signatures of known findings. Other code refers to an entry by its index."""
 
 
 def covering(baseline: Iterable[Signature], signature: Signature) -> frozenset[int]:
-    """The places of the entries that cover ``signature``."""
-    return frozenset(place for place, each in enumerate(baseline) if each.covers(signature))
+    """Return the indexes of the entries that cover ``signature``."""
+    return frozenset(index for index, entry in enumerate(baseline) if entry.covers(signature))
 
 
 def widest(signatures: Collection[Signature]) -> list[Signature]:
-    """The signatures that no other covers, each once."""
+    """Return the distinct signatures that no other signature covers."""
     unique = dict.fromkeys(signatures)
-    return [each for each in unique if len(covering(unique, each)) == 1]
+    return [signature for signature in unique if len(covering(unique, signature)) == 1]
 
 
 def without_numbers(text: str) -> str:
-    """A diagnosis that fits other runs, too.
+    """Return ``text`` with ``#`` for each number, so that it fits other runs, too.
 
     >>> without_numbers("the index that S3 has acknowledged in term 12")
     'the index that S# has acknowledged in term #'
@@ -162,5 +194,6 @@ class RunSignatures(NamedTuple):
     """The signatures in the run of a finding."""
 
     own: tuple[Signature, ...] = ()
-    """The finding is known if a baseline covers all of these."""
+    """The signatures of the finding itself. It is known if a baseline covers all of them."""
     breaches: tuple[tuple[RuleViolation, Signature], ...] = ()
+    """Every breach of a rule in the run, with its signature."""

@@ -12,10 +12,10 @@ from model_check.findings.baseline_file import NewEntry, extend_baseline, read_b
 from model_check.findings.conditions import COUNTING
 from model_check.findings.signature import MIN_SAMPLES, Signature
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.foreign import memoized_monitor
 from model_check.oracle.foreign.failures import failure_label
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref.files.errors import InputError
-from spec.monitor import checker
 from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
 from tests.ladder.test_ladder import TOY
@@ -269,5 +269,6 @@ def test_the_key_decides_and_not_the_message(conform, known, monkeypatch, stored
 
     known.write_text(stored)
     monkeypatch.setattr("spec.rules.vote.Mismatch", edited)
-    monkeypatch.setattr(checker, "_concerned", checker._concerned.__wrapped__)  # without its cache
+    uncached = memoized_monitor._checked_steps.__wrapped__
+    monkeypatch.setattr(memoized_monitor, "_checked_steps", uncached)
     assert conform("votes-twice", "--schedules=mutants")[0] == code

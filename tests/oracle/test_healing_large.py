@@ -41,14 +41,14 @@ def test_a_new_leader_may_go_back_and_forward_by_single_entries(mutant):
     assert healing.run.states[2].commit_index > 70
 
 
-def test_a_rejected_request_is_headway_only_at_a_new_index():
+def test_a_rejected_request_is_progress_only_at_a_new_index():
     run = behind(9, None, (2, ElectionTimeout(), (1, 2)))
-    waiting, headway = limits.RecoveryLimits(run), []
+    waiting, progress = limits.RecoveryLimits(run), []
     for move in islice(deliveries(run, (2, 3)), 12):
         step = run.take(move)
         if move.node == 3:
-            headway.append([waiting.is_headway(step, move.sending) for _ in range(2)])
-    assert (run.states[2].log.last_index, headway) == (0, [[True, False]] * 6)
+            progress.append([waiting.makes_progress(step, move.sending) for _ in range(2)])
+    assert (run.states[2].log.last_index, progress) == (0, [[True, False]] * 6)
 
 
 def test_the_cost_of_a_stall_does_not_grow_with_the_log():

@@ -1,6 +1,7 @@
-"""Progress after faults end.
+"""Checks that a cluster makes progress once faults have ended.
 
-Some runs (`healed`) end with a healing `phase`, in which the cluster must reach its `goals`. If it
-does not within its `patience`, the `finding` is a `model_check.findings.stall.Stall`, which has its
-own `replay`.
+A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
+goals. `healed` chooses the runs that get such a phase, and `phase` takes its steps. `goals` has the
+list, with further goals for `reads` and for membership `changes`. If a goal is still `unmet` at the
+phase's `limits`, `finding` describes the stall. `replay` repeats a run with a stall.
 """

@@ -1,7 +1,12 @@
-"""The goals for changes of the members: a leader does not refuse them for ever.
+"""The progress goals for membership changes: a leader does not refuse them for ever.
 
-A Raft may refuse some changes on principle, such as one that leaves very few or very many voters.
-So each goal is a choice of changes, of which the leader must accept one.
+A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
+goals. A Raft may refuse some changes on principle, such as a change that leaves very few voters. So
+each goal offers several changes in turn, and the leader must accept any one of them. For example,
+"add a server" is met by adding S4 as a learner or as a voter.
+
+A *core* is a step function in Python, whose whole state is visible (``is_transparent``). A library
+is seen only through its adapter, so less is demanded of it.
 """
 
 from __future__ import annotations
@@ -18,20 +23,23 @@ from raft_ref import ChangeRefused, ChangeRequest, Members, NodeId
 from spec.monitor.run import MonitoredStep
 
 FEWEST_VOTERS, MOST_VOTERS = 3, 7
-"""A Raft may keep the number of its voters between these."""
+"""The range of the number of voters on which a correct Raft may insist."""
 
 _OUTSIDE, _LEARNER, _VOTER = range(3)
 _Shift: TypeAlias = tuple[int, int]
-"""The part of a server before a change, and after it."""
+"""A server's membership status before and after a change: outside, learner or voter."""
 _SHIFTS = (
     *((_LEARNER, _VOTER), (_VOTER, _LEARNER), (_OUTSIDE, _LEARNER)),
     *((_OUTSIDE, _VOTER), (_LEARNER, _OUTSIDE), (_VOTER, _OUTSIDE)),
 )
 _Stage: TypeAlias = Literal["grow", "promote", "shrink", "done"]
+"""The next kind of change to ask for."""
 _ANY = "accepts no change of the members"
 
 
 class _Demand(NamedTuple):
+    """A goal: its key, its message, the changes that would meet it, and the stage after it."""
+
     key: GoalKey
     words: str
     changes: list[ChangeRequest]
@@ -39,18 +47,19 @@ class _Demand(NamedTuple):
 
 
 class AskedChanges(NamedTuple):
-    """The operator's requests in a healing phase."""
+    """The state of the changes that a healing phase asks for."""
 
     stage: _Stage = "grow"
     members: Members | None = None
-    """Those that the leader was asked to change."""
+    """The configuration that the leader was asked to change."""
     last: ChangeRequest | None = None
+    """The change that was asked for last."""
     then: _Stage = "grow"
-    """The stage once it has."""
+    """The stage that begins once the leader has accepted a change."""
 
 
 class ChangeGoals:
-    """The goals for changes in ``run``. It has none unless an operator has been at work."""
+    """The goals for changes in ``run``. There are none unless the run has asked for a change."""
 
     def __init__(self, run: Run[Any]) -> None:
         self._run = run
@@ -59,21 +68,23 @@ class ChangeGoals:
         self.asked = AskedChanges()
 
     def notice(self, step: MonitoredStep) -> None:
-        """Take note of a step of the healing phase."""
+        """Record a request for a change. An implementation that supports no changes gets no
+        more."""
         if isinstance(step.event, ChangeRequest):
             self.asked = self.asked._replace(last=step.event)
             if ChangeRefused("unsupported") in step.outputs and not self._has_accepted:
                 self.asked = AskedChanges("done")
 
-    def lacks(self, leader: NodeId, up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
-        """The goal that is not reached, once the members have caught up with ``leader``."""
+    def unmet_goals(self, leader: NodeId, up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
+        """Yield the unmet goal, if any. Call this once the members have caught up with
+        ``leader``."""
         if not self._has_operator:
             return
         old = last_members(self._run.states[leader - 1].log)
         if self.asked.members not in (None, old):
             self.asked = AskedChanges(self.asked.then)
         demands = () if self.asked.stage == "done" else self._demands(leader, old, up)
-        if demand := next((each for each in demands if each.changes), None):
+        if demand := next((candidate for candidate in demands if candidate.changes), None):
             key, words, changes, then = demand
             last = self.asked.last
             turn = changes.index(last) + 1 if last in changes else 0
@@ -85,10 +96,10 @@ class ChangeGoals:
     @cached_property
     def _has_operator(self) -> bool:
         moves = self._run.moves if ChangeRequest in self._run.servers.events else ()
-        return any(isinstance(each.event, ChangeRequest) for each in moves)
+        return any(isinstance(move.event, ChangeRequest) for move in moves)
 
     def _demands(self, leader: NodeId, old: Members, up: frozenset[NodeId]) -> Iterator[_Demand]:
-        """The first that has any changes is the goal."""
+        """Yield the possible goals in order. The first goal that offers any change applies."""
         run = self._run
         if not old.voters:
             return
@@ -110,11 +121,15 @@ class ChangeGoals:
                     "done",
                 )
         elif run.servers.is_transparent:
-            yield from self._of_a_core(leader, old, up)
+            yield from self._demands_on_a_core(leader, old, up)
         else:
-            yield from self._of_a_library(leader, old, up)
+            yield from self._demands_on_a_library(leader, old, up)
 
-    def _of_a_core(self, leader: NodeId, old: Members, up: frozenset[NodeId]) -> Iterator[_Demand]:
+    def _demands_on_a_core(
+        self, leader: NodeId, old: Members, up: frozenset[NodeId]
+    ) -> Iterator[_Demand]:
+        """Yield the goals for a core: promote a learner, or first add a server; then remove a
+        server."""
         is_first = self.asked.stage == "grow"
         has_room = len(old.voters) < MOST_VOTERS
         if has_room and self.asked.stage != "shrink":
@@ -134,30 +149,36 @@ class ChangeGoals:
             shifts = (_VOTER, _LEARNER), (_VOTER, _OUTSIDE)
             yield _Demand("change-refused", _ANY, self._changes(leader, old, up, *shifts), "done")
 
-    def _of_a_library(
+    def _demands_on_a_library(
         self, leader: NodeId, old: Members, up: frozenset[NodeId]
     ) -> Iterator[_Demand]:
-        """Its adapter refuses what the library cannot express. So it must accept some change only
-        if it has made one like a possible one, or the reverse of a possible one."""
-        made = {(_part(self._first, each), _part(old, each)) for each in self._run.nodes}
-        known = [it for it in _SHIFTS if it in made or it[::-1] in made]
-        sure = [it for it in known if it[0] < it[1] or it in _removals(old)]
+        """Yield the goal that a library accepts any one change, if it has shown that it can.
+
+        An adapter refuses changes that its library cannot express. So the goal applies only if a
+        change is possible whose kind, or the reverse, the library has made before. For example, a
+        library that has removed a voter must be able to add a voter.
+        """
+        made = {(_status(self._first, node), _status(old, node)) for node in self._run.nodes}
+        known = [shift for shift in _SHIFTS if shift in made or shift[::-1] in made]
+        sure = [shift for shift in known if shift[0] < shift[1] or shift in _removals(old)]
         if self._changes(leader, old, up, *sure):
             yield _Demand("change-refused", _ANY, self._changes(leader, old, up, *_SHIFTS), "done")
 
     def _changes(
         self, leader: NodeId, old: Members, servers: frozenset[NodeId], *shifts: _Shift
     ) -> list[ChangeRequest]:
-        """For each shift, the change that makes it for one of ``servers``, if there is one."""
+        """Return a request for each of the ``shifts`` that fits one of ``servers``, not the
+        leader."""
         changes = []
         for before, after in shifts:
-            fitting = (each for each in sorted(servers - {leader}) if _part(old, each) == before)
-            requests = (self._requests(leader, _with_part(old, each, after)) for each in fitting)
+            fitting = (node for node in sorted(servers - {leader}) if _status(old, node) == before)
+            requests = (self._requests(leader, _with_status(old, node, after)) for node in fitting)
             changes += next(filter(None, requests), [])
         return changes
 
     def _requests(self, leader: NodeId, goal: Members) -> list[ChangeRequest]:
-        """The next change towards ``goal``, if the environment may ask for it."""
+        """Return a list with the next change towards ``goal``; empty if the run may not ask for
+        it."""
         run = self._run
         features = run.servers.checks.checker.features
         change = change_towards(goal, run.states[leader - 1].log, features)
@@ -165,16 +186,18 @@ class ChangeGoals:
 
 
 def _removals(members: Members) -> list[_Shift]:
+    """Return the removals and demotions that leave at least `FEWEST_VOTERS` voters."""
     of_voters = [(_VOTER, _OUTSIDE), (_VOTER, _LEARNER)]
     return [*(of_voters if len(members.voters) > FEWEST_VOTERS else ()), (_LEARNER, _OUTSIDE)]
 
 
-def _part(members: Members, node: NodeId) -> int:
+def _status(members: Members, node: NodeId) -> int:
     return _VOTER if node in members.voters else _LEARNER if node in members.learners else _OUTSIDE
 
 
-def _with_part(members: Members, node: NodeId, part: int) -> Members:
+def _with_status(members: Members, node: NodeId, status: int) -> Members:
+    """Return ``members`` with another membership status for ``node``."""
     voters, learners = members.voters - {node}, members.learners - {node}
-    if part == _VOTER:
+    if status == _VOTER:
         return Members(voters | {node}, learners=learners)
-    return Members(voters, learners=learners | {node} if part == _LEARNER else learners)
+    return Members(voters, learners=learners | {node} if status == _LEARNER else learners)

@@ -1,4 +1,9 @@
-"""The finding of a healing phase that has failed: its cycle, if it has one, and its words."""
+"""Turns a failed healing phase into a finding: cuts the run short, and explains the stall.
+
+A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
+goals. Its time passes in *periods* of one election timeout. A stalled cluster mostly repeats
+itself, so the finding shows the run only up to the end of the first repetition.
+"""
 
 from __future__ import annotations
 
@@ -13,29 +18,31 @@ from model_check.findings.stall import PROGRESS, Stall
 from spec.describe import servers_text
 
 SHOWN_PERIODS = 3
-"""The periods that a finding without a cycle shows."""
+"""The number of periods that a finding shows if nothing repeats."""
 
 
 class PeriodEnd(NamedTuple, Generic[M]):
-    """The end of a period."""
+    """A copy of the run at the end of a period, with its first unmet goal."""
 
     run: Run[M]
-    lack: UnmetGoal
+    unmet: UnmetGoal
     key: Hashable
-    """All that determines the next period."""
+    """All state that determines the next period. Two equal keys mean an endless cycle."""
 
 
-def with_stall(marks: Sequence[PeriodEnd[M]], stall: Stall, *, is_endless: bool) -> Run[M]:
-    """The run up to the end of the first lap of a cycle, with ``stall`` and its explanation.
+def with_stall(period_ends: Sequence[PeriodEnd[M]], stall: Stall, *, is_endless: bool) -> Run[M]:
+    """Return the run up to the end of its first cycle, marked with ``stall`` and an explanation.
 
     ``is_endless`` says whether an exchange of messages was cut short.
     """
-    exact = next(_returns([each.key for each in marks]), None)
-    lap = exact or _recurring([*map(_kinds_between, marks, marks[1:])])
-    run, lack, _ = marks[min(SHOWN_PERIODS, len(marks) - 1) if lap is None else lap[1]]
-    cycle = None if lap is None else len(marks[lap[0]].run.moves)
-    if lap:
-        stall = replace(stall, goal=lack.words, key=lack.key)
+    exact = next(_equal_pairs([period_end.key for period_end in period_ends]), None)
+    repetition = exact or _repeating_block([*map(_kinds_between, period_ends, period_ends[1:])])
+    run, unmet, _ = period_ends[
+        min(SHOWN_PERIODS, len(period_ends) - 1) if repetition is None else repetition[1]
+    ]
+    cycle = None if repetition is None else len(period_ends[repetition[0]].run.moves)
+    if repetition:
+        stall = replace(stall, goal=unmet.words, key=unmet.key)
     links = f"all links work but those of {servers_text(stall.down)}" if stall.down else ""
     words = [
         f"{stall.goal}, although from action {stall.begins + 1} on, "
@@ -58,24 +65,27 @@ def with_stall(marks: Sequence[PeriodEnd[M]], stall: Stall, *, is_endless: bool)
     return run
 
 
-def _returns(keys: Sequence[Hashable]) -> Iterator[tuple[int, int]]:
-    """The places of two equal keys, the earliest second one first."""
+def _equal_pairs(keys: Sequence[Hashable]) -> Iterator[tuple[int, int]]:
+    """Yield the indexes of each pair of equal keys, ordered by the later index."""
     return ((keys.index(key), place) for place, key in enumerate(keys) if key in keys[:place])
 
 
 def _kinds_between(first: PeriodEnd[M], second: PeriodEnd[M]) -> object:
+    """Return the moves of one period without their terms and indexes: server, event and link."""
     moves = second.run.moves[len(first.run.moves) :]
     return tuple(
-        (each.node, type(each.event), each.sending.link if each.sending else None) for each in moves
+        (move.node, type(move.event), move.sending.link if move.sending else None) for move in moves
     )
 
 
-def _recurring(periods: Sequence[object]) -> tuple[int, int] | None:
-    """The first lap of what repeats to the end, three times or more: its beginning and end."""
+def _repeating_block(periods: Sequence[object]) -> tuple[int, int] | None:
+    """Return the start and end of the first block of periods that repeats up to the last period, at
+    least three times; None if there is no such block. For ``x a b a b a b``, that is ``(1, 3)``."""
     for end in range(1, len(periods)):
         for start in range(end):
             if start + 3 * (end - start) <= len(periods) and all(
-                one == other for one, other in zip(periods[start:], periods[end:], strict=False)
+                earlier == other
+                for earlier, other in zip(periods[start:], periods[end:], strict=False)
             ):
                 return start, end
     return None

@@ -1,4 +1,8 @@
-"""The goals of a healing phase, and the states in which a correct Raft need not reach them.
+"""The progress goals of a cluster, and the states in which a correct Raft need not reach them.
+
+A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
+goals. A *core* is a step function in Python, whose whole state is visible (``is_transparent``). A
+library is seen only through its adapter, so less is demanded of it.
 
 The goals come in an order. Those that need no client come first, since a new command or read would
 hide that a lost message is never sent again. For the same reason, reads come before commands.
@@ -25,7 +29,7 @@ The phase is *undecided* in these cases:
 - The running servers are no quorum of a configuration that may still count.
 - A non-voter is in a later term than the leader, and ignores it.
 - A full ``fifo`` link loses a message.
-- Servers still make headway after 3,000 steps; in a replay, after 100,000.
+- Servers still make progress after 3,000 steps; in a replay, after 100,000.
 - An adapter has no ``transfer_timeout`` to end a transfer, or needs several timeouts in a row at
   one server.
 - A library waits for its caller to report a lost snapshot, or to take a snapshot that names a new
@@ -64,6 +68,7 @@ from spec.observation.observed_step import ShutDown
 
 NO_LEADER = UnmetGoal("no-leader", "no leader is elected")
 
+# The reasons why a phase is undecided, as reports give them.
 DEAD_END = (
     "no server can win an election, a known limit of configurations that take effect on apply"
 )
@@ -75,11 +80,12 @@ OLD_SNAPSHOT = "the leader's snapshot does not name the new member that needs it
 
 
 class Asked(NamedTuple):
-    """The command to the leader of a term, and the transfer that any leader was asked for."""
+    """The state of the new command and of the leadership transfer that a healing phase asks for."""
 
     term: Term = -1
+    """The term of the leader that gets the command."""
     last_index: Index | None = None
-    """The end of its log before the first command."""
+    """The end of that leader's log before the first command; None if it has got no command."""
     target: NodeId | None = None
     """The server that is to take over."""
 
@@ -92,7 +98,7 @@ class Goals(Generic[M]):
         self._begins = len(run.moves)
         self._checker = run.servers.checks.checker
         self._is_on_apply = ON_APPLY in self._checker.features
-        running = (it for it in run.nodes if not isinstance(self._state(it).role, ShutDown))
+        running = (node for node in run.nodes if not isinstance(self._state(node).role, ShutDown))
         self.up = frozenset(running) - down
         """The servers that run."""
         self._asked = Asked()
@@ -101,31 +107,31 @@ class Goals(Generic[M]):
 
     @property
     def asked(self) -> Hashable:
-        """All about the requests so far that determines the next ones."""
+        """The state of all requests so far, which determines the next requests."""
         return self._asked, self._reads.asked, self._changes.asked
 
     # --- members and leaders -------------------------------------------------------------------
 
     def members(self, node: NodeId) -> Members:
-        """The members in force at a server."""
+        """Return the configuration that is in force at a server."""
         state = self._state(node)
         return self._members_at(state, self._effective_index(state))
 
     def leaders(self) -> list[NodeId]:
-        """The servers that run, and believe that they lead."""
-        return [each for each in sorted(self.up) if isinstance(self._state(each).role, Leader)]
+        """Return the running servers that believe that they lead."""
+        return [node for node in sorted(self.up) if isinstance(self._state(node).role, Leader)]
 
     def is_removed(self, leader: NodeId) -> bool:
         """Whether a leader has committed the loss of its vote. Some libraries then leave it to the
         operator to stop it."""
         state = self._state(leader)
         indexes = state.commit_index, self._effective_index(state)
-        return not any(self._members_at(state, each).is_voter(leader) for each in indexes)
+        return not any(self._members_at(state, index).is_voter(leader) for index in indexes)
 
     def leader(self) -> NodeId | None:
-        """The leader whose term a quorum is in, so that there has been no later one."""
+        """Return the leader whose term a quorum is in, so that no later leader exists; or None."""
         for node in sorted(self.leaders(), key=self._term, reverse=True):
-            alike = frozenset(each for each in self.up if self._term(each) == self._term(node))
+            alike = frozenset(peer for peer in self.up if self._term(peer) == self._term(node))
             if self.members(node).is_quorum(alike) and not self.is_removed(node):
                 return node
         return None
@@ -137,6 +143,7 @@ class Goals(Generic[M]):
         return self._state(node).current_term
 
     def _effective_index(self, state: NodeState) -> Index:
+        """Return the last index whose configuration has taken effect at a server."""
         return state.commit_index if self._is_on_apply else state.log.last_index
 
     def _members_at(self, state: NodeState, index: Index) -> Members:
@@ -146,22 +153,23 @@ class Goals(Generic[M]):
     # --- the goals -----------------------------------------------------------------------------
 
     def notice(self, step: MonitoredStep) -> None:
-        """Take note of a step of the healing phase."""
+        """Record the requests, the applied entries and a shutdown in a step of the healing
+        phase."""
         node, asked = step.node, self._asked
         self._reads.notice(step)
         self._changes.notice(step)
         if isinstance(step.after.role, ShutDown):
             self.up -= {node}
-        for each in step.outputs:
-            if isinstance(each, Apply):
-                self._applied[node] = max(self._applied[node], each.index)
+        for output in step.outputs:
+            if isinstance(output, Apply):
+                self._applied[node] = max(self._applied[node], output.index)
         if isinstance(step.event, ClientRequest) and asked.last_index is None:
             self._asked = asked._replace(last_index=step.before.log.last_index)
         elif isinstance(step.event, TransferRequest):
             self._asked = asked._replace(target=step.event.target)
 
-    def lack(self) -> UnmetGoal | None:
-        """The first goal that is not reached; None if all are."""
+    def unmet(self) -> UnmetGoal | None:
+        """Return the first unmet goal; None if all goals are reached."""
         leader = self.leader()
         if leader is None:
             return NO_LEADER
@@ -173,16 +181,18 @@ class Goals(Generic[M]):
         command = UnmetGoal(
             "command-refused", f"the leader S{leader} accepts no command", leader, NEW_COMMAND
         )
-        lacks = chain(
+        unmet_goals = chain(
             self._when_idle(leader, command),
-            self._reads.lacks(leader, self.members(leader), self.up),
+            self._reads.unmet_goals(leader, self.members(leader), self.up),
             self._with_command(leader, command),
-            self._changes.lacks(leader, self.up),
+            self._changes.unmet_goals(leader, self.up),
             self._transfers(leader),
         )
-        return next(lacks, None)
+        return next(unmet_goals, None)
 
     def _when_idle(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
+        """Yield the unmet goals that need no client: the log is committed and applied
+        everywhere."""
         state, is_core = self._state(leader), self._run.servers.is_transparent
         log, name = state.log, f"the leader S{leader}"
         assert isinstance(state.role, Leader)
@@ -205,6 +215,8 @@ class Goals(Generic[M]):
             yield from self._joint(leader)
 
     def _lagging(self, leader: NodeId) -> Iterator[UnmetGoal]:
+        """Yield a goal for each running member that has not committed or applied the leader's
+        log."""
         committed = self._state(leader).commit_index
         for node in sorted(self.members(leader).servers & self.up):
             if (own := self._state(node).commit_index) < committed:
@@ -228,12 +240,15 @@ class Goals(Generic[M]):
         return next((index for index, entry in waiting if entry.payload is not None), None)
 
     def _joint(self, leader: NodeId) -> Iterator[UnmetGoal]:
+        """Yield a goal if the leader should leave its joint configuration by itself."""
         if self.members(leader).outgoing and "auto_leave" in self._checker.features:
             yield UnmetGoal(
                 "joint-not-left", f"the leader S{leader} does not leave its joint configuration"
             )
 
     def _with_command(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
+        """Yield the unmet goals of a new command: the leader appends it, and each member applies
+        it."""
         base, members = self._asked.last_index, self.members(leader).servers & self.up
         if base is None or self._state(leader).log.last_index <= base:
             yield command
@@ -244,8 +259,8 @@ class Goals(Generic[M]):
         yield from self._joint(leader)
 
     def _transfers(self, leader: NodeId) -> Iterator[UnmetGoal]:
-        """A core that has accepted a transfer before must complete another. A library may refuse
-        it for reasons that its adapter does not show."""
+        """Yield the goal of a leadership transfer, for a core that has accepted a transfer before.
+        A library may refuse a transfer for reasons that its adapter does not show."""
         if self._run.servers.is_transparent and TransferRequest in self._run.requests.accepted:
             for target in sorted(self.members(leader).voters & self.up - {leader}):
                 yield _no_transfer(leader, target)
@@ -255,23 +270,24 @@ class Goals(Generic[M]):
     def has_quorums(self) -> bool:
         """Whether the servers that run are a quorum of each configuration that may still count."""
         states = self._run.states
-        newest = max(states, key=lambda each: each.commit_index)
+        newest = max(states, key=lambda state: state.commit_index)
         deciding = [self._members_at(newest, newest.commit_index)]
         deciding += map(self.members, self.up if self._is_on_apply else self.leaders())
         for state in states:
             first = state.commit_index if self._is_on_apply else newest.commit_index
             later = state.log.entries[max(0, first - state.log.snapshot_index) :]
-            deciding += (each.members for each in later if each.members)
-        return all(each.is_quorum(self.up) for each in deciding if each.voters)
+            deciding += (entry.members for entry in later if entry.members)
+        return all(members.is_quorum(self.up) for members in deciding if members.voters)
 
-    def excuse(self) -> str | None:
-        """Why a correct Raft may make no progress from the present states, if there is a reason."""
+    def exemption(self) -> str | None:
+        """Return why a correct Raft may make no progress from the present states; None if it
+        must."""
         if self._is_on_apply and self.leader() is None and not any(map(self._can_win, self.up)):
             return DEAD_END
         if len(self.up) < len(self._run.states) and not self.has_quorums():
             return NO_QUORUM
         if TransferTimeout not in self._run.servers.events and any(
-            isinstance(each.event, TransferRequest) for each in self._run.moves
+            isinstance(move.event, TransferRequest) for move in self._run.moves
         ):
             return NO_TRANSFER_TIMEOUT
         for leader in self.leaders():
@@ -279,26 +295,32 @@ class Goals(Generic[M]):
                 # Raft lets it ignore the leader, and relies on its next election: it has none.
                 if self._term(node) > self._term(leader) and not self.members(node).is_voter(node):
                     return SILENT_LEARNER
-                if not self._run.servers.is_transparent and (why := self._held_up(leader, node)):
+                if not self._run.servers.is_transparent and (
+                    why := self._awaited_from_application(leader, node)
+                ):
                     return why
         return None
 
     def _can_win(self, node: NodeId) -> bool:
+        """Return whether a server is a voter, and its log is up-to-date enough for a running
+        quorum."""
+
         def position(server: NodeId) -> tuple[Term, Index]:
             return self._state(server).log.last_term, self._state(server).log.last_index
 
         members = self.members(node)
-        willing = frozenset(each for each in self.up if position(each) <= position(node))
+        willing = frozenset(voter for voter in self.up if position(voter) <= position(node))
         return members.is_voter(node) and members.is_quorum(willing)
 
-    def _held_up(self, leader: NodeId, node: NodeId) -> str | None:
-        """Libraries leave two things to their callers: to report that a snapshot has failed, and
-        to take one that names a new member."""
+    def _awaited_from_application(self, leader: NodeId, node: NodeId) -> str | None:
+        """Return what a library's leader waits for from its application before ``node`` can catch
+        up, if anything: the report that a snapshot has failed, or a snapshot that names a new
+        member."""
         state, sending = self._state(leader), self._run.requests.snapshots.get((leader, node))
         log = self._state(node).log
         if sending is None or log.term_at(state.log.last_index) == state.log.last_term:
             return None
-        later = [each.sending for each in self._run.moves[sending.origin :] if not each.is_loss]
+        later = [move.sending for move in self._run.moves[sending.origin :] if not move.is_loss]
         may_be_lost = sending.origin < self._begins or sending not in later
         if not isinstance(sending.arrival, Receive):  # of an unknown kind: it may be a snapshot
             return LOST_SNAPSHOT if may_be_lost and state.log.snapshot_index else None
@@ -317,11 +339,14 @@ def _no_transfer(leader: NodeId, target: NodeId) -> UnmetGoal:
 
 
 def _is_answered(snapshot: InstallSnapshot, delivered: Iterable[SentMessage[M] | None]) -> bool:
-    messages = (it.arrival.message for it in delivered if it and isinstance(it.arrival, Receive))
+    """Return whether an acknowledgement of ``snapshot`` is among the ``delivered`` messages."""
+    messages = (
+        sent.arrival.message for sent in delivered if sent and isinstance(sent.arrival, Receive)
+    )
     return any(
-        isinstance(each, AppendEntriesReply)
-        and (each.source, each.destination) == (snapshot.destination, snapshot.source)
-        and each.term == snapshot.term
-        and each.match_index >= snapshot.last_included_index
-        for each in messages
+        isinstance(message, AppendEntriesReply)
+        and (message.source, message.destination) == (snapshot.destination, snapshot.source)
+        and message.term == snapshot.term
+        and message.match_index >= snapshot.last_included_index
+        for message in messages
     )

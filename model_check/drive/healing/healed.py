@@ -1,6 +1,9 @@
-"""Which runs of a search are healed, and which servers stay down meanwhile.
+"""Chooses which runs of a random search end with a healing phase, and which servers stay down.
 
-Healing has random choices and a budget of its own, so it does not change the runs of the search.
+A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
+goals. A cluster that recovers may get a few more requests and a crash, and then another phase.
+
+Healing has its own random generator and budget, so it does not change the runs of the search.
 """
 
 from __future__ import annotations
@@ -29,15 +32,16 @@ from raft_ref import (
 )
 
 SHARE = 0.5
-"""The steps of healing phases for each step of the search. They are not checked against the rules,
-and so cost a third as much."""
+"""The budget for healing, in steps for each step of the search. A healing step is not checked
+against the rules, and so costs a third as much."""
 LONGEST_PHASE = 3_000
-"""The steps for which servers may catch up. Longer phases would leave none for other runs."""
+"""The maximum number of steps for which servers may catch up. Longer phases would leave no budget
+for other runs."""
 WITH_SERVERS_DOWN = 0.5
 """The share of the phases in which servers stay down, as long as the others are a quorum."""
 AGAIN = 0.5
-"""The share of the healed runs that are disturbed, and healed again. A new leader forgets much of
-what may block an old one, and most runs of the search end in an election."""
+"""The share of the recovered runs that are disturbed, and healed again. Most runs of the search end
+in an election, and a new leader forgets much of what may block an old leader."""
 
 _REQUESTS = (
     ClientRequest,
@@ -48,22 +52,23 @@ _REQUESTS = (
     ChangeRequest,
     ChangeRequest,
 )
+"""The kinds of events that disturb a recovered cluster. A change is drawn twice as often."""
 
 
 @dataclass(kw_only=True)
 class Healed:
-    """The healing phases of a search."""
+    """The counts of a search's healing phases."""
 
     phases: int = 0
-    """The phases that have reached all goals."""
+    """The number of phases that have reached all goals."""
     steps: int = 0
     undecided: Counter[str] = field(default_factory=Counter)
-    """By reason, the phases in which a correct Raft need not reach them."""
+    """The number of phases in which a correct Raft need not have reached the goals, by reason."""
 
 
 class RunHealer(Generic[M]):
-    """Heals some of the runs that it is offered. The same ``seed`` gives the same choices.
-    A run with an ``ignored`` label is no finding."""
+    """Heals some of the runs that it is offered, and counts the phases in ``healed``. The same
+    ``seed`` gives the same choices. A violation whose label is ``ignored`` is no finding."""
 
     def __init__(
         self,
@@ -78,7 +83,8 @@ class RunHealer(Generic[M]):
         """The first run whose progress has stopped, or whose healing shows another fault."""
 
     def offer(self, run: Run[M], steps: int) -> None:
-        """Heal ``run``, which has just ended, if the ``steps`` of the search so far pay for it."""
+        """Heal ``run``, which has just ended, if the budget allows it after this many ``steps`` of
+        the search."""
         healed = self._healed
         if self.finding is not None or healed.steps >= SHARE * steps:
             return
@@ -103,8 +109,8 @@ class RunHealer(Generic[M]):
             self.finding = run
 
     def _down(self, run: Run[M]) -> frozenset[NodeId]:
-        """None; or so many that all other voters are needed. A leader mostly stays, since a new one
-        would forget what blocks it."""
+        """Draw the servers that stay down: no server, or as many as still leave a quorum, such as
+        two of five. The leader mostly stays up, since a new leader would forget what blocks it."""
         chance, down = self._chance, frozenset[NodeId]()
         if chance.random() >= WITH_SERVERS_DOWN:
             return down
@@ -115,6 +121,7 @@ class RunHealer(Generic[M]):
         return down
 
     def _disturb(self, run: Run[M]) -> None:
+        """Take the moves of a `_disturbance`, up to the first violation."""
         for move in self._disturbance(run):
             self._before_each()
             run.take(move)
@@ -123,17 +130,17 @@ class RunHealer(Generic[M]):
                 return
 
     def _disturbance(self, run: Run[M]) -> Iterator[RunMove[M]]:
-        """A few requests in a healed run, mostly to its leader, each with some of what follows
-        from it; and perhaps a crash."""
+        """Yield up to three requests, mostly to the leader, each followed by a few deliveries and
+        disk writes; and then perhaps a restart."""
         chance, features = self._chance, run.servers.checks.checker.features
         leader = max(
             run.nodes,
-            key=lambda it: (
-                isinstance(run.states[it - 1].role, Leader),
-                run.states[it - 1].current_term,
+            key=lambda server: (
+                isinstance(run.states[server - 1].role, Leader),
+                run.states[server - 1].current_term,
             ),
         )
-        kinds = [each for each in _REQUESTS if each in run.servers.events]
+        kinds = [kind for kind in _REQUESTS if kind in run.servers.events]
         for kind in chance.choices(kinds, k=chance.randint(1, 3)):
             is_anywhere = kind in (ReadRequest, Compact) and chance.random() < 0.4
             node = chance.choice(run.nodes) if is_anywhere else leader
@@ -141,7 +148,7 @@ class RunHealer(Generic[M]):
             yield from run.moves_for(node, event) if event != TransferRequest(leader) else ()
             for _ in range(chance.choice((0, 1, 2, 4)) * len(run.nodes) // 2):
                 writes = [*run.work_left(run.nodes)]
-                deliveries = [RunMove(it.link[1], None, it) for it in run.deliverable()]
+                deliveries = [RunMove(sent.link[1], None, sent) for sent in run.deliverable()]
                 if writes or deliveries:
                     yield chance.choice([*writes, *deliveries])
         if chance.random() < 0.4:

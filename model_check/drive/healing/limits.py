@@ -1,11 +1,13 @@
-"""How long a healing phase waits for its goals.
+"""The time and the number of steps that a cluster gets to recover, before it counts as stalled.
+
+A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
+goals. Its time passes in *periods*, each of which stands for one election timeout.
 
 A correct leader may go back and then forward by one entry for each heartbeat, and a candidate may
-have to reach the term of a silent voter by itself. A small cluster gets the time for all of that.
-In a large one, each stall would then take thousands of periods to show. So there, the time of a
-small cluster begins anew whenever a server makes *headway* with the work that the run has left.
-
-A cluster is large beyond 48 entries, terms between servers, or queued items.
+have to reach the term of a silent voter by itself. A small cluster gets enough periods for all of
+that. With a log of 5,000 entries, each stall would then take thousands of periods to show. So a
+large cluster gets the same time as a small cluster, but the time starts again whenever a server
+makes progress, for example by storing one more of the missing entries.
 """
 
 from __future__ import annotations
@@ -28,13 +30,15 @@ from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import MonitoredStep
 
 PERIODS = 20
-"""The least number of periods before a finding."""
+"""The minimum number of periods before a stall is reported."""
 LARGE = 48
-"""A cluster is large with more entries in a log, terms between servers, or items in queues."""
+"""The size above which a cluster is large: in entries of a log, in the difference between servers'
+terms, or in queued messages, reads and writes."""
 MOST_LEADERSHIPS = 12
-"""So many leaders in turn may search the same logs anew, and still make headway."""
+"""The maximum number of leader terms in which probing a follower's log again counts as progress.
+Otherwise, endless changes of the leader would never be reported."""
 OWN_ENTRIES = 48
-"""The entries that servers may append for no reason that a run shows."""
+"""The number of entries that servers may append without any request or timeout."""
 
 
 class RecoveryLimits:
@@ -42,37 +46,42 @@ class RecoveryLimits:
 
     def __init__(self, run: Run[Any]) -> None:
         self._run, states = run, run.states
-        self._last_term = max(each.current_term for each in states)
-        self._last_index = max(each.log.last_index for each in states)
+        self._last_term = max(state.current_term for state in states)
+        self._last_index = max(state.log.last_index for state in states)
         self._reads = len(run.requests.unanswered)
-        terms = self._last_term - min(each.current_term for each in states)
-        longest = max(len(each.log.entries) for each in states)
+        terms = self._last_term - min(state.current_term for state in states)
+        longest = max(len(state.log.entries) for state in states)
         queued = self._reads + len(run.pending) + sum(map(self._queued_at, states))
         self._is_large = max(terms, longest, queued) > LARGE
         self._seen: set[Hashable] = set()
+        """The `_positions` that the phase has reached."""
         self._leaderships: dict[Term, int] = {}
+        """For each term in which a leader has sent entries, its ordinal number within the phase."""
         entries, count = min(longest, LARGE), len(states)
         self.periods = PERIODS + entries + count * (2 + min(terms, LARGE))
-        """The periods without headway after which progress has stopped."""
+        """The number of periods without progress after which the cluster has stalled."""
         self.moves = count * (60 + 10 * entries + (4 * queued if self._is_large else 0))
-        """The moves without headway after which an exchange of messages is cut off."""
+        """The number of moves without progress after which an exchange of messages is cut off."""
 
     def _queued_at(self, state: NodeState) -> int:
+        """Return the number of unapplied entries, unfinished writes and held messages at a
+        server."""
         disk = disk_of(state)
         writes = () if disk is None else disk.writes
-        return self._run.servers.backlog(state) + sum(1 + len(each.messages) for each in writes)
+        return self._run.servers.backlog(state) + sum(1 + len(write.messages) for write in writes)
 
     def is_overgrown(self, events: int) -> bool:
-        """Whether a log has more new entries than the run's requests and the phase's ``events``
-        explain. Each may add two entries, as a joint change does (§6), however late."""
+        """Return whether a log has more new entries than the run's requests and the phase's
+        ``events`` explain. Each may add two entries, as a joint change does (§6), however late."""
         moves, states = self._run.moves, self._run.states
         requests = ClientRequest, ChangeRequest, ReadRequest
-        events += sum(isinstance(each.event, requests) for each in moves)
-        new = max(each.log.last_index for each in states) - self._last_index
+        events += sum(isinstance(move.event, requests) for move in moves)
+        new = max(state.log.last_index for state in states) - self._last_index
         return new > 2 * events + OWN_ENTRIES
 
-    def is_headway(self, step: MonitoredStep, sending: SentMessage[Any] | None) -> bool:
-        """Whether the step that a large cluster has just taken reaches a new position."""
+    def makes_progress(self, step: MonitoredStep, sending: SentMessage[Any] | None) -> bool:
+        """Record a step, and return whether it brings a large cluster to a new position.
+        ``sending`` is the message that the step has delivered, if any."""
         if not self._is_large:
             return False
         before = len(self._seen)
@@ -82,13 +91,17 @@ class RecoveryLimits:
     def _positions(
         self, step: MonitoredStep, sending: SentMessage[Any] | None
     ) -> Iterator[Hashable]:
-        """Terms and indexes beyond those of the run count as one: a livelock raises them too."""
+        """Yield how far a step has brought its server, such as ``("stored", 2, 17)``.
+
+        Terms and indexes are capped at their highest values before the phase, since a livelock
+        raises them, too.
+        """
         node, state, last = step.node, step.after, self._last_index
         yield "term", node, min(state.current_term, self._last_term)
         yield "stored", node, min(state.log.last_index, last)
         yield "committed", node, min(state.commit_index, last)
         yield "reads", min(len(self._run.requests.unanswered), self._reads)
-        if applied := [each.index for each in step.outputs if isinstance(each, Apply)]:
+        if applied := [output.index for output in step.outputs if isinstance(output, Apply)]:
             yield "applied", node, min(applied[-1], last)
         if sending is None:
             return

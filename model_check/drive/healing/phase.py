@@ -1,6 +1,6 @@
-"""The healing phase: faults end, and the cluster must make progress.
+"""Runs a healing phase: the fault-free end of a test run, in which the cluster must recover.
 
-Messages that are still under way are lost, unless links keep their order. From then on, messages
+Messages that are still in flight are lost, unless links keep their order. From then on, messages
 arrive and writes are completed before any timer fires (§5.6). Time passes in *periods*, each of
 which stands for an election timeout:
 
@@ -9,8 +9,9 @@ which stands for an election timeout:
    turns, the most up-to-date log first.
 
 This is a lucky order of timeouts, and an operator stops servers that were removed. So plain Raft is
-not accused of the livelocks that `model_check.liveness` finds. The phase ends once the `goals` are
-reached, or with its `patience`. It has no random choices, so a replay repeats it.
+not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
+such as an elected leader and equal logs, are reached; or at its `limits`, with a *stall*. It is
+*undecided* if a correct Raft may stall, too. It has no random choices, so a replay repeats it.
 """
 
 from __future__ import annotations
@@ -45,17 +46,20 @@ from raft_ref.features import events_of
 from spec.extensions.reads.evidence import ALL_ROUNDS
 
 MOST_STEPS = 100_000
-"""A phase that still makes headway after so many steps is undecided."""
+"""The number of steps after which a phase that still makes progress ends as undecided."""
 LONGEST_CIRCLE = 32
-"""The state in which a message arrives is compared with those of so many earlier arrivals."""
+"""The number of earlier deliveries of a message whose receiver states are kept, to detect servers
+that answer each other in a loop."""
 LAST_HEARTBEATS = 3
-"""A leader whose removal is committed sends so many more, before it is stopped."""
+"""The number of heartbeats that a leader sends after its removal is committed."""
 IN_A_ROW = 4
+"""The number of consecutive election timeouts that each server gets in `_time_out_repeatedly`."""
 
 _NEEDED = (
     *("current_term", "role", "log", "commit_index"),
     *("election_timeout", "heartbeat_timeout", "propose"),
 )
+"""The fields and events that an adapter must provide for a healing phase."""
 TURNS_FAIL = "a leader is elected only if one server times out several times in a row"
 STILL_CATCHING_UP = "servers were still catching up when the steps for healing ran out"
 LOGS_GROW = "the log keeps growing by entries that no client has asked for"
@@ -68,9 +72,10 @@ class Healing(Generic[M]):
     """The result of a healing phase."""
 
     run: Run[M]
-    """With its moves. It may violate `PROGRESS` or `TOTALITY`; also see `Run.checks_answers`."""
+    """The run with the moves of the phase. It may have stalled, or a server may have failed; also
+    see `Run.checks_answers`."""
     steps: int
-    """The steps that were taken. Of a stall, `run` has only the first."""
+    """The number of steps that the phase took. After a stall, `run` keeps only the first steps."""
     undecided: str | None = None
     """Why a correct Raft need not have reached the goals."""
 
@@ -81,7 +86,7 @@ class Healing(Generic[M]):
 
 
 def lacking(servers: Servers[M]) -> tuple[str, ...]:
-    """The fields and events without which no run of ``servers`` can be healed. A timer that cannot
+    """Return the fields and events that ``servers`` lack for a healing phase. A timer that cannot
     be fired would make a correct implementation look stuck."""
     checker = servers.checks.checker
     needed = [*_NEEDED, *events_of(checker.features - {"read_index", "transfer"})]
@@ -109,19 +114,23 @@ def heal(
 
 
 def stalled(run: Run[M]) -> Run[M] | None:
-    """``run`` with a healing phase in which progress stops; None if it does not. See `heal`."""
+    """Return ``run`` with a healing phase if progress stops in it; otherwise None. See `heal`."""
     healing = heal(run)
     return healing.run if healing.stall else None
 
 
 class _End(Exception):
+    """Ends a phase without a stall: the goals are reached, a step has failed, or it is
+    undecided."""
+
     def __init__(self, undecided: str | None = None) -> None:
         super().__init__(undecided)
         self.undecided = undecided
 
 
 class _Overgrown(Exception):
-    """A stall that cannot wait for its last period: each step takes more time and memory."""
+    """Ends a phase with a stall at once, because a log grows without end and would fill the
+    memory."""
 
 
 class _Healer(Generic[M]):
@@ -136,99 +145,104 @@ class _Healer(Generic[M]):
         self._linked = frozenset(run.nodes) - down
         self._goals: Goals[M] = Goals(self._run, down)
         logs = {node: run.states[node - 1].log for node in sorted(self._linked)}
-        self._turns = sorted(logs, key=lambda it: (-logs[it].last_term, -logs[it].last_index))
-        """The servers, the one whose timeout is longest ago first."""
+        self._turns = sorted(logs, key=lambda node: (-logs[node].last_term, -logs[node].last_index))
+        """The servers in the order of their next election timeouts."""
         self._heard: set[NodeId] = set()
-        """Those that have heard from the leader of their term in this period."""
+        """The servers that have heard from the leader of their term in this period."""
         self._in_contact = set(logs)
-        """Those whose contact may have begun since it last ended."""
+        """The servers that may have heard from a leader since their last `ContactLost`."""
         self._last_heartbeats = Counter[tuple[NodeId, int]]()
-        self._lack, self._is_endless = NO_LEADER, False
+        self._unmet, self._is_endless = NO_LEADER, False
         if run.network != "fifo":
             self._run.links.discard([*run.pending, *run.delayed])
-        self._patience = RecoveryLimits(self._run)
-        self._left, self._periods = self._patience.periods, 0
+        self._limits = RecoveryLimits(self._run)
+        self._periods_left, self._periods = self._limits.periods, 0
         self._events = 0
-        """The timeouts and requests of the phase so far."""
-        self._headway = 0
-        """The number of moves at the last headway."""
-        self._marks: list[PeriodEnd[M]] = []
-        """The periods since then."""
+        """The number of timeouts and requests in the phase so far."""
+        self._last_progress = 0
+        """The length of the run when a server last made progress."""
+        self._period_ends: list[PeriodEnd[M]] = []
+        """The ends of the periods since that progress."""
 
     def result(self, ends_at_cycle: bool) -> Healing[M]:
-        run, marks = self._run, self._marks
+        """Run the phase, and return its result."""
+        run, period_ends = self._run, self._period_ends
         try:
             if self._down and not self._goals.has_quorums():
                 raise _End(NO_QUORUM)
             self._stabilize()
-            self._pursue()
-            marks.append(self._mark())
-            while self._left > 0:
+            self._request_goals()
+            period_ends.append(self._period_end())
+            while self._periods_left > 0:
                 self._period()
-                marks.append(self._mark())
-                is_cycle = any(each.key == marks[-1].key for each in marks[:-1])
-                if (is_cycle or len(marks) > 3) and (why := self._excuse()):
+                period_ends.append(self._period_end())
+                is_cycle = any(earlier.key == period_ends[-1].key for earlier in period_ends[:-1])
+                if (is_cycle or len(period_ends) > 3) and (why := self._exemption()):
                     raise _End(why)
                 if is_cycle and ends_at_cycle:
                     break
             if not run.servers.is_transparent and self._goals.leader() is None:
-                marks = [*marks]  # headway would clear them
-                self._insist()
+                period_ends = [*period_ends]  # progress would clear them
+                self._time_out_repeatedly()
         except _End as end:
             return Healing(run, len(run.moves) - self._begins, end.undecided)
         except _Overgrown:
-            self._lack, self._is_endless = UnmetGoal("log-grows", LOGS_GROW), True
-            marks = [self._mark()]
+            self._unmet, self._is_endless = UnmetGoal("log-grows", LOGS_GROW), True
+            period_ends = [self._period_end()]
         stall = Stall(
             PROGRESS,
             "",
             begins=self._begins,
             down=self._down,
             timeouts=self._periods,
-            goal=self._lack.words,
-            key=self._lack.key,
+            goal=self._unmet.words,
+            key=self._unmet.key,
         )
         return Healing(
-            with_stall(marks, stall, is_endless=self._is_endless), len(run.moves) - self._begins
+            with_stall(period_ends, stall, is_endless=self._is_endless),
+            len(run.moves) - self._begins,
         )
 
-    def _insist(self) -> None:
+    def _time_out_repeatedly(self) -> None:
         """Let each server time out several times in a row. In some libraries, candidates that take
         turns always spoil each other's election, which random timeouts would not."""
-        for node in (each for each in self._turns for _ in range(IN_A_ROW)):
+        for node in (server for server in self._turns for _ in range(IN_A_ROW)):
             if not self._goals.leaders():  # the last leader may have been deposed at once
                 self._end_contact(self._goals.up)
-            self._cause(node, ElectionTimeout())
+            self._trigger(node, ElectionTimeout())
             if self._goals.leader() is not None:
                 raise _End(TURNS_FAIL)
 
-    def _excuse(self) -> str | None:
+    def _exemption(self) -> str | None:
+        """Return why a correct Raft may make no progress from here; None if it must."""
         if any(map(self._linked.issuperset, self._run.links.overflows[self._overflows :])):
             return _FULL_LINK
-        return self._goals.excuse()
+        return self._goals.exemption()
 
-    def _mark(self) -> PeriodEnd[M]:
+    def _period_end(self) -> PeriodEnd[M]:
         own = (*self._turns,), frozenset(self._in_contact), self._last_heartbeats.total()
         return PeriodEnd(
-            self._run.copy(), self._lack, ((*self._run.states,), self._goals.asked, own)
+            self._run.copy(), self._unmet, ((*self._run.states,), self._goals.asked, own)
         )
 
     # --- time ------------------------------------------------------------------------------------
 
     def _period(self) -> None:
-        self._left, self._periods = self._left - 1, self._periods + 1
+        """Let one election timeout pass: three rounds of heartbeats, the leaders' timers, one
+        election."""
+        self._periods_left, self._periods = self._periods_left - 1, self._periods + 1
         self._heard.clear()
         goals, leaders = self._goals, self._goals.leaders()
         # One timer may serve for transfers and for the quorum, so a heartbeat comes between them.
         for timers in ((), (TransferTimeout(),), (QuorumCheck(), LeaseExpired(ALL_ROUNDS))):
             for leader in goals.leaders():
                 self._heartbeat(leader)
-            self._pursue()
+            self._request_goals()
             for timer in timers:
                 for leader in filter(goals.leaders().__contains__, leaders):
-                    self._cause(leader, timer)
+                    self._trigger(leader, timer)
         self._time_out()
-        self._pursue()
+        self._request_goals()
 
     def _heartbeat(self, leader: NodeId) -> None:
         if self._goals.is_removed(leader):
@@ -236,9 +250,11 @@ class _Healer(Generic[M]):
             if self._last_heartbeats[key] == LAST_HEARTBEATS:
                 return
             self._last_heartbeats[key] += 1
-        self._cause(leader, HeartbeatTimeout())
+        self._trigger(leader, HeartbeatTimeout())
 
     def _time_out(self) -> None:
+        """End the leader contact of the servers that have heard nothing, and let the next one time
+        out."""
         goals = self._goals
         leader, leaders = goals.leader(), goals.leaders()
         silent = goals.up - self._heard - {leader}
@@ -249,27 +265,30 @@ class _Healer(Generic[M]):
         self._end_contact(silent)
         if (late := next(filter(silent.__contains__, self._turns), None)) is not None:
             self._turns.append(self._turns.pop(self._turns.index(late)))
-            self._cause(late, ElectionTimeout())
+            self._trigger(late, ElectionTimeout())
 
     def _end_contact(self, nodes: frozenset[NodeId]) -> None:
         for node in sorted(nodes & self._in_contact):
             self._in_contact.remove(node)
-            self._cause(node, ContactLost())
+            self._trigger(node, ContactLost())
 
-    def _pursue(self) -> None:
-        """End the phase if its goals are reached. Clients ask once for what the next goal needs."""
+    def _request_goals(self) -> None:
+        """Send the request that each unmet goal needs, once. End the phase if all goals are
+        reached."""
         asked = set()
-        while (lack := self._goals.lack()) is not None:
-            self._lack = lack
-            if lack.server is None or lack.request is None or lack in asked:
+        while (unmet := self._goals.unmet()) is not None:
+            self._unmet = unmet
+            if unmet.server is None or unmet.request is None or unmet in asked:
                 return
-            asked.add(lack)
-            self._cause(lack.server, lack.request)
+            asked.add(unmet)
+            self._trigger(unmet.server, unmet.request)
         raise _End
 
     # --- messages and writes ---------------------------------------------------------------------
 
-    def _cause(self, node: NodeId, event: EnvironmentEvent) -> None:
+    def _trigger(self, node: NodeId, event: EnvironmentEvent) -> None:
+        """Give a server a timeout or a request, and then deliver all messages that follow from
+        it."""
         self._events += 1
         for move in self._run.moves_for(node, event):
             self._take(move)
@@ -278,24 +297,25 @@ class _Healer(Generic[M]):
     def _stabilize(self) -> None:
         """Let disks and threads finish, and deliver all messages."""
         run, start, end = self._run, -1, Stabilized.LIMIT
-        while end is Stabilized.LIMIT and self._headway > start:
+        while end is Stabilized.LIMIT and self._last_progress > start:
             start = len(run.moves)
             met = defaultdict[M, deque[NodeState]](lambda: deque(maxlen=LONGEST_CIRCLE))
             take = partial(self._take_unless_circular, start, met)
-            end = stabilize(run, self._turns, limit=self._patience.moves, take=take)
+            end = stabilize(run, self._turns, limit=self._limits.moves, take=take)
         if end is Stabilized.LIMIT:
-            if self._patience.is_overgrown(self._events):
+            if self._limits.is_overgrown(self._events):
                 raise _Overgrown
-            self._left -= 1
-            self._lose([each for each in run.pending if self._linked.issuperset(each.link)])
+            self._periods_left -= 1
+            self._lose([sent for sent in run.pending if self._linked.issuperset(sent.link)])
         elif run.network != "fifo":
             run.links.discard(run.pending)
 
     def _take_unless_circular(
         self, start: int, met: dict[M, deque[NodeState]], move: RunMove[M]
     ) -> None:
-        """Some servers poll each other. So an exchange that goes round in a circle loses its
-        message, and timers get their turn."""
+        """Take a move, but lose a message that reaches its server in the same state for the third
+        time. Some correct servers poll each other without end, and timers must still get their
+        turn."""
         run, sending = self._run, move.sending
         # Few exchanges are as long, and hashes take time.
         if sending is not None and len(run.moves) - start > 8 * len(run.states):
@@ -306,9 +326,10 @@ class _Healer(Generic[M]):
                 return
         self._take(move)
 
-    def _lose(self, sendings: Iterable[SentMessage[M]]) -> None:
+    def _lose(self, messages: Iterable[SentMessage[M]]) -> None:
+        """Lose messages in order to end an endless exchange."""
         run, self._is_endless = self._run, True
-        for sending in sendings:
+        for sending in messages:
             if run.network != "fifo":
                 run.links.discard([sending])
             elif run.servers.setup.loss:
@@ -317,22 +338,24 @@ class _Healer(Generic[M]):
                 raise _End(_ENDLESS)
 
     def _take(self, move: RunMove[M]) -> None:
+        """Take one move, and record its effect on the goals, the limits and the leader contacts."""
         run = self._run
         self._before_each()
         step = run.take(move)
         if step is None or run.violated:
             raise _End
         self._goals.notice(step)
-        if self._patience.is_headway(step, move.sending):
-            self._wait_anew()
+        if self._limits.makes_progress(step, move.sending):
+            self._restart_time_limit()
         if move.sending is not None:
             sender = run.states[move.sending.link[0] - 1]
             self._in_contact.add(move.node)
             if isinstance(sender.role, Leader) and sender.current_term == step.after.current_term:
                 self._heard.add(move.node)
 
-    def _wait_anew(self) -> None:
-        self._left, self._headway = self._patience.periods, len(self._run.moves)
-        self._marks.clear()
-        if self._headway - self._begins > self._most_steps:
+    def _restart_time_limit(self) -> None:
+        """Start the time limit again, since a server has made progress."""
+        self._periods_left, self._last_progress = self._limits.periods, len(self._run.moves)
+        self._period_ends.clear()
+        if self._last_progress - self._begins > self._most_steps:
             raise _End(STILL_CATCHING_UP)

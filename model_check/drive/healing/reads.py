@@ -1,4 +1,11 @@
-"""The goals for reads: those of the run end, and each member answers a new one."""
+"""The progress goals for reads: every pending read ends, and each member answers a new read.
+
+A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
+goals. Followers get a new read only if the implementation has follower reads.
+
+A *core* is a step function in Python, whose whole state is visible (``is_transparent``). A library
+is seen only through its adapter, so less is demanded of it.
+"""
 
 from __future__ import annotations
 
@@ -12,20 +19,23 @@ from raft_ref.types import ReadId
 from spec.monitor.run import MonitoredStep
 
 MOST_READS = 3
-"""So many new reads may wait at a server: some servers drop one without a word."""
+"""The maximum number of new reads that wait at one server. A read is retried up to this limit,
+because some correct servers drop a read silently."""
 
 _ReadingMember: TypeAlias = tuple[NodeId, bool, bool]
-"""A server, whether it is a voter, and whether the leader alone is a quorum. Reads take other paths
-if these change."""
+"""A server, whether it is a voter, and whether the leader alone is a quorum. Reads take other code
+paths if either fact changes, so the server is then asked again."""
 
 
 class AskedReads(NamedTuple):
-    """The new reads of a healing phase."""
+    """The state of the new reads that a healing phase sends, to one server after another."""
 
     reader: _ReadingMember | None = None
     """The server whose turn it is."""
     waiting: frozenset[ReadId] = frozenset()
+    """The reads that this server has neither answered nor refused."""
     served: frozenset[_ReadingMember] = frozenset()
+    """The servers that have answered a new read, or need not do so."""
 
 
 class ReadGoals:
@@ -37,7 +47,7 @@ class ReadGoals:
         self.asked = AskedReads()
 
     def notice(self, step: MonitoredStep) -> None:
-        """Take note of a step of the healing phase."""
+        """Record the reads that a step of the healing phase begins, answers or refuses."""
         reader, waiting, served = self.asked
         if reader is None or step.node != reader[0]:
             return
@@ -46,14 +56,16 @@ class ReadGoals:
             waiting |= {step.event.id}
             # A library need not offer reads at learners, but then it says so at once.
             is_optional = not (reader[1] or self._run.servers.is_transparent or self._run.sent)
-        for each in step.outputs:
-            if isinstance(each, ReadReady | ReadLost) and each.id in waiting:
-                waiting -= {each.id}
-                served |= {reader} if is_optional or isinstance(each, ReadReady) else set()
+        for output in step.outputs:
+            if isinstance(output, ReadReady | ReadLost) and output.id in waiting:
+                waiting -= {output.id}
+                served |= {reader} if is_optional or isinstance(output, ReadReady) else set()
         self.asked = AskedReads(reader, waiting, served)
 
-    def lacks(self, leader: NodeId, members: Members, up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
-        """The goals that are not reached, once the ``members`` have caught up with ``leader``."""
+    def unmet_goals(
+        self, leader: NodeId, members: Members, up: frozenset[NodeId]
+    ) -> Iterator[UnmetGoal]:
+        """Yield the unmet goals. Call this once the ``members`` have caught up with ``leader``."""
         if ReadRequest not in self._run.servers.events:
             return
         is_alone = members.is_quorum(frozenset({leader}))
@@ -76,10 +88,11 @@ class ReadGoals:
                 yield UnmetGoal("read-refused", f"S{node} refuses every read", node, request)
 
     def _unanswered(self, members: set[NodeId], up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
+        """Yield a goal for each read that a core has forgotten, or that still waits at a member."""
         run = self._run
-        for node in sorted(up.intersection(each for each, _ in run.requests.unanswered)):
+        for node in sorted(up.intersection(server for server, _ in run.requests.unanswered)):
             pending = run.servers.reads(run.states[node - 1]).pending
-            for read in sorted(read for each, read in run.requests.unanswered if each == node):
+            for read in sorted(read for server, read in run.requests.unanswered if server == node):
                 if read not in pending:
                     yield UnmetGoal(
                         "read-dropped",
@@ -89,8 +102,9 @@ class ReadGoals:
                     yield UnmetGoal("read-pending", f"S{node} does not end read {read}")
 
     def _unconfirmed(self, leader: NodeId) -> Iterator[UnmetGoal]:
-        """An adapter lists the reads that a server *may* still answer. A leader owes those for
-        which it has begun a round in its term, as long as it has voters to ask."""
+        """Yield a goal for each read that a library's leader still owes. An adapter lists the reads
+        that a server *may* still answer. The leader owes only the reads for which it has begun a
+        round of heartbeats in its term."""
         run, state = self._run, self._run.states[leader - 1]
         for read in sorted(run.servers.reads(state).pending):
             if run.requests.rounds_begun.get((leader, read)) == state.current_term:

@@ -1,7 +1,8 @@
-"""Replaying a run of a core that ends with a healing phase.
+"""Replays a saved run in which a core, a Raft step function in Python, has stopped making progress.
 
-Once a bug is mended, the phase has other messages, and may be longer. So it is not repeated action
-by action: the run up to it is healed anew.
+A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
+goals. Once the bug is fixed, that phase has other messages, and may be longer. So only the actions
+before the phase are repeated, and the phase is run anew.
 """
 
 from __future__ import annotations
@@ -37,6 +38,6 @@ def replay_healed(
     servers = CoreServers(setup, Swarm(features=features, required=features))
     taken = cast("Sequence[Action[EnvironmentEvent, Message]]", actions)
     healed = heal(Run.of(servers, taken), frozenset(down)).run
-    whole = cast("list[AnyDiskAction]", [each.action for each in healed.moves])
+    whole = cast("list[AnyDiskAction]", [move.action for move in healed.moves])
     run = replay(servers.setup.system(), whole)
     return replace(run, violation=run.violation or healed.stall)

@@ -1,4 +1,9 @@
-"""A goal of a healing phase that is not reached."""
+"""A goal that a cluster has not reached yet, with the request that would lead to it.
+
+A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
+goals. The phase sends the request of the first unmet goal, and reports that goal if its time runs
+out.
+"""
 
 from __future__ import annotations
 
@@ -9,10 +14,14 @@ from raft_ref import ChangeRequest, ClientRequest, NodeId, ReadRequest, Transfer
 
 
 class UnmetGoal(NamedTuple):
-    """The first goal that is not reached."""
+    """A goal that is not reached."""
 
     key: GoalKey
+    """The goal's stable name, by which a list of known findings refers to it."""
     words: str
+    """The message for the user, such as "S2 does not apply entry 5"."""
     server: NodeId | None = None
+    """The server that is to get `request`."""
     request: ClientRequest | ReadRequest | ChangeRequest | TransferRequest | None = None
-    """A client or an operator must send this to that server before the goal can be reached."""
+    """The request that a client or an operator must send before the goal can be reached; None if
+    the cluster must get there by itself."""
