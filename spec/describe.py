@@ -70,15 +70,19 @@ DISCARDED = "discarded entries"
 """Among the things that an observer cannot see: the entries before a log's base."""
 
 
-def describe_undecidable(unobserved: Iterable[str], fields: Collection[str]) -> str:
+def unknown_kinds(unobserved: Iterable[str], fields: Collection[str]) -> list[str]:
+    """The names in ``unobserved`` that are kinds of messages, and not hidden ``fields``."""
+    return [name for name in unobserved if name not in fields and name != DISCARDED]
+
+
+def describe_undecidable(unobserved: Collection[str], fields: Collection[str]) -> str:
     """Why a rule or property could not be checked.
 
     ``unobserved`` names ``fields`` of a server's observation that are hidden, and kinds of messages
     that are unknown and may have allowed the step.
     """
-    hidden, kinds = list[str](), list[str]()
-    for each in unobserved:
-        (hidden if each in fields or each == DISCARDED else kinds).append(each)
+    kinds = unknown_kinds(unobserved, fields)
+    hidden = [name for name in unobserved if name not in kinds]
     reasons = [f"{', '.join(hidden)} cannot be observed"] if hidden else []
     if kinds:
         noun = "kind" if len(kinds) == 1 else "kinds"

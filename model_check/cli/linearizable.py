@@ -151,8 +151,12 @@ def linearizable_command(
 def _not_judged(
     runs: Sequence[Sequence[HistoryFile]], deadline: Deadline, interrupt: KeyboardInterrupt
 ) -> list[UnreadHistory]:
-    reason = f"stopped by {deadline.interrupted(interrupt)}"
-    return [UnreadHistory([str(each.path) for each in run], reason, "inconclusive") for run in runs]
+    stopped_by = deadline.interrupted(interrupt)
+    reason = f"stopped by {stopped_by}"
+    return [
+        UnreadHistory([str(each.path) for each in run], reason, "inconclusive", stopped_by)
+        for run in runs
+    ]
 
 
 def _present(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator
 from itertools import chain
 from pathlib import Path
@@ -192,7 +191,9 @@ def prove_command(
         lines = proof_lines(proof, chosen, solvers, theory, further)
         verbose = [*(lines if of_core is None else theorem_lines(of_core, proof, lines))]
         example = [*_counterexample_lines(proof, theory, deadline)] if rules or invariants else []
-        notes = [re.sub(":$", ", is in the details", each) for each in example[:2]]
+        notes = example[:2]
+        if _EXAMPLE_FOLLOWS in example:
+            notes = ["a counterexample to induction, in a small world, is in the details"]
         answer = proof_answer(proof, chosen, theory, further, notes)
         show_lines(
             lambda: answer if of_core is None else theorem_answer(verbose[0], of_core, answer),
@@ -259,6 +260,9 @@ def _extended_theory(
     return ExtendedTheory(kept, frozenset(rules))
 
 
+_EXAMPLE_FOLLOWS = "a counterexample to induction, in a small world:"
+
+
 def _counterexample_lines(proof: ProofResult, theory: Theory, deadline: Deadline) -> Iterator[str]:
     """A counterexample to one of the obligations that solvers failed to prove."""
     lost = {each.name for each in proof.unknown if each.attempts > 0}
@@ -282,7 +286,7 @@ def _counterexample_lines(proof: ProofResult, theory: Theory, deadline: Deadline
     if found is None:
         yield "no counterexample to induction was found in a small world"
         return
-    yield "a counterexample to induction, in a small world:"
+    yield _EXAMPLE_FOLLOWS
     yield from found.lines
 
 

@@ -282,8 +282,10 @@ def summary_of(asked: SummaryRequest) -> Summary:
                 *as_rows(baseline_rows(known, coverage.known, is_complete=asked.is_complete)),
                 *as_rows((*coverage_rows(coverage), *reached)),
                 *(f"note: {each}" for each in lacking),
-                *dict.fromkeys(note for each in profiles for note in notes_on_departures(each)),
-                *describe_vacuous(vacuous, "these runs"),
+                *dict.fromkeys(
+                    str(note) for each in profiles for note in notes_on_departures(each)
+                ),
+                *map(str, describe_vacuous(vacuous, "these runs")),
             ]
         ),
         inconclusive=describe_shortfalls(lacking) if lacking else "",

@@ -93,7 +93,7 @@ def torture_lines(
     missing = never_happened(outcome, scale)
     if missing:
         yield f"warning: this says little; never happened: {', '.join(missing)} (--seconds)"
-    if "power cuts" in missing and not can_record():
+    if scale.servers > 1 and not outcome.fault_counts.power_cuts and not can_record():
         yield "warning: power cuts need Linux, and strace with the right to trace"
 
 

@@ -113,19 +113,19 @@ def _changes_of_members(
     """One choice with the changes that a leader accepts, and one for each reason to refuse some."""
     log = position.servers[server - 1].log
     old = log.members_at(log.last_index) or _everyone(position)
-    steps: dict[RefusalReason | None, list[tuple[Move, str]]] = {None: []}
+    steps: dict[RefusalReason | None, list[tuple[Move, str, str]]] = {None: []}
     for request in offered_changes(old, possible):
         label = describe_members(request.members)
         one = _choice(position, server, request, label, move_of(server, request))
         for move, effects in one.steps:
-            steps.setdefault(one.reason, []).append((move, f"to {label}: {effects}"))
+            steps.setdefault(one.reason, []).append((move, label, effects))
     for reason, some in steps.items():
         if len(some) == 1:
-            move, text = some[0]
-            target, _, effects = text.partition(": ")
-            yield Choice(f"Change the members {target}", ((move, effects),), reason)
+            move, label, effects = some[0]
+            yield Choice(f"Change the members to {label}", ((move, effects),), reason)
         elif some:
-            yield Choice("Refused changes" if reason else "Change the members", (*some,), reason)
+            labelled = tuple((move, f"to {label}: {effects}") for move, label, effects in some)
+            yield Choice("Refused changes" if reason else "Change the members", labelled, reason)
 
 
 def _everyone(position: LivePosition) -> Members:

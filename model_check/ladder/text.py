@@ -1,10 +1,19 @@
-"""The result of a ladder as text: plain ``raft-ref check`` and ``raft-ref conform``."""
+"""The text that ``raft-ref check`` and ``raft-ref conform`` print for their default plan.
+
+The plan (*ladder*) is a fixed list of searches (*rungs*): batches of guided random runs, scripted
+runs, and exhaustive explorations of small clusters. Its *subject* is either a *core*, a Raft step
+function in Python, or a *foreign* implementation behind an adapter. For both, this module words the
+progress lines, the one-screen default output and the ``--verbose`` text.
+
+A *fault* is a violating run that a search found. Faults with one defect form a *cause*, whose
+`Cost` is its worst consequence. The *profile* is the set of allowed deviations (*departures*) from
+Raft's rules. *Detection* is how many bugs of the built-in catalogue the same searches find.
+"""
 
 from __future__ import annotations
 
-import json
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter
 
@@ -17,35 +26,34 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.detection import KNOWN_BUGS, detection
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.foreign import ForeignSubject
+from model_check.ladder.notes import implementation_notes, plan_notes, profile_notes
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
-from model_check.ladder.subject import F, RungResult, Subject
+from model_check.ladder.subject import F, RungResult
 from model_check.ladder.verdict import PlanResult, duration_text
-from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
-from model_check.oracle.setup import judged_vacuously
-from model_check.present.text.advice import next_step
+from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import Caveat, ShortAnswer
-from model_check.present.text.causes import harmful_rules
 from model_check.present.text.check_answer import with_core_causes
-from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.departures import describe_departures
+from model_check.present.text.notes import note_rows
 from model_check.present.text.summary import (
+    NETWORK_FAULTS,
     as_rows,
     count,
     describe_bounds,
-    describe_vacuous,
     describe_violation,
-    notes_on_limits,
 )
 from model_check.present.text.verdict_text import (
+    CHECK_ADAPTER,
     VerdictText,
     describe_adapter,
     describe_cost,
     describe_rules,
 )
-from model_check.present.text.wording import note_rows, plain
+from model_check.present.text.wording import plain
 from model_check.raft.check import CheckResult, Setup
 
 CORE_VERDICTS: dict[str, Verdict] = {
@@ -53,12 +61,13 @@ CORE_VERDICTS: dict[str, Verdict] = {
     "failed": "violated",
     "inconclusive": "inconclusive",
 }
+"""The verdict that ``check`` prints for each outcome of the plan."""
 SHOWN_SITUATIONS = 3
-"""The report has all that were missed."""
+"""Maximum number of missed kinds of steps that the text lists. The JSON report has all."""
 
 
 def describe_rung(result: RungResult[F]) -> str:
-    """The findings of a rung, its size, and why it was not completed."""
+    """Return a line on one search: its findings, its size, and why it was not completed."""
     names = ", ".join(result.violated)
     unit = "states" if result.rung.is_exploration else "steps"
     size = f"{result.size:,} {unit}, in {result.seconds:.1f} s" if result.size else ""
@@ -68,7 +77,7 @@ def describe_rung(result: RungResult[F]) -> str:
 
 
 def describe_last_rung(so_far: PlanResult[F]) -> str:
-    """One line of progress, with an estimate of the time that is left."""
+    """Return the verbose progress line for the latest search, with the estimated time left."""
     last = so_far.results[-1]
     line = f"[{len(so_far.results)}/{len(so_far.planned)}] {last.rung.name}: {describe_rung(last)}"
     if so_far.subject.tolerated:
@@ -78,45 +87,68 @@ def describe_last_rung(so_far: PlanResult[F]) -> str:
     return line
 
 
-def _otherwise(result: PlanResult[F]) -> str:
-    return result.doubt or f"no violation in the whole plan of the depth {result.depth}"
+def _reason_without_findings(result: PlanResult[F]) -> str:
+    """Return the words that follow the verdict in the headline if there are no findings."""
+    if result.doubt:
+        return result.doubt
+    runs = _random_runs(result)
+    work = [f"{runs:,} random runs" if runs else "", _describe_other_searches(result)]
+    return f"no violation found in {' and '.join(filter(None, work))}"
 
 
-def _rows(result: PlanResult[F]) -> Iterator[tuple[str, str]]:
-    violated = (name for each in result.findings for name in each.names)
+def _random_runs(result: PlanResult[F]) -> int:
+    return sum(search.reach.runs for search in result.results if search.reach)
+
+
+def _describe_other_searches(result: PlanResult[F]) -> str:
+    """Return the number of searches that ran and are not guided runs, in words; empty for none."""
+    number = sum(not (search.rung.steps or search.is_skipped) for search in result.results)
+    kind = "scripted or bounded search"
+    return count(number, kind, f"{kind}es") if number else ""
+
+
+def _verbose_rows(result: PlanResult[F]) -> Iterator[tuple[str, str]]:
+    """Yield the label and text of each verbose row. Rows with an empty text are not printed."""
+    violated = (name for fault in result.findings for name in fault.names)
     yield "findings", ", ".join(dict.fromkeys(violated))
     for cost in result.costs if len(result.costs) > 1 else ():
         yield f"cause {cost.cause}", f"{_name_of_cause(result, cost)}: {cost}"
-    runs = sum(each.reach.runs for each in result.results if each.reach)
+    runs = _random_runs(result)
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
-    yield "sizes", _sizes(result)[0] if runs else ""
-    healed = result.healed
+    yield "sizes", _describe_sizes(result)[0] if runs else ""
+    healed = result.healed  # the fault-free phases, in which the cluster must recover
     phases = (
         f"progress in {healed.phases:,} bounded healing phases of {healed.steps:,} steps in all"
     )
     yield "healing", phases if healed.phases else ""
-    for excuse, number in healed.undecided.items():
-        yield "undecided", f"{count(number, 'healing phase')}: {excuse}"
-    yield "completed", _names(each.rung for each in result.completed)
-    for label, why in (("incomplete", attrgetter("incomplete")), ("limited", attrgetter("remark"))):
-        for reason in dict.fromkeys(filter(None, map(why, result.results))):
-            names = _names(each.rung for each in result.results if why(each) == reason)
+    for exemption, number in healed.undecided.items():
+        yield "undecided", f"{count(number, 'healing phase')}: {exemption}"
+    yield "completed", _rung_names(search.rung for search in result.completed)
+    for label, reason_of in (
+        ("incomplete", attrgetter("incomplete")),
+        ("limited", attrgetter("remark")),
+    ):
+        for reason in dict.fromkeys(filter(None, map(reason_of, result.results))):
+            names = _rung_names(
+                search.rung for search in result.results if reason_of(search) == reason
+            )
             yield label, f"{names}: {reason}"
-    rest = _names(result.planned[len(result.results) :])
+    rest = _rung_names(result.planned[len(result.results) :])
     yield "not begun", rest and f"{rest}: stopped by {result.stopped_by or 'the first finding'}"
     yield "bounds", f"each rung has its own: see raft-ref check rungs --of {result.subject.kind}"
     yield "reached", ", ".join(milestone_names(result, reached=True))
     yield "not reached", ", ".join(milestone_names(result, reached=False))
-    yield "situations", _situations(result)
+    yield "situations", _describe_situations(result)
     yield "detection", "" if result.faults else str(result.detection)
 
 
-def _sizes(result: PlanResult[F]) -> tuple[str, str]:
-    """How large the guided runs have become: in full, and in brief."""
+def _describe_sizes(result: PlanResult[F]) -> tuple[str, str]:
+    """Return the largest log, batch, cluster, term and index of the random runs: in full, and in
+    brief."""
     most = result.extent
     voters, term, index = count(most.voters, "voter"), most.highest_term, most.highest_index
-    reads = f"{count(most.waiting_reads, 'waiting read')}, " * bool(most.waiting_reads)
+    reads = f"{count(most.waiting_reads, 'waiting read')}, " if most.waiting_reads else ""
     ages = f"term {_magnitude(term)}, index {_magnitude(index)}"
     return (
         f"up to {count(most.longest_log, 'entry', 'entries')} in a log, {most.largest_batch:,} in "
@@ -126,12 +158,14 @@ def _sizes(result: PlanResult[F]) -> tuple[str, str]:
 
 
 def _magnitude(number: int) -> str:
+    """Return a number in full, or from a million on in a form such as ``4.3e9``."""
     return f"{number:,}" if number < 10**6 else f"{number:.1e}".replace("+0", "").replace("+", "")
 
 
 def _name_of_cause(result: PlanResult[F], cost: Cost) -> str:
-    """Its rules, or the text of its failure; and the conditions that tell it from other causes."""
-    worst = next(each for each in result.costed if each.cost == cost)
+    """Return a name for a cause: its broken rules or its crash message, followed by the conditions
+    that distinguish it from other causes."""
+    worst = next(fault for fault in result.costed if fault.cost == cost)
     violation, name = result.subject.observed(worst.finding).run.violation, worst.names[0]
     if violation is not None and name == TOTALITY:
         name = kind_of_failure(violation.explanation)
@@ -139,28 +173,34 @@ def _name_of_cause(result: PlanResult[F], cost: Cost) -> str:
     return (", ".join(cost.rules) or name) + (f" ({needs})" if needs else "")
 
 
-def _names(rungs: Iterable[Rung]) -> str:
-    """The names of ``rungs``; of many guided ones without a gap, only the first and the last."""
+def _rung_names(rungs: Iterable[Rung]) -> str:
+    """Return the names of ``rungs``. Three or more consecutive batches of random runs are
+    abbreviated, as in "guided-1 to guided-9"."""
 
-    def series(placed: tuple[int, Rung]) -> tuple[str, int] | None:
-        place, rung = placed
+    def series(indexed: tuple[int, Rung]) -> tuple[str, int] | None:
+        """Return a key that consecutively numbered batches share; None for other searches."""
+        index, rung = indexed
         kind, _, number = rung.name.rpartition("-")
-        return (kind, int(number) - place) if rung.steps and number.isdecimal() else None
+        return (kind, int(number) - index) if rung.steps and number.isdecimal() else None
 
     parts: list[str] = []
-    for offset, group in groupby(enumerate(rungs), series):
-        names = [each.name for _, each in group]
-        parts += [f"{names[0]} to {names[-1]}"] if offset is not None and names[2:] else names
+    for series_key, group in groupby(enumerate(rungs), series):
+        names = [rung.name for _, rung in group]
+        parts += (
+            [f"{names[0]} to {names[-1]}"] if series_key is not None and len(names) > 2 else names
+        )
     return ", ".join(parts)
 
 
 def milestone_names(result: PlanResult[F], *, reached: bool) -> list[str]:
-    """The milestones of the subject that were ``reached``, or those that were not."""
-    names = (each.name for each in result.subject.milestones)
+    """Return the milestones (events such as a commit) that some run ``reached``, or that none
+    did."""
+    names = (milestone.name for milestone in result.subject.milestones)
     return [name for name in names if (name in result.reached) == reached]
 
 
-def _situations(result: PlanResult[F]) -> str:
+def _describe_situations(result: PlanResult[F]) -> str:
+    """Return how many kinds of steps occurred, and which of the reference's kinds did not."""
     text, missed = f"{len(result.situations):,} reached", result.missed_situations
     if not missed:
         return text if result.situations else ""
@@ -171,7 +211,7 @@ def _situations(result: PlanResult[F]) -> str:
 
 
 def describe_core_finding(finding: CheckResult, cost: Cost | None = None) -> str:
-    """The violated property or rule, and what that costs."""
+    """Return the lines on a finding in a core: what is violated, and the consequence."""
     found = finding.exploration
     assert found.violation is not None
     words = f"violated: {describe_violation(found.violation, found.depth)}"
@@ -179,139 +219,109 @@ def describe_core_finding(finding: CheckResult, cost: Cost | None = None) -> str
 
 
 def summary_of_core_ladder(result: PlanResult[CheckResult]) -> str:
-    """The verdict, the detection power, and the rungs."""
-    headline = f"{CORE_VERDICTS[result.outcome]}: {_otherwise(result)}"
+    """Return the verbose text of ``check``: the verdict, the rows and the notes."""
+    headline = f"{CORE_VERDICTS[result.outcome]}: {_reason_without_findings(result)}"
     if result.faults:
         headline = describe_core_finding(result.findings[0].finding, result.findings[0].cost)
     elif result.outcome == "passed":
         headline += describe_departures(result.subject.profile)
-    rows = ("features", ", ".join(sorted(result.subject.features))), *_rows(result)
+    rows = ("features", ", ".join(sorted(result.subject.features))), *_verbose_rows(result)
     return "\n".join([headline, *as_rows(rows), *notes_on_ladder(result)])
 
 
 def answer_of_core_ladder(result: PlanResult[CheckResult], name: str) -> ShortAnswer:
-    """The default answer on the core with this name."""
+    """Return the default output of ``check`` for the core that is called ``name``."""
     is_pass, worst = result.outcome == "passed", dict[Cost | None, CheckResult]()
-    for each in result.findings:
-        worst.setdefault(each.cost, each.finding)
+    for fault in result.findings:
+        worst.setdefault(fault.cost, fault.finding)
     off = sorted(ALL_FEATURES - result.subject.features) if is_pass else ()
     advice = {
-        "passed": f"raft-ref prove proves safety without bounds; {_deeper(result)}",
-        "inconclusive": next_step(_otherwise(result), "the details list what no run reached"),
+        "passed": f"raft-ref prove proves safety without bounds; {_advice_after_pass(result)}",
+        "inconclusive": advice_after_stop(
+            result.stopped_by, "the details list what no run reached"
+        ),
     }
     answer = ShortAnswer(
-        headline=f"{CORE_VERDICTS[result.outcome]}: {plain(_otherwise(result))}",
+        headline=f"{CORE_VERDICTS[result.outcome]}: {plain(_reason_without_findings(result))}",
         is_pass=is_pass,
-        checked=f"{name}: depth {result.depth}",
-        effort=_effort(result),
+        checked=f"{name}: --depth {result.depth}",
+        effort=_describe_effort(result),
         caveats=[
-            *_limits(result),
-            *(("turned off", each) for each in off),
+            *_limit_caveats(result),
+            *(("turned off", feature) for feature in off),
             allowed_caveat(result.subject.profile),
-            *note_rows(notes_on_ladder(result), allowed_by_rule(result.subject.profile)),
+            *note_rows(plan_notes(result), allowed_by_rule(result.subject.profile)),
         ],
         advice=advice.get(result.outcome, ""),
     )
     return with_core_causes(answer, [(finding, cost) for cost, finding in worst.items()])
 
 
-def _effort(result: PlanResult[F]) -> str:
-    others = sum(not each.rung.steps for each in result.results)
-    steps = f", {result.steps:,} random steps" * bool(result.steps)
-    kind = "scripted or exhaustive search"
-    return steps + f", {count(others, kind, f'{kind}es')}" * bool(others)
+def _describe_effort(result: PlanResult[F]) -> str:
+    """Return the end of the row "checked": the amount of work that the headline does not give."""
+    parts = [f"{result.steps:,} random steps" if result.steps else ""]
+    if result.outcome != "passed" or result.known:
+        parts.append(_describe_other_searches(result))
+    return "".join(f", {part}" for part in parts if part)
 
 
-def _deeper(result: PlanResult[F]) -> str:
+def _advice_after_pass(result: PlanResult[F]) -> str:
     deeper = DEPTHS[DEPTHS.index(result.depth) + 1 :]
     return f"--depth {deeper[0]} searches longer" if deeper else "another --seed tries other runs"
 
 
-def _limits(result: PlanResult[F]) -> Iterator[Caveat]:
-    """The power of the search, and each way in which it fell short of its plan."""
+def _limit_caveats(result: PlanResult[F]) -> Iterator[Caveat]:
+    """Yield the rows that weaken the verdict: how many known bugs such searches find, how large the
+    runs were, and each way in which the searches fell short of the plan."""
     if not result.faults:
         found, missed = len(result.detection.found), len(result.detection.missed)
-        power = f"finds {found} of {found + missed} known bugs"
-        yield "limits", f"no proof: such a search {power}", f"no proof: {power}"
+        share = f"{found} of {found + missed}"
+        whole = f"not a proof: the same searches catch {share} bugs planted in the reference Raft"
+        yield "limits", whole, f"not a proof: catches {share} planted bugs"
         if result.steps:
-            yield "limits", *_sizes(result)
+            sizes, brief_sizes = _describe_sizes(result)
+            yield "limits", f"runs had {sizes}", sizes, brief_sizes
     elif result.left:
         why = result.stopped_by or "a finding"
         left = f"{len(result.left)} of {len(result.planned)}"
         yield "limits", f"{left} searches not finished: stopped by {why}"
-    reasons = (it.incomplete if it.is_skipped else it.remark for it in result.results)
+    reasons = (
+        search.incomplete if search.is_skipped else search.remark for search in result.results
+    )
     for reason, number in Counter(filter(None, reasons)).items():
         yield "limits", f"{count(number, 'search', 'searches')}: {plain(reason)}"
     if not result.faults and (missed := len(result.missed_situations)):
         kinds = f"{count(missed, 'kind')} of step"
-        yield "limits", f"{kinds} that the reference takes never occurred", f"{kinds} not reached"
+        never = f"{kinds} that the reference takes never occurred"
+        yield "limits", never, f"{kinds} not reached"
     for reason, number in result.healed.undecided.items():
         runs = f"progress in {count(number, 'run')}"
         yield "not judged", f"{runs}: {plain(reason)}", f"{runs} that stalled"
 
 
 def describe_progress(so_far: PlanResult[F]) -> str:
-    """The searches that are done, their findings, and the time that is left."""
-    found = f", {count(len(so_far.faults), 'finding')}" * bool(so_far.faults)
-    left = f", about {duration_text(so_far.seconds_left)} left" * bool(so_far.left)
+    """Return the status line: the searches that are done, their findings, and the time left."""
+    found = f", {count(len(so_far.faults), 'finding')}" if so_far.faults else ""
+    left = f", about {duration_text(so_far.seconds_left)} left" if so_far.left else ""
     return f"{len(so_far.results)} of {len(so_far.planned)} searches done{found}{left}"
 
 
 def notes_on_ladder(result: PlanResult[F]) -> Iterator[str]:
-    """The findings that were not shortened, and the `notes_on_profile`."""
-    long = [each.names[0] for each in result.findings if not each.is_shortened]
-    if names := ", ".join(dict.fromkeys(long)):
-        runs = "a run to each of" if ", " in names else "a run to" if long[1:] else "the run to"
-        yield (
-            f"note: {runs} {names} was not shortened to the end, and may have actions that it "
-            "does not need"
-        )
-    if result.is_tolerated:
-        note = f"note: no finding is bad enough for --fail-on {result.costs[0].fail_on}"
-        doubt = result.doubt_of_tolerance
-        yield f"{note}, but a worse one may have been missed: {doubt}" if doubt else note
-    yield from notes_on_profile(result)
-    if result.outcome == "passed":
-        yield from notes_on_limits(result.subject.features)
+    """Yield all notes on the plan's result, as lines."""
+    return map(str, plan_notes(result))
 
 
 def notes_on_profile(result: PlanResult[F]) -> Iterator[str]:
-    """The tolerated departures, and why, if the user has not asked for them."""
-    harmful = harmful_rules(result.costs)
-    for cost in result.costs:
-        for name in cost.tolerated:
-            yield (
-                f"warning: the profile tolerates a departure from {name}, but it is part of the "
-                f"run that {cost.consequence} (cause {cost.cause})"
-            )
-    tolerated = (each.names[-1] for each in result.subject.tolerated)
-    for name in dict.fromkeys(each for each in tolerated if each not in harmful):
-        yield (
-            f"note: a run breaks {name} in a way that is known to be safe; "
-            "--profile paper shows such a run as a finding"
-        )
-    yield from notes_on_departures(result.subject.profile, harmful)
-    yield from notes_on_uncombined(result.subject, harmful)
-
-
-def notes_on_uncombined(subject: Subject[F], harmful: Collection[str] = ()) -> Iterator[str]:
-    """The findings that only stand because two departures were not explored together."""
-    for name, alone in (each for each in subject.uncombined if each[0] not in harmful):
-        both = (*subject.profile.safety_departures, *alone.safety_departures)
-        ids = json.dumps([*dict.fromkeys(each.id for each in both)])
-        yield (
-            f"note: {name} is broken in a way that is known to be safe, but not together with the "
-            f"other departures; to explore that, put includes = {ids} "
-            "into raft-ref.toml, and run raft-ref rules sufficient --departure raft-ref.toml"
-        )
+    """Yield the notes on the allowed deviations, as lines."""
+    return map(str, profile_notes(result))
 
 
 def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject) -> VerdictText:
-    """The verdict, the detection power, the rungs, and every finding."""
-    setup, findings = subject.setup, tuple(each.finding for each in result.findings)
+    """Return the text of ``conform``, from which its default and verbose output are made."""
+    setup, findings = subject.setup, tuple(fault.finding for fault in result.findings)
     rows = (
         *describe_adapter(subject.init.name, setup),
-        *_rows(result),
+        *_verbose_rows(result),
         ("network", setup.space.network),
         ("rules", describe_rules(setup, result.unjudged)),
     )
@@ -319,55 +329,45 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
         setup=setup,
         name=subject.init.name,
         verdict=verdict_on(findings, conforms=result.outcome == "passed"),
-        otherwise=_otherwise(result),
+        otherwise=_reason_without_findings(result),
         rows=rows,
         unjudged=result.unjudged,
-        notes=tuple(_notes(result, subject)),
+        remarks=tuple(implementation_notes(result, subject)),
         findings=findings,
-        costs=tuple(each.cost for each in result.costed),
+        costs=tuple(fault.cost for fault in result.costed),
         hidden=subject.tested.hidden,
-        scope=f"depth {result.depth}, {setup.space.network} network",
-        effort=_effort(result),
-        limits=tuple(_limits(result)),
-        advice=_deeper(result),
+        scope=f"--depth {result.depth}, {NETWORK_FAULTS[setup.space.network]}",
+        effort=_describe_effort(result),
+        limits=tuple(_limit_caveats(result)),
+        advice=_advice_after_pass(result),
+        advice_if_undecided=advice_after_stop(result.stopped_by, CHECK_ADAPTER),
     )
 
 
-def _notes(result: PlanResult[Finding], subject: ForeignSubject) -> Iterator[str]:
-    yield from (f"warning: {each}" for each in subject.tested.warnings)
-    if not result.faults and INITIAL_SNAPSHOT not in subject.init.provided:
-        yield f"note: no run had high terms or indexes: the adapter lacks {INITIAL_SNAPSHOT}"
-    yield from notes_on_ladder(result)
-    if subject.failure is not None:
-        yield f"warning: the adapter has failed, too: {subject.failure.reason}"
-    if result.outcome != "passed":
-        return
-    space = subject.setup.space
-    if space.network != "replayable":
-        yield (
-            "note: detection was measured on the replayable network; bugs that need a message "
-            f"to be repeated or overtaken may not show on {space.network}"
-        )
-    vacuous = judged_vacuously(space, subject.tested.hidden, result.reached)
-    yield from describe_vacuous(vacuous, "these rungs")
-
-
 def rungs_table(kind: SubjectKind, depth: Depth) -> Table:
-    """A row for each rung, with the number of known bugs that are found up to it."""
+    """Return the table of ``raft-ref check rungs``: each search with its bounds, and the number of
+    known bugs that the plan has found by the end of that search."""
     table = Table("rung", "from depth", "looks for", "within", f"of {len(KNOWN_BUGS)} bugs")
     so_far: dict[str, tuple[str, ...]] = {}
     for rung in ladder(kind, depth, ALL_FEATURES):
         so_far[rung.name] = ()
         found = detection(kind, so_far, features=ALL_FEATURES).found
-        table.add_row(rung.name, rung.depth, rung.looks_for, _within(kind, rung), str(len(found)))
+        table.add_row(
+            rung.name,
+            rung.depth,
+            rung.looks_for,
+            _describe_rung_bounds(kind, rung),
+            str(len(found)),
+        )
     return table
 
 
-def _within(kind: SubjectKind, rung: Rung) -> str:
+def _describe_rung_bounds(kind: SubjectKind, rung: Rung) -> str:
     servers = count(rung.bounds.servers, "server")
     if rung.steps:
         voters = f", {count(rung.bounds.voters, 'voter')} at first" if rung.bounds.voters else ""
-        sizes = f", sizes up to {max(it.size for it in rung.strata):,}" if rung.strata else ""
+        largest = max((stratum.size for stratum in rung.strata), default=None)
+        sizes = "" if largest is None else f", sizes up to {largest:,}"
         return f"{servers}{voters}{sizes}, {rung.steps:,} steps"
     if rung.plan is not None:
         return f"{servers}, playing {' and '.join(rung.plan.kinds) or 'random schedules'}"

@@ -43,6 +43,8 @@ class UnreadHistory(NamedTuple):
     names: Sequence[str]
     reason: str
     verdict: Literal["malformed", "inconclusive"] = "malformed"
+    stopped_by: str | None = None
+    """The deadline or interrupt that kept it from being checked."""
 
 
 HistoryOutcome: TypeAlias = JudgedHistory | UnreadHistory

@@ -12,7 +12,7 @@ from model_check.liveness.marks import FAILURES
 from model_check.liveness.search import LivenessFailure
 from model_check.liveness.table import LivenessCell, LivenessTable, missing_for_dead_links
 from model_check.liveness.text import ON_APPLY, describe_step, headline, summary_rows
-from model_check.present.text.advice import next_step
+from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import (
     AnswerCause,
     Caveat,
@@ -22,7 +22,6 @@ from model_check.present.text.answer import (
 )
 from model_check.present.text.story import joined
 from model_check.present.text.summary import count
-from model_check.present.text.wording import plain
 from model_check.raft.own_core import mutant_named
 from raft_ref import Follower, role_name
 
@@ -44,10 +43,9 @@ def liveness_answer(table: LivenessTable) -> ShortAnswer:
     examples, is_pass = failure_examples(table), table.verdict == "live"
     advice = _HARDER if is_pass else _advice(table, examples[0][0]) if examples else ""
     if table.verdict == "inconclusive":
-        stop = dict(summary_rows(table)).get("stopped by", "")
-        advice = (
-            f"{next_step(stop, 'read each case in the details')}; --dead LINKS checks fewer cases"
-        )
+        last_stop = next(reversed(_unfinished(table)), None)
+        advice = advice_after_stop(last_stop, "read each case in the details")
+        advice += "; --dead LINKS checks fewer cases"
     cases, stopped = count(len(table.cells), "case"), _unfinished(table).total()
     cases = f"{len(table.cells) - stopped} of {cases}" if stopped else cases
     return ShortAnswer(
@@ -98,7 +96,7 @@ def _advice(table: LivenessTable, cell: LivenessCell) -> str:
     is_of_links = assumed.dead != "none" and assumed.has_connected_quorums
     if not is_of_links or assumed.configurations or assumed.is_target_cut_off:
         return ""
-    if cell.command.startswith("raft-ref conform "):
+    if not cell.is_of_core:
         return f"check that the implementation has all three: {_REMEDY}"
     if missing := missing_for_dead_links(cell.column):
         lacking = "all three" if missing[2:] else joined(missing)
@@ -137,15 +135,13 @@ def _caveats(table: LivenessTable) -> Iterator[Caveat]:
     failing = (cell.column.replace("_", "-") for cell in table.cells if cell.result.failures)
     # The known dead end limits a pass, but does not explain a failure without that feature.
     is_unrelated = table.verdict == "violated" and not any("on-apply" in it for it in failing)
-    for label, text in rows_without(summary_rows(table), details):
-        if text == ON_APPLY and is_unrelated:
-            continue
-        words = plain(text).replace("on-apply can", "changes of members on apply can")
-        if label == "links":
-            words = re.sub(r"\d[\d,>-]*", lambda found: _links(found[0]), words)
-        which = table.topologies or dead, count(len(table.rows), "topology", "topologies")
-        wordings = (words.replace("as in each row", each) for each in which)
-        yield "the mutant" if label == "mutant" else label, *wordings
+    full, brief = (
+        rows_without(summary_rows(table, links, _links), details)
+        for links in (table.topologies or dead, count(len(table.rows), "topology", "topologies"))
+    )
+    for (label, text), (_, briefer) in zip(full, brief, strict=True):
+        if not (text == ON_APPLY and is_unrelated):
+            yield "the mutant" if label == "mutant" else label, text, briefer
 
 
 def _cause(table: LivenessTable, cell: LivenessCell, failure: LivenessFailure) -> AnswerCause:
@@ -177,7 +173,7 @@ def _steps(lasso: Lasso, dead: str) -> Iterator[KeyStep]:
     before, steps = lasso.run.initial, (*lasso.stem, *lasso.cycle)
     cycle = f"the run repeats from step {len(lasso.stem) + 1}, for ever"
     cycle += f": a cycle of {count(len(lasso.cycle), 'step')}"
-    words = {"tick": "time passes", "the links change": f"the dead links are now: {_links(dead)}"}
+    change = f"the dead links are now: {_links(dead)}"
     for number, step in enumerate(steps, start=1):
         effects = [
             f"S{server} is {role_name(new.role).replace('_', '-')} in term {new.current_term}"
@@ -185,8 +181,7 @@ def _steps(lasso: Lasso, dead: str) -> Iterator[KeyStep]:
             if (role_name(old.role), old.current_term) != (role_name(new.role), new.current_term)
             and not (isinstance(old.role, Follower) and isinstance(new.role, Follower))
         ]
-        cause, comma, lost = describe_step(step).partition(",")
-        text = "; ".join([words.get(cause, cause) + comma + lost, *effects])
+        text = "; ".join([describe_step(step, tick="time passes", change=change), *effects])
         mark = cycle * (number == len(steps))
         weight = 2 * bool(effects) + (number > len(lasso.stem)) + 4 * (step.stimulus[0] == "change")
         yield KeyStep(str(number), text, mark, weight)

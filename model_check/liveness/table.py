@@ -60,6 +60,8 @@ class LivenessCell:
     result: LivenessResult
     command: str
     """The command line that computes it."""
+    is_of_core: bool = True
+    """Whether the servers run the core or a mutant of it, and not another implementation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +82,8 @@ class LivenessColumn:
             if value != each.default or each.name == "dead":
                 words += [f"--{each.name.replace('_', '-')}", str(value)]
         result = check_liveness(self.servers, assumptions, budget)
-        return LivenessCell(self.name, result, shlex.join([*words, *self.arguments]))
+        command = shlex.join([*words, *self.arguments])
+        return LivenessCell(self.name, result, command, isinstance(self.servers, TimedCore))
 
 
 def core_column(servers: int, features: str, mutant: str | None = None) -> LivenessColumn:

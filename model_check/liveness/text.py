@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import assert_never
 
 from rich.table import Table
@@ -34,17 +34,24 @@ LEGEND = (
     "(weak): only a weakly fair cycle was found."
 )
 _VARIED = "{} more cases with losses, transfers, reads, snapshots, pipelining and changing members"
-ON_APPLY = "on-apply can get stuck for ever: raft-ref liveness known --id leader-leaves-on-apply"
+ON_APPLY = (
+    "changes of members on apply can get stuck for ever: "
+    "raft-ref liveness known --id leader-leaves-on-apply"
+)
 COMMON_ROWS = (("timing", TIMING), ("fairness", FAIRNESS["weak"]))
 """The assumptions that all known cases and mutants share."""
 
 
-def assumption_rows(result: LivenessResult, dead: str | None = None) -> list[tuple[str, str]]:
-    """The assumptions of a result. ``dead`` describes the dead links of several results."""
+def assumption_rows(
+    result: LivenessResult, dead: str | None = None, describe_links: Callable[[str], str] = str
+) -> list[tuple[str, str]]:
+    """The assumptions of a result. ``dead`` describes the dead links of several results, and
+    ``describe_links`` words links that are given in the notation of ``--dead``."""
     assumed = result.assumptions
-    links = "all work" if assumed.dead_before == "none" else f"dead: {assumed.dead_before}"
-    links += f"; then, from any quiet moment on, dead: {dead or assumed.dead}"
-    links += "" if assumed.flaky == "none" else f"; flaky: {assumed.flaky}"
+    before = assumed.dead_before
+    links = "all work" if before == "none" else f"dead: {describe_links(before)}"
+    links += f"; then, from any quiet moment on, dead: {dead or describe_links(assumed.dead)}"
+    links += "" if assumed.flaky == "none" else f"; flaky: {describe_links(assumed.flaky)}"
     terms = "any terms"
     if not result.has_term_quotient:
         terms = f"at most {assumed.terms_before} new terms before the links change"
@@ -111,8 +118,11 @@ def headline(table: LivenessTable) -> str:
     return f"{table.verdict}: {counts[table.verdict]} of {counts.total()} cases {what}"
 
 
-def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
-    """The subject, the assumptions and the figures of a table."""
+def summary_rows(
+    table: LivenessTable, dead: str = "as in each row", describe_links: Callable[[str], str] = str
+) -> list[tuple[str, str]]:
+    """The subject, the assumptions and the figures of a table. For the parameters, see
+    `assumption_rows`."""
     cells, in_rows = table.cells, [cell.result for row in table.rows for cell in row]
     weakest = min(in_rows, key=lambda each: each.has_term_quotient)
     reasons = Counter(filter(None, (cell.result.stopped_by for cell in cells)))
@@ -125,14 +135,14 @@ def summary_rows(table: LivenessTable) -> list[tuple[str, str]]:
         ("checked", table.subject),
         ("mutant", _comparison(table)),
         ("topologies", table.topologies),
-        *assumption_rows(weakest, "as in each row" if len(table.rows) > 1 else None),
+        *assumption_rows(weakest, dead if len(table.rows) > 1 else None, describe_links),
         ("variations", _VARIED.format(len(table.variations)) if table.variations else ""),
         ("explored", describe_size(cells)),
         *(("stopped by", f"{why} ({count} of {len(cells)})") for why, count in reasons.items()),
         ("note", f"{where}no explored run commits change {done + 1} of {asked}" * (done < asked)),
-        ("note", "without a mutually connected quorum, Raft promises no progress" * unconnected),
+        ("note", "without a mutually connected quorum, Raft guarantees no progress" * unconnected),
         ("note", ON_APPLY * any("on-apply" in cell.column.replace("_", "-") for cell in cells)),
-        ("note", "Raft promises no transfer to a server with dead or flaky links" * cut_off),
+        ("note", "Raft guarantees no transfer to a server with dead or flaky links" * cut_off),
     ]
     return [row for row in rows if row[1]]
 
@@ -172,15 +182,18 @@ def variations_table(cells: Iterable[LivenessCell]) -> Table:
 # --- lassos --------------------------------------------------------------------------------------
 
 
-def describe_step(step: LassoStep) -> str:
-    """The cause of a step, and the number of messages that it loses on links that are not dead."""
+def describe_step(step: LassoStep, *, tick: str = "tick", change: str = "the links change") -> str:
+    """The cause of a step, and the number of messages that it loses on links that are not dead.
+
+    ``tick`` and ``change`` are the words for the passing of time and for the change of the links.
+    """
     kind, server, target = step.stimulus
     lost = sum(isinstance(each.action, Lose) for each in step.moments)
     match kind:
         case "tick":
-            text = "tick"
+            text = tick
         case "change":
-            text = "the links change"
+            text = change
         case "timeout":
             text = f"S{server} times out"
         case "request":

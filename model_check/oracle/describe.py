@@ -65,7 +65,7 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
 from raft_ref.events import ExtensionEvent
-from raft_ref.files.text import abridged
+from raft_ref.files.text import abridged, shortened
 from raft_ref.schema import fields_of
 from raft_ref.types import Members
 from spec.describe import base_text, members_text
@@ -235,42 +235,61 @@ def describe_event(node: NodeId, event: AnyEvent) -> str:
     """An event at ``node`` as a sentence."""
     name = server_name(node)
     match event:
-        case ElectionTimeout():
-            return f"{name} times out"
-        case HeartbeatTimeout():
-            return f"{name} is due to send heartbeats"
         case ClientRequest(command):
             return f"a client asks {name} for {_text(command)}"
-        case Restart():
-            return f"{name} crashes and restarts"
         case WriteCompleted():
             return f"the disk of {name} completes a write"
-        case Receive(message) | Arrival(message):
-            return f"{name} receives {describe_message(message)} from {server_name(message.source)}"
-        case _:
-            return _describe_extension_event(name, event)
-
-
-def _describe_extension_event(name: str, event: ExtensionEvent) -> str:
-    match event:
-        case ContactLost():
-            return f"{name} loses contact with its leader"
-        case QuorumCheck():
-            return f"{name} checks that a quorum has answered"
-        case TransferRequest(target):
-            return f"{name} is asked to hand over to {server_name(target)}"
         case TransferTimeout():
             return f"the transfer of {name} times out"
-        case Compact(index):
-            return f"{name} takes a snapshot up to index {index}"
         case ReadRequest(read):
             return f"a client begins read {read} at {name}"
         case LeaseExpired(number):
             return f"the lease of round {number} expires at {name}"
-        case ChangeRequest(members):
-            return f"{name} is asked to change the members to {members_text(members)}"
         case ApplyTurn():
             return f"the thread of {name} that applies takes its turn"
+        case _:
+            return f"{name} {event_predicate(event)}"
+
+
+def event_predicate(event: AnyEvent) -> str:
+    """An event as the rest of a sentence whose subject is its server, such as "times out"."""
+    match event:
+        case ElectionTimeout():
+            return "times out"
+        case HeartbeatTimeout():
+            return "is due to send heartbeats"
+        case ClientRequest(command):
+            return f"gets the command {shortened(str(command), 20)}"
+        case Restart():
+            return "crashes and restarts"
+        case WriteCompleted():
+            return "completes a disk write"
+        case Receive(message) | Arrival(message):
+            return f"receives {describe_message(message)} from {server_name(message.source)}"
+        case _:
+            return _extension_event_predicate(event)
+
+
+def _extension_event_predicate(event: ExtensionEvent) -> str:
+    match event:
+        case ContactLost():
+            return "loses contact with its leader"
+        case QuorumCheck():
+            return "checks that a quorum has answered"
+        case TransferRequest(target):
+            return f"is asked to hand over to {server_name(target)}"
+        case TransferTimeout():
+            return "gives up its transfer"
+        case Compact(index):
+            return f"takes a snapshot up to index {index}"
+        case ReadRequest(read):
+            return f"gets read {read} from a client"
+        case LeaseExpired(number):
+            return f"lets the lease of round {number} expire"
+        case ChangeRequest(members):
+            return f"is asked to change the members to {members_text(members)}"
+        case ApplyTurn():
+            return "runs its apply thread"
         case _:
             assert_never(event)
 

@@ -19,7 +19,11 @@ from model_check.linearizability.judging import (
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.linearizability.stores.replay import states_along
 from model_check.pages.environment import environment
-from model_check.present.text.linearizable import history_headline, history_rows, tally
+from model_check.present.text.linearizable import (
+    history_reason,
+    history_rows,
+    tally,
+)
 from raft_ref.files.text import abridged, listed
 
 PLACED, REFUSED, UNKNOWN, LATER = 10, 12, 6, 2
@@ -81,7 +85,7 @@ def history_section(outcome: HistoryOutcome) -> dict[str, object]:
     return {
         "name": listed(names_of(outcome), 3, 200),
         "verdict": verdict_of(outcome),
-        "reason": history_headline(outcome).partition(": ")[2],
+        "reason": history_reason(outcome),
         "note": NOT_FURTHEST if is_early else "",
         "rows": [row for row in history_rows(judged) if row[1]] if judged else [],
         "timeline": judged and history_timeline(judged),

@@ -1,4 +1,10 @@
-"""A run for readers: a burst is one move, with the sum of its changes."""
+"""Folds the repetitive parts of a run, so that a table or diagram of it stays short.
+
+A *burst* is a stretch of a run in which the same few actions repeat many times. It is shown as one
+*move* per server, such as "S1 gets 500 commands", with the total change of that server's state.
+Every other action is a move of its own. A *moment* is an action with the state of its server before
+it and the outcome.
+"""
 
 from __future__ import annotations
 
@@ -11,70 +17,77 @@ from model_check.drive.bursts import Burst, bursts_in, units
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Moment
-from model_check.oracle.describe import AnyMoment, AnyReplay, describe_action
+from model_check.oracle.describe import AnyMoment, AnyReplay, describe_action, event_predicate
 from raft_ref import ClientRequest, ReadRequest
 from raft_ref.files.text import abridged
 
 
 class ShownMove(NamedTuple):
-    """An action, or the part of one server in a burst."""
+    """One row of a displayed run: a single action, or all that one server does in a burst."""
 
     numbers: range
-    """Those of its actions, from 1."""
+    """The numbers of the actions that the move spans, counted from 1."""
     moment: AnyMoment
-    """For a burst: its last action, with the state before its first."""
+    """The action. For a burst: the server's last action, with its state before the first."""
     summary: str = ""
-    """For a burst: what the server does, without the subject."""
+    """What the server does in a burst, such as "gets 500 reads"; empty for a single action."""
 
     @property
     def place(self) -> str:
-        """Its number, or its first and last."""
+        """The label of the row: "7" for an action, "7-506" for a burst."""
         return f"{self.numbers[0]}-{self.numbers[-1]}" if self.summary else str(self.numbers[0])
 
 
 def shown_moves(run: AnyReplay, marked: Collection[int] = ()) -> Iterator[ShownMove]:
-    """The moves of ``run``. The last action, the ``marked`` ones, and those that begin a healing
-    phase or its cycle are never part of a burst."""
+    """Yield the moves of ``run`` in order.
+
+    Some actions are never folded: the last, the actions whose numbers are ``marked``, and in a run
+    that stops making progress, the first of its fault-free phase and of its cycle.
+    """
     moments: Sequence[AnyMoment] = run.moments
-    apart = {len(moments), *marked}
+    unfolded = {len(moments), *marked}
     if isinstance(stall := run.violation, Stall):
-        apart |= {stall.begins + 1, (stall.cycle or stall.begins) + 1}
+        unfolded |= {stall.begins + 1, (stall.cycle or stall.begins) + 1}
     bursts = (
-        each._replace(start=start + each.start)
-        for start, end in pairwise(sorted({0, *apart}))
-        for each in bursts_in(it.action for it in moments[start : end - 1])
+        burst._replace(start=start + burst.start)
+        for start, end in pairwise(sorted({0, *unfolded}))
+        for burst in bursts_in(moment.action for moment in moments[start : end - 1])
     )
     for unit in units(len(moments), bursts):
-        yield from _of_burst(unit, moments)
+        yield from _moves_of_burst(unit, moments)
 
 
-def _of_burst(burst: Burst, moments: Sequence[Moment[Any, Any, Any, Any]]) -> Iterator[ShownMove]:
-    """A lap of several actions is shown once."""
-    rest = burst.after(1) if burst.period > 1 or burst.laps == 1 else burst.places
-    for place in range(burst.start, rest.start):
-        yield ShownMove(range(place + 1, place + 2), moments[place])
-    lap = f"actions {burst.start + 1} to {rest.start}"
-    for node in dict.fromkeys(moments[at].node for at in rest):
-        own = [moments[at] for at in rest if moments[at].node == node]
-        repeats = f"repeats its part in {lap} another {burst.laps - 1:,} times"
+def _moves_of_burst(
+    burst: Burst, moments: Sequence[Moment[Any, Any, Any, Any]]
+) -> Iterator[ShownMove]:
+    """Yield the moves of a burst. A lone action is a burst with one repetition.
+
+    If several actions repeat, their first repetition is shown in full, and only the rest is folded.
+    """
+    folded = burst.after(1) if burst.period > 1 or burst.laps == 1 else burst.places
+    for index in range(burst.start, folded.start):
+        yield ShownMove(range(index + 1, index + 2), moments[index])
+    first_repetition = f"actions {burst.start + 1} to {folded.start}"
+    for node in dict.fromkeys(moments[index].node for index in folded):
+        of_server = [moments[index] for index in folded if moments[index].node == node]
+        repeats = f"repeats its part in {first_repetition} another {burst.laps - 1:,} times"
         yield ShownMove(
-            range(rest.start + 1, rest.stop + 1),
-            replace(own[-1], before=own[0].before),
-            repeats if burst.period > 1 else _summary(own),
+            range(folded.start + 1, folded.stop + 1),
+            replace(of_server[-1], before=of_server[0].before),
+            repeats if burst.period > 1 else _summarize_repeats(of_server),
         )
 
 
-def _summary(moments: Sequence[AnyMoment]) -> str:
+def _summarize_repeats(moments: Sequence[AnyMoment]) -> str:
+    """Return a phrase for many actions of one kind, such as "gets 40 messages from S2"."""
     count, last = f"{len(moments):,}", moments[-1]
     match moments[0].action, last.action:
         case Occur(event=ClientRequest(first)), Occur(event=ClientRequest(final)):
             return f"gets {count} commands ({abridged(f'{first} to {final}', 60)})"
         case _, Occur(event=ReadRequest()):
             return f"gets {count} reads"
-        case _, Occur():
-            text, subject = describe_action(last.action), f"S{last.node} "
-            is_own = text.startswith(subject)
-            return f"{text.removeprefix(subject) if is_own else f'sees that {text}'}, {count} times"
+        case _, Occur(event=event):
+            return f"{event_predicate(event)}, {count} times"
         case _, action:
             assert not isinstance(action, Occur)
             verb = "loses" if last.node is None else "gets"
@@ -82,7 +95,7 @@ def _summary(moments: Sequence[AnyMoment]) -> str:
 
 
 def describe_move(move: ShownMove) -> str:
-    """A move as a sentence."""
+    """Return a move as a sentence."""
     if not move.summary:
         return describe_action(move.moment.action)
     return f"{f'S{move.moment.node}' if move.moment.node else 'the network'} {move.summary}"

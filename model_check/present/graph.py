@@ -1,6 +1,7 @@
-"""The state graph as a file.
+"""Exports the graph of all reachable states of a small Raft cluster as GraphML, DOT or JSON.
 
-networkx is imported only to write one, since that takes a third of the start of ``raft-ref check``.
+networkx is imported only when a graph is written, since importing it would take a third of the
+start-up time of ``raft-ref check``.
 """
 
 from __future__ import annotations
@@ -93,4 +94,4 @@ WRITERS: dict[str, Callable[[FileGraph, Path], None]] = {
     ".dot": _write_dot,
     ".json": _write_json,
 }
-"""By the suffix of the file, the function that writes the graph."""
+"""The function that writes the graph, by the suffix of the file."""

@@ -1,4 +1,9 @@
-"""A run as a test file for pytest: the test fails as long as the run violates something."""
+"""Generates a pytest file from a counterexample (``--show pytest``), for use as a regression test.
+
+The test replays the run, and fails as long as the run violates something. For the reference Raft
+(the *core*), the actions are written as Python code. For another (*foreign*) implementation, the
+test holds the run as a schedule, and calls ``raft-ref conform replay`` with the user's adapter.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,11 @@ from raft_ref.files.text import printable
 
 
 def as_pytest(setup: Setup, run: RaftReplay) -> str:
-    """A test that replays the run on the core."""
+    """Return the source of a test file that replays ``run`` on the core.
+
+    If the run stops making progress (a `Stall`), the test has only the actions before the final
+    fault-free phase, and generates that phase anew.
+    """
     stall = run.violation if isinstance(run.violation, Stall) else None
     actions = [moment.action for moment in run.moments[: stall.begins if stall else None]]
     kinds = {type(action).__name__ for action in actions} or {"Occur"}
@@ -38,27 +47,37 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
         call=call,
         system_names=", ".join(sorted(kinds)),
         core_imports="\n".join(imports),
-        test=_name_of(run.violation),
-        about=_about(run.violation),
+        test=_test_name(run.violation),
+        about=_test_docstring(run.violation),
         setup=_wrapped_code(f"setup = {_setup_code(setup)}", 4),
-        actions="\n".join(_wrapped_code(f"{each},", 8) for each in _actions_code(actions)),
+        actions="\n".join(_wrapped_code(f"{item},", 8) for item in _actions_code(actions)),
     )
 
 
 def _actions_code(actions: Sequence[Action[Any, Any]]) -> Iterator[str]:
-    """The items of a list of ``actions``. Bursts and long batches are comprehensions."""
+    """Yield the source of the items of a list of ``actions``. Repeated actions, and long batches of
+    log entries within an action, are compressed by `_items_code`."""
 
-    def batch(found: re.Match[str]) -> str:
+    def compress_entries(found: re.Match[str]) -> str:
         items = [*_items_code(re.findall(_ENTRY, found[0]))]
         return ", ".join(items) if items[1:] else f"{items[0]},"
 
-    return _items_code([re.sub(f"{_ENTRY}(, {_ENTRY})+", batch, repr(each)) for each in actions])
+    return _items_code(
+        [re.sub(f"{_ENTRY}(, {_ENTRY})+", compress_entries, repr(action)) for action in actions]
+    )
 
 
 _ENTRY = r"Entry\([\w=, ']*\)"
+"""Matches the `repr` of a log entry with a simple command."""
 
 
 def _items_code(items: Sequence[str]) -> Iterator[str]:
+    """Yield ``items`` of source code, with one starred expression for each long series of items
+    that are equal or differ only in a counter.
+
+    >>> [*_items_code([f"Read({number})" for number in range(1, 20)])]
+    ['*(Read(n) for n in range(1, 20))']
+    """
     for first, last, times in counted_texts(items):
         if times == 1:
             yield first
@@ -66,7 +85,8 @@ def _items_code(items: Sequence[str]) -> Iterator[str]:
             yield f"*[{first}] * {times}"
         else:
             before, start, after = counter
-            number = "' + str(n) + '" if before.count("'") % 2 else "n"
+            is_in_string = before.count("'") % 2 == 1
+            number = "' + str(n) + '" if is_in_string else "n"
             code = f"{before}{number}{after}".replace("str(n) + ''", "str(n)")
             yield f"*({code} for n in range({start}, {start + times}))"
 
@@ -92,30 +112,31 @@ def test_{test}() -> None:
 
 
 class Redoing(NamedTuple):
-    """A run to replay on an adapter."""
+    """A run of another implementation, with what a test needs to replay it."""
 
     violation: Violation | None
     schedule: str
-    """As ``raft-ref conform replay`` reads it."""
+    """The run in the text format that ``raft-ref conform replay`` reads."""
     profile: str
+    """The name of the set of allowed deviations from Raft's rules."""
 
 
 def as_foreign_pytest(runs: Sequence[Redoing], arguments: tuple[str, ...]) -> str:
-    """A test for each run, which replays it on the adapter that ``arguments`` name."""
+    """Return the source of a file with a test for each run; ``arguments`` name the adapter."""
     return "\n\n".join([_FOREIGN_HEAD.format(command=list(arguments)), *_foreign_tests(runs)])
 
 
 def _foreign_tests(runs: Sequence[Redoing]) -> Iterator[str]:
     taken: set[str] = set()
     for run in runs:
-        name, number = _name_of(run.violation), 1
+        name, number = _test_name(run.violation), 1
         while name in taken:
             number += 1
-            name = f"{_name_of(run.violation)}_{number}"
+            name = f"{_test_name(run.violation)}_{number}"
         taken.add(name)
         yield _FOREIGN_TEST.format(
             test=name,
-            about=_about(run.violation),
+            about=_test_docstring(run.violation),
             schedule=run.schedule.rstrip("\n"),
             profile=run.profile,
         )
@@ -153,21 +174,21 @@ def test_{test}(tmp_path: Path) -> None:
 '''
 
 
-def _about(violation: Violation | None) -> str:
-    """The docstring of a test."""
+def _test_docstring(violation: Violation | None) -> str:
+    """Return the docstring of a generated test, which says what its run violated."""
     if violation is None:
         return "This run violates nothing."
     return f"This run broke {violation.property}:\n\n{_in_docstring(violation.explanation)}\n    "
 
 
 def _in_docstring(text: str) -> str:
-    """``text`` escaped for a docstring. It may be anything that a server printed when it failed."""
+    """Return ``text`` escaped for a docstring. It may be anything that a crashed server printed."""
     plain = " ".join(text.replace("\\", "\\\\").replace('"""', r"\"\"\"").split())
     return _wrapped(printable(plain), 4)
 
 
-def _name_of(violation: Violation | None) -> str:
-    """``vote_once``, for both the rule VOTE-ONCE and the property VoteOnce."""
+def _test_name(violation: Violation | None) -> str:
+    """Return what is violated in snake case: ``vote_once`` for both VOTE-ONCE and VoteOnce."""
     if violation is None:
         return "run"
     words = re.findall("[A-Z]+(?![a-z])|[A-Z][a-z]*", violation.property)
@@ -175,19 +196,22 @@ def _name_of(violation: Violation | None) -> str:
 
 
 def _setup_code(setup: Setup) -> str:
-    """An expression for ``setup``, without arguments that have their default."""
-    # A run that violates something after all fallbacks does so with the default departures, too.
-    plain = Setup(bounds=setup.bounds, has_fallbacks=setup.has_fallbacks)
+    """Return an expression for ``setup``, without arguments that have their default."""
+    # `has_fallbacks` is left out: it only delays allowing the default deviations from the rules.
+    default = Setup(bounds=setup.bounds, has_fallbacks=setup.has_fallbacks)
     given = [
         f"{field.name}={getattr(setup, field.name)!r}"
         for field in fields(Setup)
-        if field.name == "bounds" or getattr(setup, field.name) != getattr(plain, field.name)
+        if field.name == "bounds" or getattr(setup, field.name) != getattr(default, field.name)
     ]
     return f"Setup({', '.join(given)})"
 
 
 def _wrapped_code(code: str, indentation: int) -> str:
-    """As `_wrapped`, but never within a string. A `repr` has no null character of its own."""
+    """Return ``code`` wrapped, but never within a string literal.
+
+    Spaces in literals are masked as null characters, which a `repr` never contains.
+    """
     joined = re.sub(r"(['\"])(?:\\.|.)*?\1", lambda found: found[0].replace(" ", "\0"), code)
     return _wrapped(joined, indentation).replace("\0", " ")
 
@@ -205,7 +229,7 @@ def _wrapped(text: str, indentation: int) -> str:
 
 
 def _core_names(value: object) -> set[str]:
-    """The names to import from `raft_ref` for the `repr` of ``value``."""
+    """Return the names to import from `raft_ref` for the `repr` of ``value``."""
     if isinstance(value, list | tuple):
         return {name for item in value for name in _core_names(item)}
     if not is_dataclass(value):

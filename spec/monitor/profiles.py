@@ -50,6 +50,10 @@ class ProfileError(ValueError):
     """A profile is not valid, or cannot be used; the message says where and why."""
 
 
+class UnexploredProfile(ProfileError):
+    """A profile is valid, but no exploration has shown that its departures are safe."""
+
+
 @dataclass(frozen=True, slots=True)
 class Profile:
     """The departures that are tolerated of an implementation."""
@@ -229,7 +233,7 @@ def profile_named(name: str) -> Profile:
         if not profile.safety_departures or profile.digest in read_text(lock_of(path)):
             return profile
     command = f"raft-ref rules sufficient --departure {shlex.quote(str(path))}"
-    raise ProfileError(f"the departures of {name} were not shown to be safe: run {command}")
+    raise UnexploredProfile(f"the departures of {name} were not shown to be safe: run {command}")
 
 
 def extended(profile: Profile, added: Iterable[Departure]) -> Profile | None:

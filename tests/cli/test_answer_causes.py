@@ -9,8 +9,8 @@ from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.table import LivenessTable, core_column
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.causes import decisive_breach
+from model_check.present.text.notes import HarmfulDeviationNote, note_rows
 from model_check.present.text.story import story
-from model_check.present.text.wording import note_rows
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
 from raft_ref import Restart
@@ -52,7 +52,7 @@ def test_a_breach_that_follows_from_another_is_not_blamed():
 
 
 def test_a_warning_names_a_deviation_as_the_allowed_row_does():
-    note = "warning: the profile tolerates a departure from REMOVED-LEADER, but so (cause 2)"
+    note = HarmfulDeviationNote("any words", rule="REMOVED-LEADER", cause=2)
     (warning,) = note_rows([note], allowed_by_rule(PROFILES["etcd"]))
     assert warning[1].endswith(": leading after removal in [2]")
     assert "leading after removal" in allowed_caveat(PROFILES["etcd"])[1]

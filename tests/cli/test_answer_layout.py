@@ -15,10 +15,12 @@ from model_check.present.text.answer import AnswerCause, KeyStep, ShortAnswer
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.crashes import brief_crash_line
 from model_check.present.text.layout import fitted_answer
+from model_check.present.text.notes import Note, UntestedNote, note_rows
 from model_check.present.text.severity import severity_of
-from model_check.present.text.wording import BROKEN_CONDITIONS, note_rows, plain, unjudged_rows
+from model_check.present.text.wording import BROKEN_CONDITIONS, plain_mismatch, unjudged_rows
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for, brief_assumptions_for
 from spec.monitor.profiles import PROFILES
+from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
 from tests.support.answers import flat
 
@@ -69,7 +71,7 @@ def test_a_crowded_pass_says_long_lists_in_fewer_words(profile):
         ("limits", "no proof"),
         allowed_caveat(PROFILES[profile]),
         *unjudged_rows(dict.fromkeys(rules, "the log cannot be observed")),
-        *note_rows([f"warning: nothing could have broken {', '.join(rules)}: never"]),
+        *note_rows([UntestedNote("any words", names=rules)]),
     )
     assert shown.count(f"{len(rules)} rules on reads") == 2
     assert "the log cannot be observed" in shown
@@ -119,12 +121,22 @@ def test_a_safe_cause_comes_after_a_broken_rule_of_safety():
 
 def test_every_built_in_side_condition_has_plain_words():
     assert {str(it) for each in BUILT_IN for it in each.promises.parts} <= BROKEN_CONDITIONS.keys()
-    text = plain("S1: the promise of p: expected election.learns_term == true, observed false")
-    assert text.startswith("S1: it stays in an older term")
+    broken = Mismatch("any words", "election.learns_term == true", "false", key="side-condition/p")
+    assert plain_mismatch(broken).startswith("it stays in an older term")
 
 
-def test_an_unknown_note_is_kept():
-    assert [*note_rows(["note: new", "other"])] == [("note", "new"), ("note", "other")]
+def test_a_note_is_kept_unless_it_says_otherwise():
+    notes = [
+        Note("tolerates x, a departure from Y"),
+        Note("other", "warning"),
+        Note("covered", is_verbose_only=True),
+        Note("long", caveat=("limits", "short")),
+    ]
+    assert [*note_rows(notes)] == [
+        ("note", notes[0].text),
+        ("warning", "other"),
+        ("limits", "short"),
+    ]
 
 
 def test_only_a_rule_of_liveness_without_harm_is_safe():

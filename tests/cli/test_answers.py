@@ -15,6 +15,7 @@ from msgspec import structs
 from model_check.cli import answers, ladder, maelstrom, output
 from model_check.cli.main import run
 from model_check.kernel.deadline import COMPILING
+from model_check.kernel.stop_reason import StopReason
 from model_check.ladder.plan import RUNGS
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.runs.stored import recorded_runs
@@ -60,8 +61,27 @@ def test_a_failure_of_check_marks_the_step_that_breaks_the_rule(answer):
 
 def test_a_stopped_exploration_has_its_bounds_and_a_next_step(answer):
     text = flat(answer(4, "check --mutant vote-not-persisted --engine reference --max-states 5"))
-    assert "a message, at most 1 restart, replayable network" in text
+    assert "a message, at most 1 restart, messages may be lost, late or repeated" in text
     assert "smaller bounds" in text
+
+
+@pytest.mark.parametrize(
+    ("limit", "advice"),
+    [
+        ("time", "run it again with a larger --budget"),
+        ("interrupt", "run it again, and let it finish"),
+        ("states", "let it explore every state"),
+    ],
+)
+@pytest.mark.parametrize(("command", "adapter"), [("check", ()), ("conform explore", TOY)])
+def test_the_advice_follows_the_limit_and_not_its_words(
+    answer, monkeypatch, command, adapter, limit, advice
+):
+    reason = StopReason(limit, "any words")
+    monkeypatch.setattr("model_check.kernel.explore.out_of_states", lambda _: reason)
+    text = flat(answer(4, f"{command} --engine reference --max-states 5", *adapter))
+    assert "stopped by any words" in text
+    assert f"next {advice}" in text
 
 
 def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
@@ -69,7 +89,7 @@ def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
     monkeypatch.setattr(ladder, "ladder", lambda *_: (first,))
     text = flat(answer(4, "check --workers 1"))
     assert text.startswith("inconclusive: ")
-    assert "limits no proof" in text
+    assert "limits not a proof" in text
 
 
 def test_a_failure_of_conform_is_replayed_as_printed(answer):
@@ -101,7 +121,7 @@ def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
 def test_trace(answer):
     text = answer(1, "trace", ROOT / "tests/traces/raftos.ndjson")
     assert "S2 crashes and restarts ^ breaks RESTART-VOTE" in flat(text)
-    assert "S2 keeps its state, or changes only to the role follower" in text
+    assert "S2 keeps its state, or changes only to follower" in text
     answer(1, "", *replay_in(text))
     unsure = answer(4, "trace", ROOT / "tests/traces/cases/c11_learner_listed.ndjson")
     assert "a missing line may explain this" in unsure

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.ladder.notes import notes_on_uncombined
 from model_check.ladder.subject import RungFault, RungResult
-from model_check.ladder.text import notes_on_uncombined
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
@@ -117,7 +117,7 @@ def test_a_ladder_combines_what_its_workers_have_cleared() -> None:
         assert copy.clears(fault)
         faults += subject.adopted(RungResult(rung=PLAIN[0]), copy).faults
     assert (subject.profile.name, faults) == (f"{ACKS}+removed-leader-stays", [empty])
-    (note,) = notes_on_uncombined(subject)
+    (note,) = map(str, notes_on_uncombined(subject))
     assert note.startswith(
         "note: FOLLOWER-SPLICE-CONFLICT is broken in a way that is known to be safe"
     )

@@ -64,7 +64,7 @@ def test_a_verdict_has_its_code_and_its_assumptions(capsys: Captured, line: str,
 def test_an_impossible_transfer_is_explained(capsys: Captured, target: int, code: int) -> None:
     line = f"liveness --dead 1-3 --max-log 0 --features all,transfer --transfer-to {target}"
     assert run(line.split()) == code
-    assert ("promises no transfer" in capsys.readouterr().out) == bool(code)
+    assert ("guarantees no transfer" in capsys.readouterr().out) == bool(code)
 
 
 @pytest.mark.parametrize(

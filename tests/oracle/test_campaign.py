@@ -350,7 +350,7 @@ def test_the_command_plays_runs_and_replays_a_finding(
     some = ["conform", "--schedules", "mutants", "--workers", "1"]
     assert run([*some, "--", *TOY]) == 0
     out = capsys.readouterr().out
-    assert out.startswith("conforms: no run that was played violates anything")
+    assert out.startswith("conforms: no violation found in the runs that were played")
     assert f"{len(SAMPLE)} mutants" in out
     schedule = tmp_path / "schedule.json"
     buggy = ["--option", "bug=forgets-vote", "--save-schedule", str(schedule)]

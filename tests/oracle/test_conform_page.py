@@ -95,7 +95,7 @@ def replayed(tmp_path_factory: pytest.TempPathFactory, played: Judgement) -> Jud
     [
         (
             PLAYED,
-            [f"{len(SAMPLE)} mutants", "No run that was played violates anything", "3, replayable"],
+            [f"{len(SAMPLE)} mutants", "No violation found in the runs", "3, replayable"],
         ),
         (EXPLORED, ["Everything within the bounds was explored", "3 servers, terms to 1"]),
     ],

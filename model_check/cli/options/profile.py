@@ -12,7 +12,7 @@ import click
 
 from raft_ref.files.documents import read_text
 from raft_ref.files.errors import InputError
-from spec.monitor.profiles import Profile, ProfileError, lock_of, profile_named
+from spec.monitor.profiles import Profile, ProfileError, UnexploredProfile, lock_of, profile_named
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
@@ -49,9 +49,13 @@ def _from_standard_input(ctx: click.Context | None) -> Profile:
         shutil.copy(lock, lock_of(path))
     try:
         return profile_named(str(path))
+    except UnexploredProfile:
+        raise ProfileError(
+            "the departures of standard input were not shown to be safe: run raft-ref rules "
+            f"sufficient --departure on it, as {OWN_FILE}"
+        ) from None
     except ProfileError as error:
-        message = str(error).replace(f"--departure {path}", f"--departure on it, as {OWN_FILE}")
-        raise ProfileError(message.replace(str(path), "standard input")) from None
+        raise ProfileError(str(error).replace(str(path), "standard input")) from None
 
 
 def profile_option(otherwise: str) -> Callable[[_F], _F]:

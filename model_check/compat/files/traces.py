@@ -134,9 +134,9 @@ def _with_claims(place: Place, header: dict[str, Any]) -> dict[str, Any]:
     rest = dict(header)
     unobserved = rest.pop("unobserved")
     if not isinstance(unobserved, list) or any(each != "sends" for each in unobserved):
-        raise TraceError(f'{place}: "unobserved" must be [] or ["sends"]; or use "complete"')
+        raise TraceError('"unobserved" must be [] or ["sends"]; or use "complete"', place)
     if "complete" in rest:
-        raise TraceError(f'{place}: "complete" replaces "unobserved"; give only one of them')
+        raise TraceError('"complete" replaces "unobserved"; give only one of them', place)
     complete = STEP_NAMES if unobserved else _IMPLIED
     return {"synchronous": True, **rest, "complete": sorted(complete)}
 

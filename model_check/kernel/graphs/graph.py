@@ -98,7 +98,8 @@ def explore_graph(
     budget, deadline = budget.begun()
     states: Numbering[V] = Numbering()
     source = states.number(initial)
-    edges, parents, stopped_by = array("q"), array("q", [-1]), None
+    edges, parents = array("q"), array("q", [-1])
+    stopped_by: str | None = None
     try:
         while source < len(states):
             deadline.check()

@@ -63,6 +63,18 @@ REPETITIONS = 12
 """An event that leads to a new fingerprint so often in a row probably does so for ever."""
 
 
+@dataclass(frozen=True)
+class EndlessFingerprint:
+    """A warning that repeating one event gives a server a new fingerprint each time."""
+
+    problem: str
+    difference: str | None
+    """How the last two states differ."""
+
+    def __str__(self) -> str:
+        return f"{self.problem}; {self.difference}"
+
+
 @dataclass(frozen=True, kw_only=True)
 class SelfTest:
     """The result of a self-test."""
@@ -78,7 +90,12 @@ class SelfTest:
     """The fault of the adapter, in the first check that it has not passed."""
     shortfalls: tuple[str, ...] = ()
     """The reasons why the runs tested too little. The Raft may be at fault, or the adapter."""
-    warnings: tuple[str, ...] = ()
+    endless_fingerprints: tuple[EndlessFingerprint, ...] = ()
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """The oddities that do not fail the test, as sentences."""
+        return tuple(map(str, self.endless_fingerprints))
 
     @property
     def verdict(self) -> SelfTestVerdict:
@@ -124,7 +141,8 @@ def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
             repeater = _Repeater(cluster, reader.initial, check_time)
             for name in repeater.checks(adapter, runs):
                 result = replace(result, passed=(*result.passed, name))
-            return replace(result, warnings=tuple(_endless_fingerprints(cluster, result.steps)))
+            endless = tuple(_endless_fingerprints(cluster, result.steps))
+            return replace(result, endless_fingerprints=endless)
     except AdapterFailed as failure:
         return replace(result, failure=failure)
     except StepFailed as failure:
@@ -301,7 +319,9 @@ class _Repeater:
                     raise self._cluster.failed(f"{_INCOMPLETE}. {_when(step)}: {changed}", reply)
 
 
-def _endless_fingerprints(cluster: Cluster, steps: Sequence[RecordedStep]) -> Iterator[str]:
+def _endless_fingerprints(
+    cluster: Cluster, steps: Sequence[RecordedStep]
+) -> Iterator[EndlessFingerprint]:
     """A warning if a repeated event changes the fingerprint each time, and nothing that bounds
     limit."""
     for kind in (HeartbeatTimeout, Restart):
@@ -314,9 +334,10 @@ def _endless_fingerprints(cluster: Cluster, steps: Sequence[RecordedStep]) -> It
             states = [ForeignStep(step_in(each, step.node, cluster).state) for each in replies]
             if len(set(states)) < REPETITIONS or len(set(map(_visible, states))) > 1:
                 continue
-            yield (
+            yield EndlessFingerprint(
                 f"{_when(step)}, the fingerprint is new each of {REPETITIONS} times, so an "
-                f"exploration may never end; {difference(*states[-2:])}"
+                "exploration may never end",
+                difference(*states[-2:]),
             )
         return
 

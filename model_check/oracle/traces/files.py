@@ -14,7 +14,7 @@ from model_check.oracle.traces.etcd import variants as etcd
 from model_check.oracle.traces.etcd.reader import read_records as read_etcd
 from model_check.oracle.traces.native.variants import Variants, is_header
 from model_check.oracle.traces.reading import FileRead
-from model_check.oracle.traces.steps import EmptyTrace, Place, TraceError
+from model_check.oracle.traces.steps import EmptyTrace, MissingHeader, Place, TraceError
 from model_check.oracle.traces.whole import Trace
 from raft_ref.files.errors import InputError, NotText, PackedFile, excerpt
 from raft_ref.files.finding import logs_of
@@ -156,21 +156,20 @@ class _TraceFiles:
         """The message of a reader's error, with the file and, if it is at hand, the line."""
         message, other = str(error), "raft-ref" if trace_format == "etcd" else "etcd"
         mark = b'"raft-ref"' if trace_format == "etcd" else b'"nid"'
-        head, _, cause = message.partition(": ")
+        place, cause = error.place, error.problem
         for each in self._files:
-            number = head.removeprefix("line ").removesuffix(f" of {self._name(each)}")
             first = each.skipped.first or each.skipped.cut
             if isinstance(error, EmptyTrace) and first and (self._is_one or mark in first[1]):
-                number, line, cause = str(first[0]), first[1], message
-            elif number.isdecimal():
-                line = each.file.recent_line(int(number))
+                number, line = first
+            elif place is not None and place.file in ("", self._name(each)):
+                number, line = place.number, each.file.recent_line(place.number)
             else:
                 continue
             if mark in line:
                 cause += f" (or is it --format {other}?)"
-            elif "the first line must" in cause and not self._is_one:
+            elif isinstance(error, MissingHeader) and not self._is_one:
                 cause += " (if the file goes on from another, join them, the oldest first)"
-            return str(each.file.error(cause, "", int(number), line))
+            return str(each.file.error(cause, "", number, line))
         names = listed([each.file.name for each in self._files], 3, _LONGEST_PATH)
         return f"{names}: {abridged(message)}"
 

@@ -167,7 +167,7 @@ class TraceMonitor:
         """The violation of a rule that lines show by themselves; None if it is a potential one."""
         if broken is None:
             return None
-        found = TraceViolation(step, broken.rule.id, str(broken.mismatch))
+        found = TraceViolation(step, broken.rule.id, str(broken.mismatch), mismatch=broken.mismatch)
         if not broken.is_proven and not (self.potential and self.potential[-1].step is step):
             self.potential.append(found)
         return found if broken.is_proven else None
@@ -305,7 +305,9 @@ class TraceMonitor:
         if broken is None:
             found = TraceViolation(step, THE_LOG, describe_impossible_log(step))
         else:
-            found = TraceViolation(step, broken.rule.id, str(broken.mismatch))
+            found = TraceViolation(
+                step, broken.rule.id, str(broken.mismatch), mismatch=broken.mismatch
+            )
         suspected = server.refusals.tolerating()
         found = replace(found, suspected=suspected, has_all_suspects=server.is_exact)
         if not (server.is_exact if broken is None else broken.is_proven):

@@ -37,6 +37,14 @@ from raft_ref.types import Members
 class TraceError(ValueError):
     """A trace cannot be read. The message says where, what was found, and what was expected."""
 
+    def __init__(self, problem: str, place: Place | None = None) -> None:
+        super().__init__(problem if place is None else f"{place}: {problem}")
+        self.problem, self.place = problem, place
+
+
+class MissingHeader(TraceError):
+    """A log has a step before the line that names the servers."""
+
 
 class EmptyTrace(TraceError):
     """No line is one of a trace."""

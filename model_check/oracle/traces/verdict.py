@@ -9,6 +9,7 @@ from model_check.oracle.traces.steps import Place, TraceStep
 from model_check.oracle.traces.whole import Trace
 from spec.monitor.departures import Departure
 from spec.monitor.profiles import Profile
+from spec.rule_forms import Mismatch
 
 TraceJudgement: TypeAlias = Literal["conforms", "violates", "inconclusive"]
 
@@ -41,6 +42,8 @@ class TraceViolation:
     """The built-in departures that may explain it, from whatever rule; see `refusals`."""
     has_all_suspects: bool = False
     """Whether no other can."""
+    mismatch: Mismatch | None = None
+    """The parts of the `explanation`, if a check of the step against the rules has given it."""
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,10 @@
-"""The reports of ``raft-ref check``, both ways, and of ``raft-ref check replay``."""
+"""The JSON reports of ``raft-ref check`` with bounds, and of ``raft-ref check replay``.
+
+``check`` explores all states of a small cluster that runs a *core*: the reference Raft's step
+function, the user's own, or a *mutant* with a planted change. Its report holds the whole setup and
+any counterexample, and `parse_report` reads both back for a replay. Without bounds, ``check`` runs
+a default plan of searches, whose report embeds a `CheckReport` for each finding.
+"""
 
 from __future__ import annotations
 
@@ -70,20 +76,20 @@ class ViolationPart(ReportPart, frozen=True, kw_only=True):
     """The part of the property that failed, and the servers concerned."""
     depth: Count
     actions: Sequence[AnyActionPart]
-    """From the initial state; a shortest run if `shortest` says so."""
+    """The run from the initial state; a shortest run if `shortest` says so."""
     healing: StallPart | None = None
-    """Null unless the property is Progress."""
+    """The fault-free phase in which the cluster stalled; null unless the property is Progress."""
 
 
 class CheckReport(ExplorationReport, frozen=True, kw_only=True):
-    """`holds`: everything within the bounds was explored, and no property was violated.
-    `inconclusive`: not everything was explored."""
+    """The result of one exploration. `holds`: everything within the bounds was explored, and no
+    property was violated. `inconclusive`: not everything was explored."""
 
     command: Literal["check"] = "check"
     verdict: Verdict
     orbits: Count
-    """States stored: one of all that differ only by renaming servers and values. `states` counts
-    the others, too."""
+    """The number of stored states. States that differ only by renaming servers and values are
+    stored once; `states` counts them all."""
     renamings: Positive
     """How many renamings there are, including the identity; 1 without symmetry."""
     core_calls: Count
@@ -99,21 +105,22 @@ class CheckReport(ExplorationReport, frozen=True, kw_only=True):
     rules: bool = False
     """Whether every step was checked against the rules, too."""
     profile: str = PAPER.name
-    """The profile whose departures from the rules were tolerated."""
+    """The name of the set of allowed deviations from the rules."""
     ignored: Sequence[str] = ()
-    """Properties and rules that were left out, since a ladder was looking for others."""
+    """Properties and rules that were left out, since the default plan was looking for others."""
     any_events: bool = False
     """Whether the run may have events that no exploration within the bounds has."""
     age: ClusterAge | None = None
-    """If the run begins in an old cluster, its term and the index of its snapshot."""
+    """The term and snapshot index with which all servers begin; null for a new cluster."""
     vacuous: Names
     """Properties that nothing within the bounds could have violated, each with the milestones that
     were not reached."""
     violation: ViolationPart | None
     cause: Positive | UnsetType = UNSET
-    """In the report of a ladder: the place of its cause among the `causes`, from 1."""
+    """The position of this finding's cause in `causes`, from 1. Only in the default plan's
+    report."""
     consequence: str | UnsetType = UNSET
-    """In the report of a ladder: what its cause leads to, in words."""
+    """What this finding's cause leads to, in words. Only in the default plan's report."""
 
 
 class ReplayReport(Report, frozen=True, kw_only=True):
@@ -129,7 +136,7 @@ class ReplayReport(Report, frozen=True, kw_only=True):
 
 
 def report(result: CheckResult) -> CheckReport:
-    """The report of a check."""
+    """Return the report of one exploration."""
     setup, found = result.setup, result.exploration
     common = exploration_report("check", result.engine, found, setup.bounds.milestones)
     violation = None
@@ -156,7 +163,7 @@ def report(result: CheckResult) -> CheckReport:
 
 
 def replay_report(run: RaftReplay) -> ReplayReport:
-    """The report of a replayed counterexample."""
+    """Return the report of a replayed counterexample."""
     violation = run.violation
     return ReplayReport(
         verdict="not_reproduced" if violation is None else "violated",
@@ -176,14 +183,15 @@ def _action_part(action: AnyDiskAction) -> AnyActionPart:
 
 
 class _Findings(msgspec.Struct):
-    """The report of a ladder holds that of a check for each finding."""
+    """The part of the default plan's report that a replay needs: a `CheckReport` for each
+    finding."""
 
     findings: list[CheckReport] | None = None
 
 
 def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
-    """The setup of the check that the report in ``text`` is about, the run to its violation, and
-    the healing phase in that run.
+    """Return what a replay needs from the report in ``text``: the setup of the check, the actions
+    of its first counterexample, and the fault-free phase if that run stalls.
 
     Raises:
         ReportError: if ``text`` is not such a report, or reports no violation.
@@ -202,7 +210,7 @@ def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction], StallPart | Non
         raise ReportError("it reports no violation, so there is nothing to replay")
     setup = _setup_of(found)
     healing = found.violation.healing
-    if healing and any(each > setup.bounds.servers for each in healing.down):
+    if healing and any(server > setup.bounds.servers for server in healing.down):
         raise ReportError("$.violation.healing.down names a server that does not exist")
     actions = [
         decode_action(
@@ -214,8 +222,9 @@ def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction], StallPart | Non
 
 
 def _setup_of(found: CheckReport) -> Setup:
+    """Return the setup of the check that wrote a report."""
     bounds = msgspec.structs.asdict(found.bounds)
-    of_fifo = {name: bounds.pop(name) for name in ("max_in_flight", "loss")}
+    fifo_options = {name: bounds.pop(name) for name in ("max_in_flight", "loss")}
     try:
         return Setup(
             bounds=bounds_in_file(bounds),
@@ -228,7 +237,7 @@ def _setup_of(found: CheckReport) -> Setup:
             ignored=frozenset(found.ignored),
             any_events=found.any_events,
             age=found.age,
-            **{name: value for name, value in of_fifo.items() if value is not UNSET},
+            **{name: value for name, value in fifo_options.items() if value is not UNSET},
         )
     except ValueError as error:
         raise ReportError(str(error)) from None

@@ -1,4 +1,14 @@
-"""The reports of ``raft-ref conform``: an exploration, a campaign, a replay, a failed adapter."""
+"""The JSON reports of ``raft-ref conform explore``, ``conform play`` and ``conform replay``.
+
+These commands check a Raft implementation through its *adapter*, a program that drives the servers
+step by step. ``explore`` visits all states within bounds; ``play`` takes the implementation through
+a batch (*campaign*) of the reference Raft's runs; ``replay`` repeats one saved run (*schedule*). If
+the adapter itself misbehaves, each writes a `FailureReport`.
+
+A *finding* is a run that violates a property of the cluster, breaks a rule on single steps, or
+crashes a server. A *profile* is a set of allowed deviations (*departures*) from the rules, and a
+*baseline* is the user's file of accepted findings.
+"""
 
 from __future__ import annotations
 
@@ -92,15 +102,16 @@ class FindingPart(ReportPart, frozen=True, kw_only=True):
     explanation: str
     depth: Count
     first_breach: BreachPart | None
-    """Null if the run breaks no rule."""
+    """The first step of the run that breaks a rule; null if there is none."""
     actions: Sequence[ScheduledAction]
-    """As in a schedule."""
+    """The actions of the run, encoded as in a schedule."""
     cause: Positive | UnsetType = UNSET
-    """In the report of a ladder: the place of its cause among the `causes`, from 1."""
+    """The position of this finding's cause in `causes`, from 1. Only in the default plan's
+    report."""
     consequence: str | UnsetType = UNSET
-    """In the report of a ladder: what its cause leads to, in words."""
+    """What this finding's cause leads to, in words. Only in the default plan's report."""
     healing: StallPart | None = None
-    """Null unless the property is Progress."""
+    """The fault-free phase in which the cluster stalled; null unless the property is Progress."""
     schedule: SchedulePart | UnsetType = UNSET
     """The whole run with its setup: as a file, `raft-ref conform replay` takes it."""
 
@@ -115,14 +126,16 @@ class KnownPart(ReportPart, frozen=True, kw_only=True):
     step: Mapping[str, Sequence[str]]
     needs: Sequence[str]
     seen: bool
-    """Whether it has accepted a violation. Such a violation is not among the findings."""
+    """Whether a violation has matched this entry. Such a violation is not among the findings."""
 
 
 def known_parts(baseline: Baseline, seen: Collection[int]) -> list[KnownPart]:
-    """The entries of a baseline, of which those at these places were ``seen``."""
+    """Return the entries of a baseline; ``seen`` has the indexes of the entries that matched."""
     return [
-        part_from(KnownPart, it, step=it.step_table, needs=sorted(it.needs), seen=at in seen)
-        for at, it in enumerate(baseline)
+        part_from(
+            KnownPart, entry, step=entry.step_table, needs=sorted(entry.needs), seen=index in seen
+        )
+        for index, entry in enumerate(baseline)
     ]
 
 
@@ -148,7 +161,7 @@ class ExploredReport(ExplorationReport, frozen=True, kw_only=True):
     library: CheckedLibrary = None
     features: DeclaredFeatures
     local_states: Count
-    """Distinct states of single servers that were learnt, including those of a table."""
+    """Distinct states of single servers that the adapter has shown, now or in a cached table."""
     adapter_calls: Count
     """Steps requested from the adapter."""
     network: NetworkName
@@ -160,7 +173,8 @@ class ExploredReport(ExplorationReport, frozen=True, kw_only=True):
     departures: Mapping[str, str]
     """The tolerated departures, each with its rule."""
     steps_judged: Count
-    """Steps checked against the rules, each with every evidence under which it may occur."""
+    """Steps checked against the rules. A step counts once for each set of received votes and
+    acknowledgements with which it may occur."""
     findings: Sequence[FindingPart]
     """The shortest run to each finding, repeated on a fresh process."""
     unconfirmed: Unconfirmed
@@ -249,21 +263,21 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
 
 
 class FailureReport(Report, frozen=True, kw_only=True):
-    """The adapter is at fault."""
+    """A failure of the adapter itself, which says nothing about its Raft."""
 
     command: Annotated[str, Meta(pattern="^(conform( explore| play| replay| liveness)?|schedule)$")]
     verdict: Literal["adapter-failed"] = "adapter-failed"
     reason: str
     request: str
-    """The request that shows it, or nothing."""
+    """The request on which the adapter failed; may be empty."""
     reply: str
-    """The line that answered it, or nothing."""
+    """The line that answered that request; may be empty."""
     stderr: Sequence[str]
     """The last lines of the adapter's standard error."""
 
 
 def conform_report(result: Conformance) -> ExploredReport:
-    """The report of an exploration."""
+    """Return the report of ``conform explore``."""
     space = result.setup.space
     common = exploration_report(
         "conform explore", result.engine, result.exploration, result.milestones
@@ -274,21 +288,22 @@ def conform_report(result: Conformance) -> ExploredReport:
     return part_from(
         ExploredReport,
         result,
-        **msgspec.structs.asdict(common) | _judged(result),
+        **msgspec.structs.asdict(common) | _shared_fields(result),
         bounds=msgspec.convert(bounds, ForeignBoundsPart),
         unresolved={
-            each.potential_violation.rule.id: each.stopped_by or "" for each in result.unresolved
+            search.potential_violation.rule.id: search.stopped_by or ""
+            for search in result.unresolved
         },
     )
 
 
 def campaign_report(campaign: Campaign) -> CampaignReport:
-    """The report of the runs that were played."""
+    """Return the report of ``conform play``."""
     plan, progress = campaign.plan, campaign.progress
     return part_from(
         CampaignReport,
         progress,
-        **_judged(campaign),
+        **_shared_fields(campaign),
         servers=campaign.setup.adapter.servers,
         voters=len(campaign.setup.adapter.initial_voters),
         schedules=plan.kinds,
@@ -302,8 +317,8 @@ def campaign_report(campaign: Campaign) -> CampaignReport:
     )
 
 
-def _judged(result: Conformance | Campaign) -> dict[str, object]:
-    """The fields that both reports have."""
+def _shared_fields(result: Conformance | Campaign) -> dict[str, object]:
+    """Return the fields that the reports of ``explore`` and ``play`` both have."""
     setup = result.setup
     return {
         "verdict": result.verdict,
@@ -313,7 +328,7 @@ def _judged(result: Conformance | Campaign) -> dict[str, object]:
         "library": choice_of(setup.adapter),
         "features": sorted(setup.features),
         "network": setup.space.network,
-        "departures": {each.id: each.rule.id for each in setup.profile.departures},
+        "departures": {departure.id: departure.rule.id for departure in setup.profile.departures},
         "profile": setup.profile.name if setup.space.rules else None,
         "properties": result.judged,
         "vacuous": result.vacuous,
@@ -324,28 +339,28 @@ def _judged(result: Conformance | Campaign) -> dict[str, object]:
     }
 
 
-def conform_replay_report(redone: ReplayResult) -> ScheduleReport:
-    """The report of a schedule that was done again."""
-    run = redone.run
+def conform_replay_report(replay: ReplayResult) -> ScheduleReport:
+    """Return the report of ``conform replay``."""
+    run = replay.run
     otherwise: Literal["not_reproduced", "inconclusive"]
     otherwise = "not_reproduced" if run.not_enabled is None else "inconclusive"
     return ScheduleReport(
-        verdict="violates" if redone.findings else otherwise,
-        failed_step=redone.verdict == "failed-step",
-        finding=_finding_or_none(redone.setup, next(iter(redone.findings), None)),
-        library=choice_of(redone.setup.adapter),
+        verdict="violates" if replay.findings else otherwise,
+        failed_step=replay.verdict == "failed-step",
+        finding=_finding_or_none(replay.setup, next(iter(replay.findings), None)),
+        library=choice_of(replay.setup.adapter),
         actions_taken=len(run.moments),
         not_enabled=None if run.not_enabled is None else encode_action(run.not_enabled),
     )
 
 
 def failure_report(command: str, failed: AdapterFailed) -> FailureReport:
-    """The report of a failed adapter."""
+    """Return the report of ``command`` for an adapter that has failed."""
     return part_from(FailureReport, failed, command=command)
 
 
 def finding_part(setup: ForeignSetup, finding: Finding) -> FindingPart:
-    """A finding as a part of a report."""
+    """Return a finding as a part of a report, with a schedule that replays it."""
     moments = finding.run.moments
     return FindingPart(
         property=finding.violation.property,

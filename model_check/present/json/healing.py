@@ -1,4 +1,8 @@
-"""The healing phase of a finding, in the reports of ``check`` and ``conform``."""
+"""The part of a JSON report of ``check`` or ``conform`` that describes a lack of progress.
+
+Some runs end with a fault-free (*healing*) phase, in which the cluster must elect a leader, commit
+and catch up. If it does not, the run is a *stall*, which violates the property Progress.
+"""
 
 from __future__ import annotations
 
@@ -10,16 +14,18 @@ from model_check.present.json.report import Count, Positive, ReportPart, part_fr
 
 
 class StallPart(ReportPart, frozen=True, kw_only=True):
-    """A healing phase in which progress has stopped. A replay heals the run before it anew."""
+    """A fault-free phase in which the cluster made no progress. A replay takes the actions before
+    the phase, and then runs the phase anew."""
 
     begins: Count
-    """The number of actions before it."""
+    """The number of actions before the phase."""
     down: Sequence[Positive]
-    """The servers that take no part in it."""
+    """The servers that stay cut off during the phase."""
     timeouts: Count
-    """The number of election timeouts for which it went on; the run has only the first."""
+    """The length of the phase in election timeouts; the reported run has only its beginning."""
     cycle: Count | None
-    """The number of actions before a cycle, whose first lap ends the run; null without one."""
+    """The number of actions before the servers begin to repeat themselves; null if they do not. The
+    run ends after the first repetition."""
     is_exact: bool
     """Whether the servers return to the same states in the cycle."""
     key: str | None = None
@@ -27,7 +33,7 @@ class StallPart(ReportPart, frozen=True, kw_only=True):
 
 
 def stall_part(violation: Violation) -> StallPart | None:
-    """None unless `Progress` is violated."""
+    """Return the description of a stall; None for any other violation."""
     if not isinstance(violation, Stall):
         return None
     return part_from(StallPart, violation, down=sorted(violation.down))

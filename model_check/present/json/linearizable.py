@@ -1,4 +1,9 @@
-"""The report of ``raft-ref linearizable``."""
+"""The JSON report of ``raft-ref linearizable``, with a struct for each verdict.
+
+The command reads *histories* of clients' calls and answers, and searches for an order of each key's
+operations that explains every answer. The report has these orders, or else the *impasse*: the
+longest order that was found, and why no operation can follow it.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +45,7 @@ class ImpassePart(ReportPart, frozen=True, kw_only=True):
     details: Sequence[str]
     """The lines that users are shown."""
     order: Sequence[AnyOperationLine]
-    """In the order in which they took effect."""
+    """The operations that can be explained, in the order in which they took effect."""
     state: StoredValue | Mapping[str, StoredValue]
     """The value of the key after these operations, or of each register; null for none."""
     refused: Annotated[Sequence[RefusalPart], Meta(min_length=1)]
@@ -117,23 +122,23 @@ class SeveralHistoriesReport(HistoryReport, frozen=True, kw_only=True):
     """The files are of several runs, and each was judged on its own."""
 
     verdict: VerdictOnHistory
-    """The first of these that some history has."""
+    """The worst verdict of any history."""
     histories: Annotated[Sequence[Mapping[str, Any]], Meta(min_length=2)]
-    """The report of each, as if it had been given alone."""
+    """The report of each history, as if it had been given alone."""
 
 
 def outcomes_report(outcomes: Sequence[HistoryOutcome]) -> HistoryReport:
-    """The report of one history, or of several."""
+    """Return the report of one history, or a report that holds the reports of several."""
     if len(outcomes) == 1:
-        return _report(outcomes[0])
+        return _history_report(outcomes[0])
     return SeveralHistoriesReport(
-        files=[name for each in outcomes for name in names_of(each)],
+        files=[name for outcome in outcomes for name in names_of(outcome)],
         verdict=worst_verdict(outcomes),
-        histories=[to_builtins(_report(each)) for each in outcomes],
+        histories=[to_builtins(_history_report(outcome)) for outcome in outcomes],
     )
 
 
-def _report(outcome: HistoryOutcome) -> HistoryReport:
+def _history_report(outcome: HistoryOutcome) -> HistoryReport:
     files = names_of(outcome)
     if isinstance(outcome, UnreadHistory):
         return MalformedHistoryReport(files=files, verdict=outcome.verdict, reason=outcome.reason)
@@ -145,9 +150,9 @@ def _report(outcome: HistoryOutcome) -> HistoryReport:
         "searched": found.work,
         "read": [
             HistoryFilePart(
-                file=name, format=each.format, lines=each.count, other_lines=each.skipped.count
+                file=name, format=file.format, lines=file.count, other_lines=file.skipped.count
             )
-            for name, each in zip(files, history.files, strict=True)
+            for name, file in zip(files, history.files, strict=True)
         ],
         "failed": history.failed,
         "remarks": history.remarks,
@@ -156,29 +161,31 @@ def _report(outcome: HistoryOutcome) -> HistoryReport:
     }
     match found:
         case OrderedLines(orders):
-            return LinearizableReport(**common, orders={_name(key): orders[key] for key in orders})
+            return LinearizableReport(
+                **common, orders={_key_name(key): orders[key] for key in orders}
+            )
         case RefutedLines():
-            return NotLinearizableReport(**common, impasse=_impasse(found))
+            return NotLinearizableReport(**common, impasse=_impasse_part(found))
         case UndecidedHistory(keys):
-            return UndecidedReport(**common, exhausted={_name(key): keys[key] for key in keys})
+            return UndecidedReport(**common, exhausted={_key_name(key): keys[key] for key in keys})
 
 
-def _name(key: object) -> str:
+def _key_name(key: object) -> str:
     return "" if key is None else str(key)
 
 
-def _impasse(refuted: RefutedLines) -> ImpassePart:
+def _impasse_part(refuted: RefutedLines) -> ImpassePart:
     found = refuted.found
     impasse, state = found.impasse, found.impasse.state
     return ImpassePart(
-        key=_name(found.key),
+        key=_key_name(found.key),
         explanation=headline(found),
         details=details(refuted),
-        order=[each.action.line for each in impasse.order],
+        order=[operation.action.line for operation in impasse.order],
         state={str(name): state[name] for name in state} if isinstance(state, dict) else state,
         refused=[
-            RefusalPart(operation=each.operation.action.line, expected=each.expected)
-            for each in impasse.refusals
+            RefusalPart(operation=refusal.operation.action.line, expected=refusal.expected)
+            for refusal in impasse.refusals
         ],
-        unknown=[each.action.line for each in impasse.unknown],
+        unknown=[operation.action.line for operation in impasse.unknown],
     )

@@ -1,4 +1,10 @@
-"""The reports of ``raft-ref mutants`` and ``raft-ref mutants list``."""
+"""The JSON reports of ``raft-ref mutants`` and ``raft-ref mutants list``.
+
+A *mutant* is the reference Raft (the *core*) with one deliberate change: a known bug, or a harmless
+variation. ``mutants list`` describes the catalogue of mutants. ``mutants`` also explores each, to
+show that the checker catches (*kills*) the bugs, and only them. *Auxiliary* properties are
+invariants beyond the safety properties of the paper's Figure 3.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +33,8 @@ class MutantPart(ReportPart, frozen=True, kw_only=True):
 
     id: str
     kind: MutantKind
-    """`equivalent`: still Raft. `control`: loses no safety, as the explanation argues."""
+    """Whether the change is a bug. `equivalent`: still Raft. `control`: loses no safety, as the
+    explanation argues."""
     title: str
     """How the changed core behaves."""
     explanation: str
@@ -38,8 +45,8 @@ class MutantPart(ReportPart, frozen=True, kw_only=True):
     bounds: BoundsPart
     """The bounds of the exploration."""
     expected: Sequence[str]
-    """For a bug, properties of which one should be violated; for others, the auxiliary properties
-    that should be."""
+    """The properties that should be violated: for a bug, at least one of them; for a harmless
+    mutant, these are auxiliary properties."""
 
 
 class MutantRunPart(MutantPart, frozen=True, kw_only=True):
@@ -83,14 +90,15 @@ class MutantListReport(Report, frozen=True, kw_only=True):
 def mutants_report(
     runs: Iterable[MutantRun], without: str | None, stopped_by: str | None
 ) -> MutantsReport:
-    """The report of mutants that were explored."""
+    """Return the report of mutants that were explored, ``without`` a property if one was left
+    out."""
     return MutantsReport(
         without=without, stopped_by=stopped_by, mutants=[_run_part(run) for run in runs]
     )
 
 
 def mutant_list_report(mutants: Iterable[Mutant]) -> MutantListReport:
-    """The report of a part of the catalogue."""
+    """Return the report that describes ``mutants``, without running them."""
     return MutantListReport(mutants=[part_from(MutantPart, mutant) for mutant in mutants])
 
 

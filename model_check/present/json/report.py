@@ -1,7 +1,9 @@
-"""The parts that reports share, and how a report becomes text.
+"""The base classes and shared parts of the reports that commands write with ``--json``.
 
-A report is a struct, made from a result by one function. Its JSON schema is generated from the
-struct, docstrings included: see ``tests/support/write_schemas.py``.
+A report is a struct that one function builds from a result, and that `as_json` serializes. Its JSON
+schema is generated from the struct, docstrings included: see ``tests/support/write_schemas.py``. An
+*exploration* visits all states of a cluster within some bounds. *Milestones* are events, such as an
+election or a commit, that show how far it got.
 """
 
 from __future__ import annotations
@@ -27,10 +29,10 @@ from spec.property_forms import E
 Count = Annotated[int, Meta(ge=0)]
 Positive = Annotated[int, Meta(ge=1)]
 Duration = Annotated[float, Meta(ge=0)]
-"""Seconds."""
+"""A length of time in seconds."""
 PositiveDuration = Annotated[float, Meta(gt=0)]
 Names: TypeAlias = Mapping[str, Sequence[str]]
-"""By property or rule: names of milestones, fields or kinds of messages."""
+"""A list of milestones, fields or kinds of messages for each property or rule, by its name."""
 
 
 P = TypeVar("P", bound=Struct)
@@ -48,16 +50,20 @@ class Report(ReportPart, frozen=True, kw_only=True):
 
 
 def part_from(kind: type[P], source: object, **others: object) -> P:
-    """The part of a report that has ``others``, and otherwise the attributes of ``source``."""
+    """Return a validated struct of type ``kind``. Fields that ``others`` does not give are copied
+    from the attributes of ``source`` with the same names."""
     names = [
-        each for each in kind.__struct_fields__ if each not in others and hasattr(source, each)
+        name for name in kind.__struct_fields__ if name not in others and hasattr(source, name)
     ]
     fields = {name: getattr(source, name) for name in names} | others
     return msgspec.convert(fields, kind, from_attributes=True)
 
 
 def as_json(report: Report, change: Callable[[dict[str, Any]], dict[str, Any]] = dict) -> str:
-    """``report`` as JSON text, after a ``change`` of its data."""
+    """Return ``report`` as JSON text, with the deprecated fields of earlier releases.
+
+    ``change`` may alter the data before it is written.
+    """
     data = msgspec.to_builtins(report, enc_hook=_as_builtin)
     add_deprecated_fields(data)
     data = change(data)
@@ -73,13 +79,13 @@ def _as_builtin(value: StopReason | msgspec.Raw) -> object:
 
 
 def _bounds_part(name: str, bounds: Iterable[str]) -> type[Struct]:
-    """A type with these of the `Bounds`, as they are declared there.
+    """Return a struct type with the named fields of `Bounds`, and their help texts and minimums.
 
     A bound that is missing has its default, so that reports from before it existed can be read.
     """
     types, defaults, options = get_type_hints(Bounds), Bounds(), options_of(Bounds)
 
-    def described(bound: str) -> Any:
+    def annotated_type(bound: str) -> Any:
         declared, kind = options[bound], types[bound]
         if declared.least is not None:
             least = Annotated[int, Meta(ge=declared.least)]
@@ -88,10 +94,16 @@ def _bounds_part(name: str, bounds: Iterable[str]) -> type[Struct]:
             kind = tuple[Positive, ...]
         return Annotated[kind, Meta(description=declared.help)]
 
-    of_fifo = [("max_in_flight", Positive | UnsetType, UNSET), ("loss", bool | UnsetType, UNSET)]
+    fifo_fields = [
+        ("max_in_flight", Positive | UnsetType, UNSET),
+        ("loss", bool | UnsetType, UNSET),
+    ]
     return msgspec.defstruct(
         name,
-        [*((each, described(each), getattr(defaults, each)) for each in bounds), *of_fifo],
+        [
+            *((bound, annotated_type(bound), getattr(defaults, bound)) for bound in bounds),
+            *fifo_fields,
+        ],
         bases=(ReportPart,),
         namespace={"__doc__": "Bounds of an exploration; the last two only on the network `fifo`."},
         module=__name__,
@@ -138,7 +150,7 @@ class ExplorationReport(Report, frozen=True, kw_only=True):
     """For the symbolic engine, the states without their messages in flight; otherwise null. Its
     frontier counts these, and its depths the changes between them."""
     beam: Beam | None
-    """Null if all states were followed."""
+    """The width and seed of a beam search; null if all states were followed."""
     shortest: bool
     """Whether no run to a violation within the bounds is shorter."""
     state_bytes: Count | None
@@ -157,7 +169,7 @@ def exploration_report(
     found: Exploration[E, M],
     milestones: Iterable[RaftMilestone] = MILESTONES,
 ) -> ExplorationReport:
-    """The part of a report that every exploration has."""
+    """Return the fields that the reports of all explorations have."""
     return part_from(
         ExplorationReport,
         found,
@@ -173,15 +185,15 @@ def exploration_report(
 def reached_report(
     reached: Mapping[str, int], milestones: Iterable[RaftMilestone] = MILESTONES
 ) -> dict[str, int | None]:
-    """Every milestone, with the fewest actions to it if it was reached."""
-    return {item.name: reached.get(item.name) for item in milestones}
+    """Return the fewest actions to each milestone, or None if it was not reached."""
+    return {milestone.name: reached.get(milestone.name) for milestone in milestones}
 
 
 class BreachPart(ReportPart, frozen=True, kw_only=True):
     """The first rule that a run breaks: the diagnosis."""
 
     rule: str
-    """Its id; see raft-ref rules."""
+    """The id of the rule; see raft-ref rules."""
     action: Positive
     """The number of the action that breaks it, from 1."""
     node: Positive
@@ -195,7 +207,7 @@ class BreachPart(ReportPart, frozen=True, kw_only=True):
 
 
 def breach_part(breach: RuleViolation | None) -> BreachPart | None:
-    """A broken rule as a part of a report."""
+    """Return the description of a step that breaks a rule; None if there is no such step."""
     if breach is None:
         return None
     return BreachPart(

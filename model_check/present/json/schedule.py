@@ -1,4 +1,9 @@
-"""The report of ``raft-ref schedule``."""
+"""The JSON report of ``raft-ref schedule``.
+
+A schedule is a text file that scripts one run of a Raft implementation: each line is an event, a
+delivery, or an expectation on the state of a server. The report says how far the run got, and
+whether it violated anything (the *finding*).
+"""
 
 from __future__ import annotations
 
@@ -11,7 +16,7 @@ from model_check.present.json.report import Count, Names, Positive, Report, part
 
 
 class PlayedScheduleReport(Report, frozen=True, kw_only=True):
-    """A schedule in the text format was played."""
+    """The result of playing a schedule in the text format."""
 
     command: Literal["schedule"] = "schedule"
     verdict: ScheduleVerdict
@@ -29,13 +34,13 @@ class PlayedScheduleReport(Report, frozen=True, kw_only=True):
 
 
 def played_schedule_report(played: PlayedSchedule) -> PlayedScheduleReport:
-    """The report of a schedule."""
-    of_run = conform_replay_report(played.replay)
+    """Return the report of a played schedule, which shares some fields with that of a replay."""
+    replay = conform_replay_report(played.replay)
     return part_from(
         PlayedScheduleReport,
         played,
-        finding=of_run.finding,
-        library=of_run.library,
-        actions_taken=of_run.actions_taken,
+        finding=replay.finding,
+        library=replay.library,
+        actions_taken=replay.actions_taken,
         unjudged=played.replay.unjudged,
     )

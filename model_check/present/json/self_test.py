@@ -1,4 +1,8 @@
-"""The report of ``raft-ref adapter test``."""
+"""The JSON report of ``raft-ref adapter test``.
+
+An *adapter* is the user's program through which the checker drives a Raft implementation, by
+requests and replies. This command tests the adapter itself, not the Raft behind it.
+"""
 
 from __future__ import annotations
 
@@ -36,10 +40,10 @@ class SelfTestReport(Report, frozen=True, kw_only=True):
     kinds: Mapping[str, bool]
     """The kinds of the messages sent, and whether the rules can read each."""
     visibility: Visibility | None
-    """Null if the adapter failed."""
+    """Which known bugs the adapter's fields and events could reveal; null if the adapter failed."""
     library: CheckedLibrary = None
 
 
 def self_test_report(result: SelfTest, visible: Visibility | None) -> SelfTestReport:
-    """The report of a self-test."""
+    """Return the report of an adapter's self-test."""
     return part_from(SelfTestReport, result, visibility=visible, library=choice_of(result.adapter))

@@ -1,4 +1,10 @@
-"""The report of ``raft-ref trace``."""
+"""The JSON report of ``raft-ref trace``.
+
+A trace is a log of the steps that real servers took; the command checks that Raft allows each step.
+The trace's first line names the servers, and may make *claims*, for example that no line is
+missing. Without the claim, a step that seems to break a rule is only a *potential violation*. The
+report also accounts for all input that was skipped or not understood.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +33,7 @@ from raft_ref import NodeId
 from spec.rules import RULES_BY_ID
 
 ServerNames = Mapping[str, str]
-"""By number: the name in the trace."""
+"""The name that the trace uses for each server, by the server's number."""
 
 
 class TracePlacePart(ReportPart, frozen=True, kw_only=True):
@@ -82,21 +88,21 @@ class TraceFilePart(ReportPart, frozen=True, kw_only=True):
 
     name: str
     lines: Count
-    """The lines of the trace in it, with its first line."""
+    """The number of lines of the trace in the file, including the line that names the servers."""
     other_lines: Count
-    """The lines that are not the trace's, such as those that a program logs for people."""
+    """The number of other lines, such as those that a program logs for people."""
     first_other_line: Positive | None
     unread: str | None
-    """If it has no line of the trace: why, as the rest of a sentence that begins with its name."""
+    """Why the file has no line of the trace, such as "is not a text file"; else null."""
 
 
 class ReadingPart(ReportPart, frozen=True, kw_only=True):
     """The lines that were read, and those that were not understood."""
 
     files: Sequence[TraceFilePart]
-    """In the order in which they were read."""
+    """The files, in the order in which they were read."""
     steps_by_server: Mapping[str, Count]
-    """By the number of each server of the first line."""
+    """The number of steps of each server that the first line names, by the server's number."""
     other_kinds: Mapping[str, Count]
     """The kinds of messages and events that the rules cannot read, with their numbers of lines."""
     ignored_fields: Sequence[str]
@@ -129,7 +135,7 @@ class TraceReport(TraceFilesReport, frozen=True, kw_only=True):
     features: Sequence[str]
     """The features that the trace declares, whose rules bind its servers, too."""
     unjudged: Mapping[str, Sequence[str]]
-    """Those of their rules that were not checked, each with the claims that the trace lacks."""
+    """The rules of these features that were not checked, each with the claims that it needs."""
     servers: ServerNames
     """The servers that have a vote: by number, the name in the trace."""
     learners: ServerNames
@@ -153,7 +159,7 @@ class TraceReport(TraceFilesReport, frozen=True, kw_only=True):
     violation: TraceViolationPart | None
     inconclusive: InconclusivePart | None
     potential_violations: Sequence[PotentialViolationPart]
-    """These steps are not among those that Raft allows, and violate nothing for certain."""
+    """The steps that seem to break a rule, but that the trace claims too little to be sure of."""
     notes: Sequence[str]
     """Remarks on how the trace was read, as sentences."""
 
@@ -161,7 +167,7 @@ class TraceReport(TraceFilesReport, frozen=True, kw_only=True):
 def trace_report(
     verdict: TraceVerdict, paths: Sequence[Path], trace_format: TraceFormat
 ) -> TraceReport:
-    """The report of a trace that was judged."""
+    """Return the report of a trace that was read and checked."""
     trace = verdict.trace
     return TraceReport(
         files=[str(path) for path in paths],
@@ -170,20 +176,24 @@ def trace_report(
         profile=verdict.profile.name,
         features=sorted(trace.features),
         unjudged=verdict.unjudged,
-        servers=_names(trace, trace.servers),
-        learners=_names(trace, trace.learners),
-        joining=_names(trace, trace.joining),
-        unlisted=_names(trace, trace.unlisted),
-        read=_reading(trace),
+        servers=_server_names(trace, trace.servers),
+        learners=_server_names(trace, trace.learners),
+        joining=_server_names(trace, trace.joining),
+        unlisted=_server_names(trace, trace.unlisted),
+        read=_reading_part(trace),
         lines=trace.lines,
-        torn=[_place(place) for place in trace.torn],
+        torn=[_place_part(place) for place in trace.torn],
         steps=len(trace.steps),
         steps_showing=trace.steps.times_shown,
         steps_allowed=verdict.matched,
-        last_allowed=None if verdict.last is None else _place(verdict.last),
-        violation=None if verdict.violation is None else _violation(verdict.violation),
-        inconclusive=None if verdict.inconclusive is None else _inconclusive(verdict.inconclusive),
-        potential_violations=[_potential_violation(each) for each in verdict.potential_violations],
+        last_allowed=None if verdict.last is None else _place_part(verdict.last),
+        violation=None if verdict.violation is None else _violation_part(verdict.violation),
+        inconclusive=None
+        if verdict.inconclusive is None
+        else _inconclusive_part(verdict.inconclusive),
+        potential_violations=[
+            _potential_violation_part(violation) for violation in verdict.potential_violations
+        ],
         notes=trace.notes,
     )
 
@@ -191,23 +201,23 @@ def trace_report(
 def malformed_report(
     paths: Sequence[Path], trace_format: TraceFormat, reason: str
 ) -> MalformedTraceReport:
-    """The report of a trace that cannot be read."""
+    """Return the report of a trace that cannot be read."""
     return MalformedTraceReport(
         files=[str(path) for path in paths], format=trace_format, reason=reason
     )
 
 
-def _reading(trace: Trace) -> ReadingPart:
+def _reading_part(trace: Trace) -> ReadingPart:
     reading = trace.reading
     files = [
         TraceFilePart(
-            name=each.name,
-            lines=each.records,
-            other_lines=each.other_lines,
-            first_other_line=each.first_other[0] if each.first_other else None,
-            unread=each.unread,
+            name=file.name,
+            lines=file.records,
+            other_lines=file.other_lines,
+            first_other_line=file.first_other[0] if file.first_other else None,
+            unread=file.unread,
         )
-        for each in reading.files
+        for file in reading.files
     ]
     return ReadingPart(
         files=files,
@@ -218,14 +228,14 @@ def _reading(trace: Trace) -> ReadingPart:
     )
 
 
-def _names(trace: Trace, servers: Iterable[NodeId]) -> ServerNames:
+def _server_names(trace: Trace, servers: Iterable[NodeId]) -> ServerNames:
     return {str(server): trace.names[server] for server in sorted(servers)}
 
 
-def _violation(violation: TraceViolation) -> TraceViolationPart:
+def _violation_part(violation: TraceViolation) -> TraceViolationPart:
     step = violation.step
     return TraceViolationPart(
-        place=_place(step.place),
+        place=_place_part(step.place),
         server=step.server,
         rule=violation.name if violation.name in RULES_BY_ID else None,
         name=violation.name,
@@ -238,24 +248,24 @@ def _violation(violation: TraceViolation) -> TraceViolationPart:
     )
 
 
-def _potential_violation(found: TraceViolation) -> PotentialViolationPart:
+def _potential_violation_part(found: TraceViolation) -> PotentialViolationPart:
     return PotentialViolationPart(
-        place=_place(found.step.place),
+        place=_place_part(found.step.place),
         server=found.step.server,
         name=found.name,
         explanation=found.explanation,
     )
 
 
-def _inconclusive(inconclusive: InconclusiveStep) -> InconclusivePart:
+def _inconclusive_part(inconclusive: InconclusiveStep) -> InconclusivePart:
     step = inconclusive.step
     return InconclusivePart(
-        place=_place(step.place),
+        place=_place_part(step.place),
         server=step.server,
         reason=inconclusive.reason,
         event=describe_step(step),
     )
 
 
-def _place(place: Place) -> TracePlacePart:
+def _place_part(place: Place) -> TracePlacePart:
     return TracePlacePart(line=place.number, file=place.file or None)

@@ -1,4 +1,10 @@
-"""The report of ``raft-ref vectors`` and ``raft-ref vectors check``."""
+"""The JSON report of ``raft-ref vectors`` and ``raft-ref vectors check``.
+
+A test vector (*case*) gives the inputs of a server and the reference Raft's (*core's*) answers, for
+use in the tests of other implementations. The first command writes a *suite* of vector files. The
+second checks that the core agrees with a suite, or with a *file of paths*: vectors that ``raft-ref
+prove paths`` derives from the paths through the core's source.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +22,8 @@ class FilePart(ReportPart, frozen=True, kw_only=True):
 
     cases: Count
     covering: Count
-    """Cases of the covering runs; the others are from runs of bugs."""
+    """The number of cases that serve to cover the bounds; the others come from runs of known
+    bugs."""
     bytes: Count
 
 
@@ -28,11 +35,11 @@ class VectorsReport(Report, frozen=True, kw_only=True):
     directory: str
     """The directory of the suite, or the file of paths."""
     bounds: BoundsPart | None
-    """Every local step of the core within these bounds is covered. Null for a file of paths."""
+    """The bounds within which every step of a server is covered; null for a file of paths."""
     files: Mapping[str, FilePart]
-    """By name."""
+    """The size of each file, by its name."""
     problems: Sequence[Problem]
-    """Empty if the suite was written."""
+    """The differences that the check found; empty if the suite was written."""
     seconds: Duration
     release: str | None = None
     """The earlier release that wrote the suite; its contents were checked, not its bytes."""
@@ -45,7 +52,7 @@ def vectors_report(
     problems: Sequence[Problem] | None,
     seconds: float,
 ) -> VectorsReport:
-    """The report of a suite; ``problems`` is None if it was written, not checked."""
+    """Return the report of a suite; ``problems`` is None if it was written, not checked."""
     checked: Literal["differs", "holds"] = "differs" if problems else "holds"
     return VectorsReport(
         command="vectors" if problems is None else "vectors check",
@@ -66,7 +73,7 @@ def vectors_report(
 def path_file_report(
     path: Path, cases: int, size: int, problems: Sequence[Problem], seconds: float
 ) -> VectorsReport:
-    """The report of the check of a file that ``raft-ref prove paths`` has written."""
+    """Return the report of checking a file that ``raft-ref prove paths`` has written."""
     return VectorsReport(
         command="vectors check",
         verdict="differs" if problems else "holds",

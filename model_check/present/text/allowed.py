@@ -1,4 +1,10 @@
-"""The allowed deviations of a profile in plain words."""
+"""Plain words for the deviations from Raft that a check allows: the row "allowed" of its output.
+
+Real libraries deviate from the paper in ways that are known to be safe. Each such deviation
+(`Departure`) weakens one rule. A `Profile` is a named set of deviations, such as those of etcd; the
+profile ``paper`` has none. Unless the user chooses a profile, a check may also enable some
+deviations (`FALLBACKS`) automatically.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +17,11 @@ from spec.monitor.departures import Departure
 from spec.monitor.fallbacks import FALLBACKS
 from spec.monitor.profiles import PAPER, PROFILES, Profile
 
-BUILT_IN = *FALLBACKS, *(it for each in PROFILES.values() for it in each.departures)
+BUILT_IN = (
+    *FALLBACKS,
+    *(departure for profile in PROFILES.values() for departure in profile.departures),
+)
+"""All deviations that ship with raft-ref. Users can define more in a file."""
 
 _LATE_COMMIT = "committing late, after a change of term or role"
 _LATE_READ = "finishing a read by the term and voters of its start"
@@ -80,38 +90,47 @@ ALLOWED: Mapping[str, str] = {
     "votes-for-its-former-leader": _FORMER_LEADER,
     "wakes-a-successor": _SUCCESSOR,
 }
-"""By the id of a built-in deviation: the behaviour that it allows."""
+"""The behaviour that each built-in deviation allows, by its id. Related ids share a phrase."""
 
 
 def allowed_caveat(profile: Profile) -> Caveat:
-    """Each behaviour that ``profile`` allows; or more briefly, the topics of its rules."""
-    rules = [each.rule.id for each in profile.departures]
-    start = f"{len(rules)} deviation{'s' * (len(rules) > 1)} in "
+    """Return the row "allowed": its label, the list of allowed behaviours, and two briefer wordings
+    that name only their topics. The list is empty if ``profile`` allows nothing."""
+    rules = [departure.rule.id for departure in profile.departures]
     behaviours = "; ".join(dict.fromkeys(map(_behaviour, profile.departures)))
-    whole = behaviours and f"by {_source(profile)}: {behaviours}"
-    topics = by_topic(rules), by_topic(rules, counted=False)
-    return "allowed", whole, *(start + each for each in topics)
+    total = f"{len(rules)} {'deviations' if len(rules) > 1 else 'deviation'}"
+    return (
+        "allowed",
+        f"by {_source(profile)}: {behaviours}" if behaviours else "",
+        f"{total} in {by_topic(rules)}",
+        f"{total} in {by_topic(rules, counted=False)}",
+    )
 
 
 def allowed_by_rule(profile: Profile) -> dict[str, str]:
-    """The words of `allowed_caveat` for each rule that ``profile`` weakens."""
-    found: dict[str, dict[str, None]] = {}
-    for each in profile.departures:
-        found.setdefault(each.rule.id, {})[_behaviour(each)] = None
-    return {rule: " or ".join(behaviours) for rule, behaviours in found.items()}
+    """Return the allowed behaviours in words, by the id of each rule that ``profile`` weakens."""
+    by_rule: dict[str, dict[str, None]] = {}
+    for departure in profile.departures:
+        by_rule.setdefault(departure.rule.id, {})[_behaviour(departure)] = None
+    return {rule: " or ".join(behaviours) for rule, behaviours in by_rule.items()}
 
 
 def _source(profile: Profile) -> str:
-    """A check joins the deviations that it adds by default to the profile's name, with +."""
+    """Return what allows the deviations, to follow "by": a named profile, the default, or both.
+
+    A check appends the deviations that it enables automatically to the name of the profile, as in
+    ``etcd+half-commits``.
+    """
     name, *added = PurePath(profile.name).name.split("+")
     if name == PAPER.name or name in ALLOWED:
         return "default, but not by --profile paper"
-    return f"the profile {name}{' or by default' * bool(added)}"
+    return f"the profile {name}{' or by default' if added else ''}"
 
 
 def _behaviour(departure: Departure) -> str:
+    """Return the phrase for a deviation; for a user's own, the first sentence of its statement."""
     is_built_in = any(
-        (it.id, it.statement) == (departure.id, departure.statement) for it in BUILT_IN
+        (known.id, known.statement) == (departure.id, departure.statement) for known in BUILT_IN
     )
-    own = departure.statement.partition(". ")[0].rstrip(".") or departure.id
-    return ALLOWED.get(departure.id, own) if is_built_in else own
+    first_sentence = departure.statement.partition(". ")[0].rstrip(".") or departure.id
+    return ALLOWED.get(departure.id, first_sentence) if is_built_in else first_sentence

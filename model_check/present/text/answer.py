@@ -1,6 +1,8 @@
-"""The default answer of a command, which `model_check.present.text.layout` fits on one screen.
+"""The content of a command's default output, which `layout` fits on one screen.
 
-This module imports little, for commands that must start fast.
+A `ShortAnswer` has a verdict, its *causes* (the distinct defects that were found), *caveats*
+(whatever weakens the verdict), and advice. Many texts come with briefer wordings, from which the
+layout chooses. This module imports little, so that commands which use it start fast.
 """
 
 from __future__ import annotations
@@ -12,15 +14,20 @@ from typing import Literal, NamedTuple, TypeAlias
 Severity: TypeAlias = Literal[
     "SAFETY BUG", "CRASH", "EXCEPTION", "PROGRESS BUG", "FAILED TEST", "BROKEN RULE", "minor"
 ]
-"""`BROKEN RULE`: harm is possible, but no run shows it. `minor`: the rule serves only liveness."""
+"""The label that says how bad a cause is. `BROKEN RULE`: a step breaks a rule of Raft, so harm is
+possible, but no run shows it. `minor`: the broken rule serves only liveness."""
 
 AnswerRow: TypeAlias = tuple[str, str]
-"""A label and a text. Rows with one label are shown as one list; those without text are not."""
+"""A label and a text. Rows with the same label are shown as one list; empty texts are skipped."""
 
 Caveat: TypeAlias = tuple[str, ...]
-"""A row, and then ever briefer wordings of its text, each of which still covers all of it."""
+"""A label, a text, and any briefer wordings of the text, each of which still covers all of it.
+
+For example: ``("limits", "3 kinds of step never occurred", "3 kinds not reached")``.
+"""
 
 FIRST_ONLY: AnswerRow = "limits", "this check ends at its first finding, so there may be worse ones"
+"""The caveat of a check that stops as soon as it finds a violation."""
 
 
 class KeyStep(NamedTuple):
@@ -30,19 +37,19 @@ class KeyStep(NamedTuple):
     """The number of the action, or of the line in a file."""
     text: str
     mark: str = ""
-    """Why the step is decisive."""
+    """Why the step is decisive, printed below it; empty for an ordinary step."""
     weight: int = 0
-    """If there is too little room, the lightest steps without a mark are left out."""
+    """How much the step explains. If room is short, the lightest unmarked steps are left out."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class AnswerCause:
-    """One defect. Of all but the worst, only the severity and the `summary` are shown."""
+    """One defect. The worst is shown in full; the others only with severity and `summary`."""
 
     severity: Severity
     title: str
     summary: str = ""
-    """Stands for the title and the rows; by default, the title."""
+    """A line that replaces the title, rows and steps; if empty, the title is used."""
     briefer: Sequence[str] = ()
     """Wordings for a summary that is too long."""
     rows: Sequence[AnswerRow] = ()
@@ -54,24 +61,29 @@ class ShortAnswer:
     """A verdict, its causes and limits, and what to do next."""
 
     headline: str
-    """Begins with the verdict and a colon."""
+    """The first line, which begins with the verdict and a colon."""
     is_pass: bool
     causes: Sequence[AnswerCause] = ()
-    """The worst first."""
+    """The defects that were found, the worst first."""
     checked: str = ""
+    """What was checked, in a few words."""
     effort: str = ""
-    """Follows `checked` if there is room."""
+    """More detail on the work, which is appended to `checked` if there is room."""
     caveats: Sequence[Caveat] = ()
-    """All that weakens the verdict."""
+    """The rows that weaken the verdict, such as bounds and unchecked rules."""
     is_abridged: bool = False
-    """Whether the caveats stand for longer ones, so that even a pass saves its details."""
+    """Whether the caveats omit details, so that the verbose text is saved even for a pass."""
     advice: str = ""
     replay: Sequence[str] = ()
-    """The words of the command that shows the worst cause again. One may name a saved run."""
+    """The words of the command that shows the worst cause again. A word that names the first of the
+    `runs` is replaced by the path of the saved file."""
     runs: Mapping[str, str] = field(default_factory=dict)
     """The files to save, by name: the run of each cause."""
 
 
 def rows_without(rows: Iterable[AnswerRow], labels: Collection[str]) -> list[AnswerRow]:
-    """The rows of a verbose text, except for details. A new kind of row is thus never lost."""
+    """Return the non-empty ``rows`` that have none of these ``labels``.
+
+    Callers name the verbose rows to drop, not the rows to keep, so that a new row is never lost.
+    """
     return [(label, text) for label, text in rows if text and label not in labels]

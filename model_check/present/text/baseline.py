@@ -1,4 +1,9 @@
-"""The known findings of a check, as its verdict names them."""
+"""Adds to a verdict how the findings compare with the user's baseline.
+
+A *baseline* is a file of known findings that the user accepts, so that CI fails only on new
+findings. The output counts the entries that were seen again, and names the entries that were not
+seen (perhaps the bug is fixed) or that this command has added.
+"""
 
 from __future__ import annotations
 
@@ -15,40 +20,49 @@ from model_check.present.text.verdict_text import VerdictText
 def baseline_rows(
     baseline: Baseline, seen: Collection[int], *, is_complete: bool
 ) -> Iterator[tuple[str, str]]:
-    """One row that counts the entries that were ``seen``. Only after a complete search does the
-    absence of the others mean something, and each gets a row."""
-    unseen = [each for at, each in enumerate(baseline) if at not in seen]
+    """Yield a row that counts the entries whose indexes are in ``seen``.
+
+    If the search ``is_complete``, each other entry gets a row too. After a partial search, its
+    absence means nothing.
+    """
+    unseen = [entry for index, entry in enumerate(baseline) if index not in seen]
     if baseline:
-        early = " before the search stopped" * bool(unseen and not is_complete)
+        early = " before the search stopped" if unseen and not is_complete else ""
         yield (
             "baseline",
             f"{len(seen)} of {count(len(baseline), 'known finding')} seen again{early}",
         )
-    yield from (("not seen", str(each)) for each in unseen if is_complete)
+    yield from (("not seen", str(entry)) for entry in unseen if is_complete)
 
 
-def _named(label: str, entries: Mapping[int, Signature]) -> Caveat:
-    """Entries by their place in the file, since their conditions are long."""
+def _entries_caveat(label: str, entries: Mapping[int, Signature]) -> Caveat:
+    """Return a row that names ``entries`` by their number in the file, since their text is long."""
     names = {
-        at + 1: "crash" if it.violates == TOTALITY else it.violates for at, it in entries.items()
+        index + 1: "crash" if entry.violates == TOTALITY else entry.violates
+        for index, entry in entries.items()
     }
-    places = ", ".join(f"{at} ({name})" for at, name in names.items())
-    text = f"baseline {'entries' if len(names) > 1 else 'entry'} {places}"
-    return label, places and text, count(len(names), "known finding")
+    listing = ", ".join(f"{index} ({name})" for index, name in names.items())
+    text = f"baseline {'entries' if len(names) > 1 else 'entry'} {listing}"
+    return label, listing and text, count(len(names), "known finding")
 
 
 def with_baseline(
     text: VerdictText, seen: Collection[int], before: Baseline, *, is_complete: bool
 ) -> VerdictText:
-    """``text`` with the entries of its baseline, which was ``before`` when the command began.
-    An implementation with known findings passes, but does not conform."""
+    """Return ``text`` with rows on its baseline, which was ``before`` when the command began.
+
+    If only known findings were seen, the verdict becomes "violates: nothing new": the check passes,
+    but the implementation does not conform.
+    """
     baseline = text.setup.baseline
-    added = {at: each for at, each in enumerate(baseline) if each not in before}
+    added = {index: entry for index, entry in enumerate(baseline) if entry not in before}
     known = frozenset({*seen, *added})
     rows = [*baseline_rows(baseline, known, is_complete=is_complete)]
-    unseen = {at: each for at, each in enumerate(baseline) if is_complete and at not in known}
-    limits = _named("not seen", unseen), _named("added", added), *text.limits
-    rows += (("added", str(each)) for each in added.values())
+    unseen = {
+        index: entry for index, entry in enumerate(baseline) if is_complete and index not in known
+    }
+    limits = _entries_caveat("not seen", unseen), _entries_caveat("added", added), *text.limits
+    rows += (("added", str(entry)) for entry in added.values())
     text = replace(text, rows=(*rows, *text.rows), known=known)
     if known and text.verdict == "conforms":
         words = f"nothing new; the baseline accepts {count(len(known), 'known finding')}"

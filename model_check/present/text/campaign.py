@@ -1,4 +1,10 @@
-"""The result of playing runs on an implementation, as text: ``raft-ref conform play``."""
+"""The result of ``raft-ref conform play`` as text.
+
+That command takes a batch of runs of the reference Raft (a `Campaign`; it has nothing to do with
+elections), and plays their events and deliveries on the implementation under test. An action is
+skipped if the implementation has sent no matching message or does not support the event, so the
+text also says how much of the runs was really played.
+"""
 
 from __future__ import annotations
 
@@ -8,9 +14,18 @@ from dataclasses import replace
 from model_check.oracle.adapter.observed import describe_undelivered
 from model_check.oracle.coverage import Coverage, describe_shortfalls
 from model_check.oracle.play.campaign import Campaign, CampaignProgress
+from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import FIRST_ONLY
-from model_check.present.text.summary import count, describe_servers, describe_vacuous, reached_rows
+from model_check.present.text.notes import Note
+from model_check.present.text.summary import (
+    NETWORK_FAULTS,
+    count,
+    describe_servers,
+    describe_vacuous,
+    reached_rows,
+)
 from model_check.present.text.verdict_text import (
+    CHECK_ADAPTER,
     VerdictText,
     describe_adapter,
     describe_rules,
@@ -19,11 +34,9 @@ from model_check.present.text.verdict_text import (
     verdict_text,
 )
 
-FOR_ALL_RUNS = " (for all runs within bounds: raft-ref conform explore)"
-
 
 def text_of_campaign(campaign: Campaign) -> VerdictText:
-    """The verdict, what was played, checked and reached, and every finding."""
+    """Return the verdict, what was played, checked and reached, and every finding."""
     setup, progress = campaign.setup, campaign.progress
     rows = (
         *describe_adapter(campaign.name, setup),
@@ -42,33 +55,35 @@ def text_of_campaign(campaign: Campaign) -> VerdictText:
         ("other kinds", counts["other kinds"]),
     )
     return replace(
-        verdict_text(campaign, _otherwise(campaign), rows, _notes(campaign)),
+        verdict_text(campaign, _reason_without_findings(campaign), rows, _notes(campaign)),
         scope=f"{count(sum(progress.runs.values()), 'run')} on "
-        f"{count(space.bounds.servers, 'server')}, {space.network} network",
+        f"{count(space.bounds.servers, 'server')}, {NETWORK_FAULTS[space.network]}",
         limits=(FIRST_ONLY,) if campaign.findings else limits,
         advice="raft-ref conform explore tries all runs within bounds",
+        advice_if_undecided=advice_after_stop(campaign.stopped_by, CHECK_ADAPTER),
     )
 
 
-def _otherwise(campaign: Campaign) -> str:
+def _reason_without_findings(campaign: Campaign) -> str:
+    """Return the words that follow the verdict in the headline if there are no findings."""
     if campaign.unconfirmed is not None:
-        return f"stopped by {campaign.stopped_by}, before what was found had been done again"
+        return f"stopped by {campaign.stopped_by}, before a finding could be reproduced"
     if campaign.stopped_by is not None:
         return f"stopped by {campaign.stopped_by}; no violation in what was played"
     if campaign.shortfalls:
         return describe_shortfalls(campaign.shortfalls)
-    return "no run that was played violates anything" + FOR_ALL_RUNS
+    return "no violation found in the runs that were played"
 
 
-def _notes(campaign: Campaign) -> Iterator[str]:
+def _notes(campaign: Campaign) -> Iterator[Note]:
     if campaign.findings:
         yield from notes_on_stop(campaign.stopped_by)
     yield from note_on_unconfirmed(campaign.unconfirmed)
-    for each in campaign.shortfalls:
-        yield f"note: {each}"
+    for shortfall in campaign.shortfalls:
+        yield Note(str(shortfall))
     yield from describe_vacuous(campaign.vacuous, "these runs")
     if campaign.progress.undelivered:
-        yield f"note: {describe_undelivered(campaign.progress.undelivered)}"
+        yield Note(describe_undelivered(campaign.progress.undelivered))
 
 
 def _describe_runs(campaign: Campaign) -> str:
@@ -76,19 +91,22 @@ def _describe_runs(campaign: Campaign) -> str:
     return f"{runs} ({campaign.progress.actions:,} actions); seed {campaign.plan.seed}"
 
 
-def coverage_rows(cover: Coverage) -> Iterator[tuple[str, str]]:
-    """How much of the runs could be played."""
-    skipped = f"{cover.deliveries_left_out - cover.deliveries_gone:,} skipped: no matching message"
-    gone = f"; {cover.deliveries_gone:,} skipped: the message is not in flight any more"
-    rest = gone if cover.deliveries_gone else ""
-    yield "deliveries", f"{cover.deliveries:,}, of which {skipped}{rest}" * bool(cover.deliveries)
-    unsupported = (f"{number:,} {name}" for name, number in sorted(cover.unsupported.items()))
+def coverage_rows(coverage: Coverage) -> Iterator[tuple[str, str]]:
+    """Yield rows that count skipped deliveries, unsupported events, and messages of unknown
+    kinds."""
+    unmatched = coverage.deliveries_left_out - coverage.deliveries_gone
+    skipped = f"{unmatched:,} skipped: no matching message"
+    gone = f"; {coverage.deliveries_gone:,} skipped: the message is not in flight any more"
+    rest = gone if coverage.deliveries_gone else ""
+    total = coverage.deliveries
+    yield "deliveries", f"{total:,}, of which {skipped}{rest}" if total else ""
+    unsupported = (f"{number:,} {name}" for name, number in sorted(coverage.unsupported.items()))
     yield "unsupported", ", ".join(unsupported)
-    yield "other kinds", ", ".join(f"{cover.sent[kind]:,} {kind}" for kind in cover.unknown)
+    yield "other kinds", ", ".join(f"{coverage.sent[kind]:,} {kind}" for kind in coverage.unknown)
 
 
 def describe_progress(progress: CampaignProgress) -> str:
-    """The runs played so far, and how fast."""
+    """Return the status line: the runs played so far, and the steps checked per second."""
     runs = ", ".join(f"{number:,} {kind}" for kind, number in progress.runs.items())
     speed = progress.steps / max(progress.seconds, 1e-9)
     return f"{runs}: {progress.steps:,} steps judged ({speed:,.0f}/s)"

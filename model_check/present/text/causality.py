@@ -1,6 +1,9 @@
-"""How the steps of a run depend on each other: by messages, disks and crashes.
+"""Finds how the steps of a run depend on each other, through messages, disk writes and crashes.
 
-Actions are numbered from 1.
+The explanation of a counterexample uses this to pick the steps that matter, and to point out
+delayed messages and entries that never reached the disk. A run is a sequence of *moments*: an
+action, the state of its server before it, and the outcome. Actions are numbered from 1. A *breach*
+is a step that breaks a rule of Raft.
 """
 
 from __future__ import annotations
@@ -18,63 +21,72 @@ from spec.monitor.run import RuleViolation
 
 
 class MessageOrigin(NamedTuple):
-    """The origin of a message that arrives."""
+    """Where a delivered message came from."""
 
     made: int
-    """The action that made it. It may then have waited for the disk."""
+    """The number of the action that produced the message, which may then wait for a disk write."""
     sent: int
+    """The number of the action that put the message on the network."""
     is_repeat: bool
+    """Whether this delivery is a duplicate: every copy that was sent has already arrived."""
 
 
 def deliveries_in(moments: Sequence[AnyMoment]) -> dict[int, MessageOrigin]:
-    """By the action that delivers the message."""
+    """Return the origin of each delivered message, by the number of the action that delivers it."""
     origins: dict[AnyMessage, tuple[int, int]] = {}
     waiting: dict[AnyMessage, int] = {}
     in_flight, found = Counter[AnyMessage](), dict[int, MessageOrigin]()
     for number, moment in enumerate(moments, start=1):
         if isinstance(moment.action, Deliver) and (message := moment.action.message) in origins:
             found[number] = MessageOrigin(*origins[message], is_repeat=not in_flight[message])
-            in_flight[message] -= bool(in_flight[message])
+            in_flight[message] = max(0, in_flight[message] - 1)
         if (outcome := moment.outcome) is not None:
             for output in outcome.outputs:
                 if isinstance(output, Send | ForeignSend):
                     waiting.setdefault(output.message, number)
-            for each in outcome.messages:
-                origins[each] = waiting.pop(each, number), number
-                in_flight[each] += 1
+            for sent in outcome.messages:
+                origins[sent] = waiting.pop(sent, number), number
+                in_flight[sent] += 1
     return found
 
 
 def is_delayed(moments: Sequence[AnyMoment], number: int, delivery: MessageOrigin) -> bool:
-    """Whether a message is out of date: on its way, one of its two servers has entered a later
-    term or has restarted, or its receiver has got a read."""
+    """Return whether the message that action ``number`` delivers is out of date.
+
+    It is if, while it was in flight, its sender or receiver entered a later term or restarted, or
+    its receiver got a read. An example is a vote of term 1 that reaches a candidate of term 2.
+    """
     sender, receiver = moments[delivery.sent - 1].node, moments[number - 1].node
     origin = moments[delivery.made - 1].outcome
     term = origin.state.current_term if origin else 0
-    for each in moments[delivery.sent : number - 1]:
-        if each.node in (sender, receiver) and each.before and each.outcome:
-            is_new_term = each.outcome.state.current_term > max(term, each.before.current_term)
-            is_read = each.node == receiver and _is_event(each, ReadRequest)
-            if is_new_term or is_read or _is_event(each, Restart):
+    for moment in moments[delivery.sent : number - 1]:
+        if moment.node in (sender, receiver) and moment.before and moment.outcome:
+            is_new_term = moment.outcome.state.current_term > max(term, moment.before.current_term)
+            is_read = moment.node == receiver and _is_event(moment, ReadRequest)
+            if is_new_term or is_read or _is_event(moment, Restart):
                 return True
     return False
 
 
 def next_restart(moments: Sequence[AnyMoment], number: int) -> int | None:
-    """The next restart of the server that takes this action."""
-    return next((at for at, it in _later(moments, number) if _is_event(it, Restart)), None)
+    """Return the number of the next restart of the server of action ``number``, if it restarts."""
+    return next(
+        (later for later, moment in _later_steps(moments, number) if _is_event(moment, Restart)),
+        None,
+    )
 
 
 def stays_in_memory(moments: Sequence[AnyMoment], number: int) -> bool:
-    """Whether the last entry after this action is not durable before a crash or the run's end."""
+    """Return whether the entry that ends the server's log after action ``number`` fails to reach
+    the disk before the server crashes or the run ends. Always false with a synchronous disk."""
     outcome = moments[number - 1].outcome
     if outcome is None or disk_of(outcome.state) is None:
         return False
-    for _, each in _later(moments, number - 1, moments[number - 1].node):
-        disk = disk_of(each.outcome.state) if each.outcome else None
+    for _, moment in _later_steps(moments, number - 1, moments[number - 1].node):
+        disk = disk_of(moment.outcome.state) if moment.outcome else None
         if disk is not None and _has_last_entry(disk.durable.log, outcome.state.log):
             return False
-        if _is_event(each, Restart):
+        if _is_event(moment, Restart):
             break
     return True
 
@@ -82,12 +94,21 @@ def stays_in_memory(moments: Sequence[AnyMoment], number: int) -> bool:
 def path_from(
     breach: RuleViolation, moments: Sequence[AnyMoment], deliveries: dict[int, MessageOrigin]
 ) -> set[int]:
-    """The actions that carry ``breach`` to the last one: the arrival of its messages and of the
-    replies to them, and the crash that loses what should have been durable."""
-    requests = {at for at, it in deliveries.items() if breach.action in (it.made, it.sent)}
-    path = requests | {at for at, it in deliveries.items() if it.made in requests}
+    """Return the numbers of the actions that link ``breach`` to the run's last action.
+
+    Candidates are the arrivals of the breach's messages and of the replies to them, and the crash
+    that loses what should have been durable. A candidate counts if it causally precedes the last
+    action. For a wrongly granted vote, that is its arrival at the candidate that wins with it.
+    """
+    requests = {
+        arrival
+        for arrival, origin in deliveries.items()
+        if breach.action in (origin.made, origin.sent)
+    }
+    path = requests | {arrival for arrival, origin in deliveries.items() if origin.made in requests}
     if needs_crash(breach) and (restart := next_restart(moments, breach.action)):
         path.add(restart)
+    # Walk backwards. `latest` has each server's last action that happens before the run's last.
     latest, causes = {moments[-1].node: len(moments)}, set[int]()
     for number in range(len(moments), breach.action, -1):
         if number <= latest.get(moments[number - 1].node, 0):
@@ -99,16 +120,20 @@ def path_from(
 
 
 def needs_crash(breach: RuleViolation) -> bool:
-    """Whether it only lets a message leave before a write, which is harmless without a crash."""
+    """Return whether ``breach`` is harmless without a crash: a message left before a disk write."""
     return breach.rule.id.endswith("-DURABLE")
 
 
-def _later(
+def _later_steps(
     moments: Sequence[AnyMoment], number: int, node: int | None = None
 ) -> Iterator[tuple[int, AnyMoment]]:
-    """The actions of one server after ``number``; by default, of the one that takes it."""
+    """Yield the numbered steps of ``node`` after action ``number``; by default, of its server."""
     node = node or moments[number - 1].node
-    return ((at + 1, moments[at]) for at in range(number, len(moments)) if moments[at].node == node)
+    return (
+        (index + 1, moments[index])
+        for index in range(number, len(moments))
+        if moments[index].node == node
+    )
 
 
 def _is_event(moment: AnyMoment, kind: type) -> bool:
@@ -116,5 +141,7 @@ def _is_event(moment: AnyMoment, kind: type) -> bool:
 
 
 def _has_last_entry(durable: Log, log: Log) -> bool:
-    place = log.last_index - durable.snapshot_index
-    return place <= 0 or durable.entries[place - 1 : place] == log.entries[-1:]
+    """Return whether the log on disk has the last entry of ``log``, or a snapshot that covers
+    it."""
+    position = log.last_index - durable.snapshot_index
+    return position <= 0 or durable.entries[position - 1 : position] == log.entries[-1:]

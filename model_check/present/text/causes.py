@@ -1,4 +1,10 @@
-"""The cause of a violating run as a default answer tells it: harm, rule and decisive steps."""
+"""Explains a violating run for the default output: its harm, the rule to blame, and the key steps.
+
+A run may break several *rules* (conditions on one step of one server) before it does *harm*: it
+violates a safety property, crashes a server (`TOTALITY`), or stops making progress (`Stall`). A
+step that breaks a rule is a *breach*. A *cause* is one defect of the implementation, and its `Cost`
+records the rules that it breaks and the worst consequences that a further search found.
+"""
 
 from __future__ import annotations
 
@@ -8,17 +14,18 @@ from dataclasses import dataclass
 
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.cost import CONSEQUENCES, DAMAGE, SAFETY, THROWS, Cost
-from model_check.findings.stall import Stall
+from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.describe import AnyMoment, AnyReplay
 from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.causality import needs_crash, next_restart
 from model_check.present.text.crashes import brief_crash_line, crash_line, harm_of_failure
-from model_check.present.text.severity import ONLY_LIVENESS, risk_of, rule_row, severity_of
+from model_check.present.text.severity import risk_of, rule_row, severity_of
 from model_check.present.text.story import joined, story, with_names_of_reads
 from model_check.present.text.summary import count, statement_of
-from model_check.present.text.wording import plain
+from model_check.present.text.wording import plain, plain_mismatch
+from model_check.present.text.worst_cases import at_worst
 from model_check.raft.age import age_of
 from raft_ref import Leader
 from spec.describe import members_text
@@ -26,54 +33,72 @@ from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
 _STALE_READ = "LinearizableReads"
+_READ_GOALS: tuple[GoalKey, ...] = (
+    "read-pending",
+    "new-read-pending",
+    "read-dropped",
+    "read-refused",
+)
+"""The ways in which a cluster can stall on a read."""
 
 
 def harmful_rules(costs: Iterable[Cost | None]) -> frozenset[str]:
-    """The rules that are broken on the way to some consequence. None of them is called safe."""
-    harmful = (each for each in costs if each and each.violated)
-    return frozenset(name for each in harmful for name in (*each.tolerated, *each.rules))
+    """Return the rules that some run breaks on its way to harm. The output calls none of them
+    safe."""
+    harmful = (cost for cost in costs if cost and cost.violated)
+    return frozenset(name for cost in harmful for name in (*cost.tolerated, *cost.rules))
 
 
 def decisive_breach(
     run: AnyReplay, breaches: Sequence[RuleViolation], cost: Cost | None
 ) -> RuleViolation | None:
-    """The breach to blame for ``run``.
+    """Return the breach to blame for the violation of ``run``; None if no breach explains it.
 
-    Of the rules that can explain the harm, it breaks the earliest, since later ones may only follow
-    from that. Of that rule's breaches, it is the nearest to the harm.
-    The order does not depend on ``cost``, so that a replay, which has none, blames the same.
+    Of the rules that can explain the harm, the rule that is broken first is chosen, since later
+    breaches may only follow from it. Of that rule's breaches, the last is chosen, if possible at
+    the server where the harm shows. For example, if a run has a double vote and later an
+    unconfirmed read, two leaders are blamed on the vote, but a stale read is blamed on the read.
+
+    ``cost`` only narrows the candidates. It does not affect their order, so that a replay, which
+    has no cost, blames the same step.
     """
     name = run.violation.property if run.violation else ""
-    own = [each for each in breaches if each.rule.id == name]
-    if own and name not in CONSEQUENCES:
-        return max(own, key=lambda each: each.action)
+    of_violated_rule = [breach for breach in breaches if breach.rule.id == name]
+    if of_violated_rule and name not in CONSEQUENCES:
+        return max(of_violated_rule, key=lambda breach: breach.action)
     moments: Sequence[AnyMoment] = run.moments
 
     def is_unrelated(breach: RuleViolation) -> bool:
+        """Return whether ``breach`` cannot have contributed to the violation."""
         if needs_crash(breach):
             return next_restart(moments, breach.action) is None
         # Unlike the rules on leases, these concern nothing but the answers to reads.
         return breach.rule.id.startswith("READ-") and name in SAFETY and name != _STALE_READ
 
-    def doubt(breach: RuleViolation) -> tuple[bool, ...]:
+    def implausibility(breach: RuleViolation) -> tuple[bool, ...]:
+        """Return a sort key that puts the most likely culprits first."""
         return (
             is_unrelated(breach),
             breach.rule.serves_liveness,
             name == _STALE_READ and breach.rule.group != "read",
         )
 
-    blamed = [each for each in breaches if cost is None or each.rule.id in cost.rules]
+    candidates = [breach for breach in breaches if cost is None or breach.rule.id in cost.rules]
     if cost is None and name not in SAFETY:  # a server can fail or stall without breaking a rule
-        blamed = [each for each in blamed if not is_unrelated(each)]
-    if (first := min(blamed or own, key=doubt, default=None)) is None:
+        candidates = [breach for breach in candidates if not is_unrelated(breach)]
+    if (first := min(candidates or of_violated_rule, key=implausibility, default=None)) is None:
         return None
-    alike = (it for it in breaches if it.rule.id == first.rule.id and doubt(it) == doubt(first))
-    return max(alike, key=lambda each: (each.node == moments[-1].node, each.action))
+    alike = (
+        breach
+        for breach in breaches
+        if breach.rule.id == first.rule.id and implausibility(breach) == implausibility(first)
+    )
+    return max(alike, key=lambda breach: (breach.node == moments[-1].node, breach.action))
 
 
 @dataclass(frozen=True)
 class ExplainedRun:
-    """The run to the worst finding of a cause."""
+    """The run that shows the worst finding of a cause, with the breach to blame for it."""
 
     run: AnyReplay
     breach: RuleViolation | None
@@ -88,6 +113,7 @@ class ExplainedRun:
 
     @property
     def _rules(self) -> list[str]:
+        """The ids of the rules that the cause breaks, the blamed rule first."""
         names = [self.breach.rule.id] if self.breach else []
         names += [self._violation.property, *(self.cost.rules if self.cost else ())]
         return [name for name in dict.fromkeys(names) if name in RULES_BY_ID]
@@ -99,44 +125,51 @@ class ExplainedRun:
         return harm_of_failure(explanation) if name == TOTALITY else CONSEQUENCES.get(name, "")
 
     def headline(self, verdict: str) -> str:
-        """The first line of an answer whose worst cause this is."""
+        """Return the first line of the output, for the case that this is the worst cause."""
         name = "" if verdict == "failed-step" else f"{self._violation.property} "
         start = f"{verdict}: {name}after {count(len(self.run.moments), 'action')}"
         who = f"S{self.breach.node}" if self.breach else "a server"
         return f"{start}: {self.harm or f'{who} breaks this rule'}"
 
     def cause(self) -> AnswerCause:
-        """The cause in words."""
-        name, rules = self._violation.property, ", ".join(self._rules)
-        names = [name] if self.harm else self._rules
-        title = self._explanation() if self.harm else risk_of(names, self.harmful)
-        if not self.harm:
-            is_minor = severity_of(names, self.harmful) == "minor"
-            parts = ["breaks " * is_minor + rules, title, self._search()]
-        elif name == TOTALITY:
-            parts = [
-                self.harm,
-                brief_crash_line(self._violation.explanation),
-                rules and f"breaks {rules}",
-            ]
-        elif isinstance(self._violation, Stall):
-            parts = [self.harm, title, rules and f"breaks {rules}"]
+        """Return the cause in words: in full for the worst cause, and as a summary for others."""
+        names = [self._violation.property] if self.harm else self._rules
+        severity = severity_of(names, self.harmful)
+        is_minor, search = severity == "minor", self._describe_search_for_harm()
+        conditions = "" if is_minor else self._describe_conditions()
+        if self.harm:
+            title, lead, details = self._explanation(), self.harm, self._details_of_harm()
+            briefer = [details if self._violation.property == TOTALITY else f"{lead}: {details}"]
         else:
-            parts = [self.harm, f"breaks {rules}" if rules else title]
-        needs = self._needs() if severity_of(names, self.harmful) != "minor" else ""
-        # A shortened run may have any of these where something else would do.
-        details = "; ".join(filter(None, parts[1:]))
-        brief = details if name == TOTALITY else f"{parts[0]}: {details}"
+            title = risk_of(names, self.harmful)
+            lead = f"breaks {', '.join(names)}" if is_minor else ", ".join(names)
+            details = f"{title}; {search}" if search else title
+            brief_risk = f"no data is at risk; {at_worst(names)}" if is_minor else title
+            briefer = [f"{lead}: {details}", f"{lead}: {brief_risk}"]
+        # Not "needs": a shortened run may have one of these conditions where another would do.
+        seen_with = f" (seen with {conditions})" if conditions else ""
         return AnswerCause(
-            severity="EXCEPTION" if self.harm == THROWS else severity_of(names, self.harmful),
+            severity="EXCEPTION" if self.harm == THROWS else severity,
             title=title,
-            summary=f"{parts[0]}{needs and f' (seen with {needs})'}: {details}",
-            briefer=[brief, brief.replace(ONLY_LIVENESS, "").removesuffix(f"; {self._search()}")],
-            rows=[*self._rows(), ("seen with", needs), ("harm", self._search())],
+            summary=f"{lead}{seen_with}: {details}",
+            briefer=briefer,
+            rows=[*self._rows(), ("seen with", conditions), ("harm", search)],
             steps=story(self.run, self.breach, self._marks()),
         )
 
+    def _details_of_harm(self) -> str:
+        """Return what follows the harm in a summary: how it shows, and the broken rules."""
+        breaks = f"breaks {', '.join(self._rules)}" if self._rules else ""
+        if self._violation.property == TOTALITY:
+            symptom = brief_crash_line(self._violation.explanation)
+        elif isinstance(self._violation, Stall):
+            symptom = self._explanation()
+        else:
+            return breaks or self._explanation()
+        return "; ".join(filter(None, (symptom, breaks)))
+
     def _explanation(self) -> str:
+        """Return how the harm shows: the crash message, the unmet goal, or the violation."""
         violation = self._violation
         if violation.property == TOTALITY:
             return crash_line(violation.explanation)
@@ -152,6 +185,7 @@ class ExplainedRun:
         return with_names_of_reads(goal, self.run, int(found[1]))
 
     def _rows(self) -> Iterator[AnswerRow]:
+        """Yield the labelled rows above the steps: the rule or property, and further evidence."""
         violation, rules = self._violation, self._rules
         if rules:
             yield rule_row(rules[0])
@@ -161,21 +195,22 @@ class ExplainedRun:
             yield "start", f"all servers begin in {age}"
         yield from (("also breaks", name) for name in rules[1:])
         if violation.property == TOTALITY:
-            yield from (("output", it.strip()) for it in violation.explanation.splitlines()[1:])
+            yield from (("output", line.strip()) for line in violation.explanation.splitlines()[1:])
         if isinstance(violation, Stall):
             yield "evidence", re.sub(r"^.*?, although ", "", violation.explanation)
-            yield "at the end", _leadership(self.run)
+            yield "at the end", _describe_final_leader(self.run)
 
-    def _needs(self) -> str:
+    def _describe_conditions(self) -> str:
+        """Return the circumstances that all runs of the cause share, such as "a restart"."""
         needs = sorted(essential(frozenset(self.cost.needs))) if self.cost else ()
         words = {
             LEADER_WITHOUT_VOTE: "leader that is removed or demoted",
             OLD_CLUSTER: "high term or index",
         }
-        return joined([f"a {words.get(each, each)}" for each in needs])
+        return joined([f"a {words.get(condition, condition)}" for condition in needs])
 
-    def _search(self) -> str:
-        """How far a worse consequence was looked for."""
+    def _describe_search_for_harm(self) -> str:
+        """Return how long a worse consequence was searched for; empty if there is no worse."""
         cost = self.cost
         if cost is None or self._violation.property in DAMAGE:
             return ""
@@ -184,20 +219,23 @@ class ExplainedRun:
         found = "nothing worse" if self.harm else "no harm"
         return f"{found} found in {cost.steps:,} steps" if cost.steps else ""
 
-    def _stuck(self, stall: Stall) -> str:
+    def _last_mark_of_stall(self, stall: Stall) -> str:
+        """Return the remark on the last step of a stalled run, which notes an ignored message if a
+        read is stuck."""
         last = self.run.moments[-1] if self.run.moments else None
         outcome = last.outcome if last and isinstance(last.action, Deliver) else None
-        if outcome and " read" in stall.goal and not (outcome.messages or outcome.outputs):
+        if outcome and stall.key in _READ_GOALS and not (outcome.messages or outcome.outputs):
             return "it does not answer, and there is still no progress"
         return "still no progress"
 
     def _marks(self) -> dict[int, str]:
+        """Return the remarks to print under the decisive steps, by the number of the action."""
         violation, breach, last = self._violation, self.breach, len(self.run.moments)
         if isinstance(violation, Stall):
+            first_fault_free = violation.begins + 1
             marks = {
-                violation.begins
-                + 1: "from here on there are no new faults, only requests of clients",
-                last: self._stuck(violation),
+                first_fault_free: "from here on there are no new faults, only requests of clients",
+                last: self._last_mark_of_stall(violation),
             }
         elif violation.property == TOTALITY:
             marks = {last: "the server fails here"}
@@ -206,12 +244,12 @@ class ExplainedRun:
         else:
             marks = {last: f"violates {violation.property}"}
         if breach is not None:
-            marks[breach.action] = f"breaks {breach.rule.id}: {plain(str(breach.mismatch))}"
+            marks[breach.action] = f"breaks {breach.rule.id}: {plain_mismatch(breach.mismatch)}"
         return marks
 
 
-def _leadership(run: AnyReplay) -> str:
-    """Who leads at the end of a run, and with which members if they have changed."""
+def _describe_final_leader(run: AnyReplay) -> str:
+    """Return who leads at the end of a run, and with which members if they have changed."""
     leaders = [
         (state.current_term, node, state.log.members_at(state.log.last_index))
         for node, state in enumerate(run.last, start=1)
@@ -219,5 +257,5 @@ def _leadership(run: AnyReplay) -> str:
     ]
     if not leaders:
         return "no server leads"
-    term, node, members = max(leaders, key=lambda each: each[0])
+    term, node, members = max(leaders, key=lambda leader: leader[0])
     return f"S{node} leads term {term}" + (f", with {members_text(members)}" if members else "")

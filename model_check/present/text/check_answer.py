@@ -1,4 +1,9 @@
-"""The default answer on one exploration of a core: ``raft-ref check`` with bounds."""
+"""The default, one-screen output of ``raft-ref check`` with bounds, and of ``check replay``.
+
+These commands check a *core*: the step function of the reference Raft, the user's own, or a
+*mutant* (the reference with a planted change). A failure is shown as a list of *causes*, one per
+defect, each with a counterexample and the step in it that breaks a rule of Raft.
+"""
 
 from __future__ import annotations
 
@@ -8,12 +13,17 @@ from dataclasses import replace
 from model_check.findings.cost import Cost
 from model_check.present.json.check import report
 from model_check.present.json.report import as_json
-from model_check.present.text.advice import next_step
+from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.allowed import allowed_caveat
 from model_check.present.text.answer import ShortAnswer
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
-from model_check.present.text.summary import check_headline, check_notes, count, describe_bounds
-from model_check.present.text.wording import note_rows, plain_bounds
+from model_check.present.text.notes import note_rows
+from model_check.present.text.summary import (
+    bounds_caveat,
+    check_headline,
+    check_notes,
+    count,
+)
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from spec.monitor.profiles import profile_named
@@ -21,22 +31,22 @@ from spec.monitor.run import rule_violations
 
 
 def check_answer(result: CheckResult) -> ShortAnswer:
-    """The verdict with its bounds, or with its counterexample."""
+    """Return the short answer on one exploration: verdict, bounds, and any counterexample."""
     setup, found = result.setup, result.exploration
     names = setup.applicable_properties
-    checks = count(len(names), "property", "properties") if names[2:] else ", ".join(names)
-    checks += f" and {len(setup.bounds.checker.rules)} rules" * setup.rules
+    checks = count(len(names), "property", "properties") if len(names) > 2 else ", ".join(names)
+    if setup.rules:
+        checks += f" and {len(setup.bounds.checker.rules)} rules"
     features = "" if setup.core else ", with all features"
     advice = {"holds": f"raft-ref check without bounds tries longer runs{features}"}
-    finish = next_step(found.stopped_by or "", "let it explore every state")
+    finish = advice_after_stop(found.stopped_by, "let it explore every state")
     advice["inconclusive"] = f"{finish}, or choose smaller bounds"
-    bounds = describe_bounds(setup)
     answer = ShortAnswer(
         headline=check_headline(result),
         is_pass=found.verdict == "holds",
         checked=f"{core_name(setup.core, setup.mutant)}: {checks} in {found.states:,} states",
         caveats=[
-            ("bounds", plain_bounds(bounds) if found.verdict == "violated" else bounds),
+            bounds_caveat(setup),
             allowed_caveat(profile_named(setup.profile)),
             *note_rows(check_notes(result)),
         ],
@@ -46,30 +56,39 @@ def check_answer(result: CheckResult) -> ShortAnswer:
 
 
 def core_name(core: str | None, mutant: str | None) -> str:
-    """The code that was checked."""
+    """Return the name of the code that was checked, given ``--core`` and ``--mutant``."""
     return core or (f"the core with {mutant}" if mutant else "the reference core")
 
 
 def with_core_causes(
     answer: ShortAnswer, worst: Sequence[tuple[CheckResult, Cost | None]]
 ) -> ShortAnswer:
-    """``answer`` with the ``worst`` finding of each cause."""
+    """Return ``answer`` with a violation as its headline, its causes, and reports to replay them.
+
+    ``worst`` has the worst finding of each cause, with its consequence if one was searched for. If
+    it is empty, ``answer`` is returned unchanged.
+    """
     if not worst:
         return answer
     harmful = harmful_rules(cost for _, cost in worst)
-    explained = [_explained(it.setup, it.counterexample, cost, harmful) for it, cost in worst]
+    explained = [
+        _explain_run(result.setup, result.counterexample, cost, harmful) for result, cost in worst
+    ]
     return replace(
         answer,
         headline=explained[0].headline("violated"),
-        causes=[each.cause() for each in explained],
+        causes=[run.cause() for run in explained],
         replay=("raft-ref", "check", "replay", "1.json"),
-        runs={f"{at}.json": as_json(report(it)) for at, (it, _) in enumerate(worst, start=1)},
+        runs={
+            f"{number}.json": as_json(report(result))
+            for number, (result, _) in enumerate(worst, start=1)
+        },
     )
 
 
 def check_replay_answer(setup: Setup, run: RaftReplay) -> ShortAnswer:
-    """The verdict on a saved run that still has a violation."""
-    explained = _explained(setup, run, None, frozenset())
+    """Return the short answer on a replayed run that still ends in a violation."""
+    explained = _explain_run(setup, run, None, frozenset())
     return ShortAnswer(
         headline=explained.headline("violated"),
         is_pass=False,
@@ -78,9 +97,10 @@ def check_replay_answer(setup: Setup, run: RaftReplay) -> ShortAnswer:
     )
 
 
-def _explained(
+def _explain_run(
     setup: Setup, run: RaftReplay | None, cost: Cost | None, harmful: frozenset[str]
 ) -> ExplainedRun:
+    """Check each step of ``run`` against the rules, and return the run with the step to blame."""
     assert run is not None
     checker = replace(setup.bounds.checker, profile=profile_named(setup.profile))
     breaches = [*rule_violations(run.initial, core_steps(run.moments), checker)]

@@ -1,4 +1,9 @@
-"""The command lines that a report on an implementation prints."""
+"""Builds the command lines that the output offers for replaying a finding in an implementation.
+
+A finding is saved as a *schedule*, a file with the actions of its run. The command line must add
+what the file lacks: the adapter that runs the implementation, and each checking option of the
+original `ForeignSetup` that differs from its default.
+"""
 
 from __future__ import annotations
 
@@ -12,14 +17,14 @@ from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 
 
 def explore_command(setup: ForeignSetup, file: str) -> Iterator[str]:
-    """The words of the command that opens a schedule in the explorer."""
+    """Yield the words of the command that steps through the schedule ``file`` in the browser."""
     yield from ("raft-ref", "explore", "--replay", file)
     yield from profile_arguments(setup)
     yield from arguments_of(setup.adapter)
 
 
 def replay_command(setup: ForeignSetup, file: str) -> Iterator[str]:
-    """The words of the command that replays a schedule, without what the schedule says."""
+    """Yield the words of the command that replays the schedule ``file`` with the same checks."""
     space, adapter = setup.space, setup.adapter
     yield from ("raft-ref", "conform", "replay", file)
     for name in chosen_properties(setup):
@@ -33,16 +38,21 @@ def replay_command(setup: ForeignSetup, file: str) -> Iterator[str]:
 
 
 def profile_arguments(setup: ForeignSetup) -> tuple[str, ...]:
-    """``--profile``, unless the profile is the default for the adapter."""
+    """Return ``--profile NAME``, which chooses the allowed deviations from Raft's rules; nothing if
+    that profile is the default for the adapter."""
     choice = choice_of(setup.adapter)
     default = PAPER.name if choice is None else choice.library.profile
     return () if setup.profile.name == default else ("--profile", setup.profile.name)
 
 
 def chosen_properties(setup: ForeignSetup) -> tuple[str, ...]:
-    """The properties that are checked, unless they are the default ones."""
+    """Return the properties that the user chose with ``--property``; none if the default set is
+    used.
+
+    Properties that the profile itself replaces or adds do not count as a choice.
+    """
     names = setup.space.properties
     replaced = setup.profile.replaced_properties if setup.space.rules else ()
-    usual = set(WITHOUT_REDIRECTS).difference(JUDGED_AS_RULES, replaced)
-    usual.update(each.name for each in RUN_PROPERTIES)
-    return () if set(names) - setup.profile.needed_properties == usual else names
+    default = set(WITHOUT_REDIRECTS).difference(JUDGED_AS_RULES, replaced)
+    default.update(checked.name for checked in RUN_PROPERTIES)
+    return () if set(names) - setup.profile.needed_properties == default else names

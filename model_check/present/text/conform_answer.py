@@ -1,4 +1,11 @@
-"""The default answer on an implementation: ``raft-ref conform`` and its subcommands."""
+"""The default, one-screen output of ``raft-ref conform`` and its subcommands.
+
+It condenses the full `VerdictText` on a Raft implementation. Findings (violating runs) that stem
+from the same defect form one *cause*, and only the worst finding of each cause is explained and
+saved for replay. *Caveats* are the rows that weaken the verdict, such as rules that could not be
+checked. A `Cost` is the worst consequence found for a cause; a *breach* is a step that breaks a
+rule.
+"""
 
 from __future__ import annotations
 
@@ -10,16 +17,15 @@ from model_check.libraries.catalogue import choice_of
 from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.wire.messages import ForeignMessage, understood
-from model_check.present.text.advice import next_step
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import Caveat, ShortAnswer
-from model_check.present.text.campaign import FOR_ALL_RUNS
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
-from model_check.present.text.verdict_text import VerdictText
-from model_check.present.text.wording import note_rows, plain, plain_bounds, unjudged_rows
+from model_check.present.text.notes import note_rows
+from model_check.present.text.verdict_text import VerdictText, verdict_on_finding
+from model_check.present.text.wording import plain, unjudged_rows
 from raft_ref import PreVote, PreVoteReply, RequestVote, RequestVoteReply
-from spec.describe import describe_undecidable
+from spec.describe import describe_undecidable, unknown_kinds
 from spec.monitor.run import rule_violations
 
 _VOTING = RequestVote, RequestVoteReply, PreVote, PreVoteReply
@@ -27,60 +33,60 @@ _COMMITS_BY_VOTE = (
     "if vote messages carry a commit index, the adapter must report it in the field committed, "
     "and the check needs --profile tikv"
 )
-_IN_DOUBT = "check the adapter's events and declared features; raft-ref adapter test helps"
-_ADVICE = {
-    "cannot happen any more": "search again with raft-ref conform; this run no longer fits",
-    r"^\S+ line \d": "compare that line of the schedule with the steps in the details",
-    r"stopped by .*(states|memory)": "let it explore every state, or choose smaller bounds",
-}
 
 
 def conform_answer(text: VerdictText) -> ShortAnswer:
-    """The verdict, with one run for each cause."""
+    """Return the short answer: the verdict, its causes and caveats, and a run to save per cause."""
     setup, worst = text.setup, worst_findings(text)
-    explained = [explained_finding(text, *text.costed[at]) for at in worst]
-    headline = f"{text.verdict}: {plain(text.otherwise).partition(FOR_ALL_RUNS)[0]}"
+    explained = [explained_finding(text, *text.costed[index]) for index in worst]
+    headline = f"{text.verdict}: {plain(text.otherwise)}"
     if worst:
-        is_failure = text.findings[0].is_failure  # the first word of the verbose text
-        headline = explained[0].headline("failed-step" if is_failure else "violates")
+        # The verdict is that of the first finding, as in the verbose text.
+        headline = explained[0].headline(verdict_on_finding(text.findings[0]))
     is_known = text.verdict == "violates" and bool(text.known)
     is_pass = not worst and (is_known or text.verdict in ("conforms", "played", "not reproduced"))
     options = ", ".join(map("=".join, setup.adapter.options))
     name = f"{choice_of(setup.adapter) or text.name}{options and f' ({options})'}"
+    advice = text.advice if is_pass else text.advice_if_undecided
     return ShortAnswer(
         headline=headline,
         is_pass=is_pass,
-        causes=[each.cause() for each in explained],
-        checked=f"{name}: {plain_bounds(text.scope) if worst else text.scope}",
-        caveats=[*_caveats(text), *map(_hint, explained)],
+        causes=[run.cause() for run in explained],
+        checked=f"{name}: {text.scope}",
+        caveats=[*_caveats(text), *map(_commit_by_vote_hint, explained)],
         effort=text.effort,
-        advice=text.advice if is_pass else "" if worst else next_step(headline, _IN_DOUBT, _ADVICE),
+        advice="" if worst else advice,
         replay=[*replay_command(setup, "1.txt")] if worst else (),
         runs={
-            f"{number}.txt": schedule_text(setup, text.findings[at].run)
-            for number, at in enumerate(worst, start=1)
+            f"{number}.txt": schedule_text(setup, text.findings[index].run)
+            for number, index in enumerate(worst, start=1)
         },
     )
 
 
 def worst_findings(text: VerdictText) -> list[int]:
-    """The place of each cause's worst finding, the worst cause first. Without costs, findings
-    that break the same rule first have one cause."""
-    findings, costs = text.findings, text.costs
-    places = range(len(findings))
+    """Return the index in ``text.findings`` of each cause's worst finding, the worst cause first.
 
-    def order(at: int) -> tuple[int, bool]:
-        breach = findings[at].breach
-        return rank(findings[at].violation.property), bool(breach and breach.rule.serves_liveness)
+    If consequences were searched for, the findings are already sorted, and share a `Cost` per
+    cause. Otherwise, findings whose runs break the same rule first count as one cause.
+    """
+    findings, costs = text.findings, text.costs
+    indexes = range(len(findings))
+
+    def worst_first(index: int) -> tuple[int, bool]:
+        breach = findings[index].breach
+        return rank(findings[index].violation.property), bool(
+            breach and breach.rule.serves_liveness
+        )
 
     worst: dict[object, int] = {}
-    for at in places if costs else sorted(places, key=order):
-        worst.setdefault(costs[at] if costs else findings[at].labels[-1], at)
+    for index in indexes if costs else sorted(indexes, key=worst_first):
+        worst.setdefault(costs[index] if costs else findings[index].labels[-1], index)
     return [*worst.values()]
 
 
 def explained_finding(text: VerdictText, finding: Finding, cost: Cost | None) -> ExplainedRun:
-    """A finding with the step to blame for it."""
+    """Return the run of ``finding`` together with the step to blame for it."""
     run, breaches = finding.run, [finding.breach] if finding.breach else []
     if breaches and not finding.is_broken_rule:
         checker = text.setup.checker(text.hidden)
@@ -88,8 +94,12 @@ def explained_finding(text: VerdictText, finding: Finding, cost: Cost | None) ->
     return ExplainedRun(run, decisive_breach(run, breaches, cost), cost, harmful_rules(text.costs))
 
 
-def _hint(explained: ExplainedRun) -> Caveat:
-    """A commit on a vote message may only mean that the adapter leaves out a field."""
+def _commit_by_vote_hint(explained: ExplainedRun) -> Caveat:
+    """Return a hint if the blamed step commits on receiving a vote message; else an empty row.
+
+    Some libraries, such as raft-rs, send a commit index with votes. If their adapter omits that
+    field, a correct commit looks unfounded.
+    """
     breach = explained.breach
     if breach and breach.rule.id in ("COMMIT-CLAIMED", "COMMIT-CONFIRMED"):
         action = explained.run.moments[breach.action - 1].action
@@ -100,20 +110,24 @@ def _hint(explained: ExplainedRun) -> Caveat:
 
 
 def _caveats(text: VerdictText) -> Iterator[Caveat]:
+    """Yield the rows that weaken the verdict: limits, allowed deviations, and unchecked rules."""
     yield from text.limits
     if not text.setup.space.rules:
         yield "not judged", "the rules (--no-rules)"
     else:
         label, whole, *briefer = allowed_caveat(text.setup.profile)
-        is_apart = bool(whole and text.findings)
-        yield label, whole + ". The findings go beyond these" * is_apart, *briefer
-    reasons = {name: describe_undecidable(it, text.hidden) for name, it in text.unjudged.items()}
+        if whole and text.findings:
+            whole += ". The findings go beyond these"
+        yield label, whole, *briefer
+    reasons = {
+        name: describe_undecidable(lacking, text.hidden) for name, lacking in text.unjudged.items()
+    }
     yield from unjudged_rows(reasons)
-    if any("unknown kind" in each for each in reasons.values()):
+    if any(unknown_kinds(lacking, text.hidden) for lacking in text.unjudged.values()):
         yield (
             "hint",
             "list a kind that cannot affect Raft in harmless_kinds, to keep those rules in force",
         )
     if chosen := chosen_properties(text.setup):
         yield "properties", f"only {', '.join(chosen)}", f"only the {len(chosen)} of --property"
-    yield from note_rows(text.notes, allowed_by_rule(text.setup.profile))
+    yield from note_rows(text.remarks, allowed_by_rule(text.setup.profile))

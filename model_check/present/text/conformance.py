@@ -1,14 +1,24 @@
-"""The result of exploring an implementation, as text: ``raft-ref conform explore``."""
+"""The result of ``raft-ref conform explore`` as text.
+
+That command explores every state that a small cluster of the implementation under test can reach
+within some bounds. It asks the implementation's adapter for each step of a single server. A step
+that seems to break a rule of Raft counts only once a run of the whole cluster leads to it: until
+then the rule is *suspected*, or *unresolved* if the search for that run was stopped.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
 
+from model_check.kernel.stop_reason import limit_of
 from model_check.oracle.coverage import describe_shortfalls
 from model_check.oracle.describe import server_name
 from model_check.oracle.learn.exploration import Conformance
+from model_check.present.text.advice import advice_after_stop
+from model_check.present.text.notes import Note
 from model_check.present.text.summary import (
+    bounds_caveat,
     count,
     describe_bounds,
     describe_figures,
@@ -18,6 +28,7 @@ from model_check.present.text.summary import (
     warnings,
 )
 from model_check.present.text.verdict_text import (
+    CHECK_ADAPTER,
     VerdictText,
     describe_adapter,
     describe_rules,
@@ -28,35 +39,47 @@ from model_check.present.text.verdict_text import (
 
 
 def text_of_conformance(result: Conformance) -> VerdictText:
-    """The verdict, bounds, figures, and every finding."""
+    """Return the verdict, the bounds, the size of the exploration, and every finding."""
     found, setup = result.exploration, result.setup
+    has_disk = "disk" not in result.hidden
     rows = (
         *describe_adapter(result.name, setup),
-        (
-            "bounds",
-            describe_bounds(setup.space, of_our_core=False, has_disk="disk" not in result.hidden),
-        ),
+        ("bounds", describe_bounds(setup.space, of_our_core=False, has_disk=has_disk)),
         ("explored", describe_figures(found)),
-        ("by", _describe_means(result)),
+        ("by", _describe_engine(result)),
         ("properties", ", ".join(result.judged)),
         ("rules", describe_rules(setup, result.unjudged, result.steps_judged)),
         *reached_rows(found.reached, result.milestones),
     )
     return replace(
-        verdict_text(result, _otherwise(result), rows, _notes(result)),
+        verdict_text(result, _reason_without_findings(result), rows, _notes(result)),
         scope=f"{found.states:,} states",
-        limits=(("bounds", dict(rows)["bounds"]),),
+        limits=(bounds_caveat(setup.space, of_our_core=False, has_disk=has_disk),),
         advice="raise --max-term or --max-log; raft-ref conform tries long random runs",
+        advice_if_undecided=_advice_if_inconclusive(result),
     )
 
 
-def _otherwise(result: Conformance) -> str:
+def _advice_if_inconclusive(result: Conformance) -> str:
+    stopped_by = result.exploration.stopped_by
+    if stopped_by is None and result.unresolved:
+        stopped_by = result.unresolved[0].stopped_by
+    if limit_of(stopped_by) in ("states", "memory", "beam"):
+        return "let it explore every state, or choose smaller bounds"
+    return advice_after_stop(
+        stopped_by,
+        "choose smaller bounds" if stopped_by and result.exploration.states else CHECK_ADAPTER,
+    )
+
+
+def _reason_without_findings(result: Conformance) -> str:
+    """Return the words that follow the verdict in the headline if there are no findings."""
     if result.verdict == "inconclusive":
-        return _describe_doubt(result)
+        return _inconclusive_reason(result)
     return "everything within the bounds was explored, and nothing is violated"
 
 
-def _describe_means(result: Conformance) -> str:
+def _describe_engine(result: Conformance) -> str:
     found = result.exploration
     parts = [f"{result.engine} engine", count(found.workers, "worker")]
     parts += describe_reductions(found)
@@ -67,11 +90,9 @@ def _describe_means(result: Conformance) -> str:
     return ", ".join(parts)
 
 
-def _describe_doubt(result: Conformance) -> str:
+def _inconclusive_reason(result: Conformance) -> str:
     if result.unconfirmed is not None:
-        return (
-            f"stopped by {result.exploration.stopped_by}, before what was found had been done again"
-        )
+        return f"stopped by {result.exploration.stopped_by}, before a finding could be reproduced"
     if result.exploration.stopped_by is not None:
         return describe_stop(result.exploration)
     if not (result.unresolved or result.suspected):
@@ -88,14 +109,14 @@ def _describe_doubt(result: Conformance) -> str:
     )
 
 
-def _notes(result: Conformance) -> Iterator[str]:
+def _notes(result: Conformance) -> Iterator[Note]:
     if result.suspected and result.findings:
-        yield f"note: {', '.join(result.suspected)} may be broken, too; mend the others first"
+        yield Note(f"{', '.join(result.suspected)} may be broken, too; fix the others first")
     if result.findings:
         yield from notes_on_stop(result.exploration.stopped_by)
     yield from note_on_unconfirmed(result.unconfirmed)
     if result.other_failures:
-        yield f"note: {result.other_failures} more kinds of failed steps are not shown"
-    for each in result.shortfalls:
-        yield f"note: {each}"
+        yield Note(f"{result.other_failures} more kinds of failed steps are not shown")
+    for shortfall in result.shortfalls:
+        yield Note(str(shortfall))
     yield from warnings(result.exploration, result.vacuous)

@@ -1,4 +1,8 @@
-"""The text of a crashed server, with its place in the source first."""
+"""Condenses what a crashed server printed to one line that begins with the place in its source.
+
+The text (``failure``) is a panic, exception or stack trace of the implementation under test, which
+may be written in any language.
+"""
 
 from __future__ import annotations
 
@@ -14,29 +18,38 @@ _PLACE = re.compile(
     r"(?P<file>[\w-]+\.(?:rs|go|java|kt|scala|py|[cm]?js|ts|rb|erl|exs?|cc?|cpp|h|hpp|cs|zig))"
     r"(?::|\", line )(?P<line>\d+)"
 )
+"""A source location: ``src/raft.rs:12``, or in Python ``"raft.py", line 12``."""
 _RUNTIME = re.compile(r"/src/runtime/|/rustc/|\bjava\.base/|/lib/python[\d.]+/(?!site-)")
+"""A stack frame in the runtime or standard library of Go, Rust, Java or Python."""
 _JAVA_PACKAGE = re.compile(r"(?<![\w.])(?:[a-z]\w*\.){2,}(?=[A-Z])")
+"""The package before a Java class, such as ``java.lang.``."""
 
 
 def harm_of_failure(failure: str) -> str:
-    """The consequence of a failed step for its server."""
+    """Return what a failed step does to its server: it throws and runs on, hangs, or crashes."""
     if failure.startswith(SURVIVED):
         return THROWS
     return "hangs a server" if NO_ANSWER in kind_of_failure(failure) else CONSEQUENCES[TOTALITY]
 
 
 def crash_line(failure: str) -> str:
-    """The first line of ``failure``, after the innermost place that the whole text names."""
+    r"""Return the message of ``failure``, after its innermost source location outside the runtime.
+
+    The location is not repeated if the message has it near its start.
+
+    >>> crash_line("panic: no entry\n  /go/src/runtime/panic.go:7\n  /me/log.go:9")
+    'at log.go:9: panic: no entry'
+    """
     first, *stack = failure.splitlines() or [""]
-    if any("most recent call last" in each for each in (first, *stack)):
-        stack.reverse()
+    if any("most recent call last" in line for line in (first, *stack)):
+        stack.reverse()  # Python prints the innermost frame and the message last
         first = stack[0] if stack and first.startswith("Traceback") else first
-    own = (each for each in (first, *stack) if not _RUNTIME.search(each))
-    found = next(filter(None, map(_PLACE.search, own)), None)
+    own_frames = (line for line in (first, *stack) if not _RUNTIME.search(line))
+    found = next(filter(None, map(_PLACE.search, own_frames)), None)
     place = f"{found['file']}:{found['line']}" if found else ""
     return first if place in first[:40] else f"at {place}: {first}"
 
 
 def brief_crash_line(failure: str) -> str:
-    """The `crash_line` without directories and Java packages."""
+    """Return the `crash_line` without directories and Java packages."""
     return _JAVA_PACKAGE.sub("", _PLACE.sub(r"\g<file>:\g<line>", crash_line(failure)))

@@ -1,28 +1,37 @@
-"""Departures from the rules, as verdicts name them."""
+"""The lines of the ``--verbose`` output that list the allowed deviations from Raft's rules.
+
+Real libraries deviate from the paper in ways that are known to be safe. A `Profile` is the set of
+such deviations (`Departure` in the code) that a check does not report. A pass must name them.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
+from model_check.present.text.notes import Note
 from raft_ref.files.text import abridged
 from spec.monitor.profiles import REPLACING, Profile
 
 
 def describe_departures(profile: Profile) -> str:
-    """The end of a headline that says ``conforms``; empty without departures."""
-    rules = ", ".join(dict.fromkeys(each.rule.id for each in profile.departures))
+    """Return the clause that ends the headline of a pass by naming the rules that ``profile``
+    weakens; empty if it weakens none."""
+    rules = ", ".join(dict.fromkeys(departure.rule.id for departure in profile.departures))
     return rules and f", with departures from {rules} tolerated"
 
 
-def notes_on_departures(profile: Profile, harmful: Collection[str] = ()) -> Iterator[str]:
-    """Each departure with its reason, whether or not a step has used it. A reason says why it
-    is safe, so it is left out for the rules that are broken in ``harmful`` runs."""
-    for each in profile.departures:
-        if each.rule.id in harmful:
-            yield f"note: tolerates {each.id}, a departure from {each.rule.id}"
-            continue
-        rule = each.rule.id + (", which serves only liveness" if each.rule.serves_liveness else "")
-        note = f"note: tolerates {each.id}, a departure from {rule}: {each.statement}"
-        yield abridged(note, 2000)
+def notes_on_departures(profile: Profile, harmful: Collection[str] = ()) -> Iterator[Note]:
+    """Yield a note for each deviation that ``profile`` allows, whether or not a step used it.
+
+    The note argues why the deviation is safe, unless its rule is among the ``harmful`` rules, which
+    a run of this check broke on its way to harm. Further notes name the properties that the
+    profile replaces with other properties.
+    """
+    for departure in profile.departures:
+        text = f"tolerates {departure.id}, a departure from {departure.rule.id}"
+        if departure.rule.id not in harmful:
+            purpose = ", which serves only liveness" if departure.rule.serves_liveness else ""
+            text = abridged(f"{text}{purpose}: {departure.statement}", 2000)
+        yield Note(text, is_verbose_only=True)  # the default output has the row "allowed"
     for name in sorted(profile.replaced_properties):
-        yield f"note: {name} is checked as {REPLACING[name]}"
+        yield Note(f"{name} is checked as {REPLACING[name]}")

@@ -1,7 +1,11 @@
-"""The one renderer of default answers.
+"""Lays out the default output of a checking command (a `ShortAnswer`) so that it fits one screen.
 
-An answer that is too long loses minor steps, takes briefer wordings, and counts its least causes.
-A caveat or the headline is cut only if the caveats alone exceed the screen.
+From the top: the headline; the worst *cause* (defect) with its steps and the command to replay it;
+a summary of each further cause; what was checked; the *caveats*, which weaken the verdict; advice;
+and the path of a file with all details.
+
+An answer that is too long is shortened step by step until it fits: it drops minor steps, takes
+briefer wordings, and only counts its least severe causes. Text is cut out only as a last resort.
 """
 
 from __future__ import annotations
@@ -15,13 +19,15 @@ from model_check.present.text.answer import AnswerCause, Caveat, KeyStep, ShortA
 from model_check.present.text.paragraph import INDENT, WIDTH, Paragraph
 
 PASS_LINES, FAILURE_LINES, CAVEAT_LINES = 10, 40, 6
+"""Maximum number of lines for a pass, for any other verdict, and (if possible) for one caveat."""
 MOST_FURTHER, FEWEST_FURTHER = 6, 2
-"""The causes after the worst that get lines of their own."""
+"""Number of causes after the worst that get their own summary: at first, and when room is short."""
 MOST_STEPS, ENOUGH_STEPS, FEWEST_STEPS = 14, 8, 3
+"""Number of steps shown: at first, before other parts are shortened, and at least."""
 
 
 class FittedAnswer(NamedTuple):
-    """The lines to print."""
+    """The lines to print, and whether fitting them lost any text."""
 
     lines: list[str]
     is_cut: bool
@@ -31,24 +37,28 @@ class FittedAnswer(NamedTuple):
 def fitted_answer(
     answer: ShortAnswer, replay: Sequence[str] = (), details: Sequence[str] = ()
 ) -> FittedAnswer:
-    """``answer`` within its limits. The lines of ``replay`` and ``details`` are never broken."""
+    """Return ``answer`` laid out for one screen. The lines of ``replay`` and ``details`` are never
+    wrapped, so that they can be copied."""
     room, page = PASS_LINES if answer.is_pass else FAILURE_LINES, _Page(answer, replay, details)
-    for _ in page.ever_shorter():
+    for _ in page.shorten_stepwise():
         if page.height <= room:
             break
     page.fill(room)
-    lines = [line for each in page.parts for line in each.lines]
-    return FittedAnswer(lines, any(each.is_abridged for each in page.parts))
+    lines = [line for part in page.parts for line in part.lines]
+    return FittedAnswer(lines, any(part.is_abridged for part in page.parts))
 
 
 def key_steps(steps: Sequence[KeyStep], most: int) -> list[KeyStep]:
-    """The marked steps and the heaviest others, in their order; of equal ones, the later."""
-    ranked = sorted(range(len(steps)), key=lambda at: (bool(steps[at].mark), steps[at].weight, at))
-    return [steps[at] for at in sorted(ranked[-most:])]
+    """Return the ``most`` important steps in their order: marked, else heavier, else later
+    steps."""
+    ranked = sorted(
+        range(len(steps)), key=lambda index: (bool(steps[index].mark), steps[index].weight, index)
+    )
+    return [steps[index] for index in sorted(ranked[-most:])]
 
 
 def command_lines(words: Sequence[str]) -> list[str]:
-    """Quoted ``words`` as the lines of one shell command. No word is broken."""
+    """Return already quoted ``words`` as one shell command, wrapped with backslashes."""
     units: list[str] = []
     for word in words:  # an option stays with its value
         is_value = units and re.fullmatch(r"--[\w-]*", units[-1]) and not word.startswith("-")
@@ -63,92 +73,109 @@ def command_lines(words: Sequence[str]) -> list[str]:
 
 
 class _Page:
-    """The paragraphs of an answer."""
+    """The paragraphs of an answer, while they are being shortened."""
 
     def __init__(self, answer: ShortAnswer, replay: Sequence[str], details: Sequence[str]) -> None:
         self._headline = Paragraph("", [[answer.headline]], indent=2)
         self._worst, self._steps = list[Paragraph](), list[KeyStep]()
         for worst in answer.causes[:1]:
-            rows = (each.cut(4) for each in _rows(worst.rows))
-            self._worst = [Paragraph(""), _titled(1, worst, [worst.title]).cut(4), *rows]
+            rows = (row.cut(4) for row in _row_paragraphs(worst.rows))
+            self._worst = [Paragraph(""), _cause_title(1, worst, [worst.title]).cut(4), *rows]
             self._steps = key_steps(worst.steps, MOST_STEPS)
-        self._told = {each: [*_step(each)] for each in self._steps}
+        self._step_paragraphs = {step: [*_paragraphs_of_step(step)] for step in self._steps}
         self._others = answer.causes[1:]
         self._further = [
-            _titled(number, each, [each.summary or each.title, *each.briefer]).cut(2)
-            for number, each in enumerate(self._others[:MOST_FURTHER], start=2)
+            _cause_title(number, cause, [cause.summary or cause.title, *cause.briefer]).cut(2)
+            for number, cause in enumerate(self._others[:MOST_FURTHER], start=2)
         ]
         checked = "checked", answer.checked + answer.effort, answer.checked
-        self._checked = [each.cut(3) for each in _rows([checked])]
-        self._caveats = [each.reworded(CAVEAT_LINES) for each in _rows(answer.caveats)]
-        self._advice = _rows([("next", answer.advice)])
+        self._checked = [row.cut(3) for row in _row_paragraphs([checked])]
+        self._caveats = [row.reworded(CAVEAT_LINES) for row in _row_paragraphs(answer.caveats)]
+        self._advice = _row_paragraphs([("next", answer.advice)])
         self._replay, self._details = _verbatim("replay", replay), _verbatim("details", details)
 
     @property
     def parts(self) -> list[Paragraph]:
-        steps = (it for each in self._steps for it in self._told[each])
+        """All paragraphs, from top to bottom."""
+        steps = (part for step in self._steps for part in self._step_paragraphs[step])
         parts = [self._headline, *self._worst, *steps, *self._replay]
-        parts += [Paragraph(""), *self._further] * bool(self._further)
-        if left := Counter(each.severity for each in self._others[len(self._further) :]):
-            counts = [[f"{name} ({number:,})"] for name, number in left.items()]
-            parts.append(Paragraph(f"and {left.total():,} more: ", counts))
-        parts += [Paragraph("")] * bool(self._worst)
+        if self._further:
+            parts += [Paragraph(""), *self._further]
+        if omitted := Counter(cause.severity for cause in self._others[len(self._further) :]):
+            counts = [[f"{name} ({number:,})"] for name, number in omitted.items()]
+            parts.append(Paragraph(f"and {omitted.total():,} more: ", counts))
+        if self._worst:
+            parts.append(Paragraph(""))
         return [*parts, *self._checked, *self._caveats, *self._advice, *self._details]
 
     @property
     def height(self) -> int:
-        return sum(len(each.lines) for each in self.parts)
+        return sum(len(part.lines) for part in self.parts)
 
     def fill(self, room: int) -> None:
-        """Give spare lines back: a briefer wording may have saved more than was needed."""
-        for each in (*self._caveats, *self._checked):
-            each.widen(min(len(each.lines) + room - self.height, CAVEAT_LINES))
+        """Restore fuller wordings where lines are left, since shortening may have overshot."""
+        for part in (*self._caveats, *self._checked):
+            part.widen(min(len(part.lines) + room - self.height, CAVEAT_LINES))
 
-    def ever_shorter(self) -> Iterator[None]:
-        """Give up the least important line after each yield."""
-        yield from self._fewer_steps(ENOUGH_STEPS)
+    def shorten_stepwise(self) -> Iterator[None]:
+        """Shorten the page a little after each yield, the least important text first.
+
+        The caller stops iterating as soon as the page fits.
+        """
+        yield from self._drop_steps(ENOUGH_STEPS)
         while wordy := [
-            it for it in (*self._checked, *self._further, *self._caveats) if it.briefer
+            part for part in (*self._checked, *self._further, *self._caveats) if part.briefer
         ]:
             yield
-            least = min(wordy, key=lambda each: (each not in self._checked, each.loss))
-            least.lines = least.briefer
-        while self._further[FEWEST_FURTHER:]:
+            cheapest = min(wordy, key=lambda part: (part not in self._checked, part.loss))
+            cheapest.lines = cheapest.briefer
+        while len(self._further) > FEWEST_FURTHER:
             yield
             self._further.pop()
-        yield from self._fewer_steps(FEWEST_STEPS)
-        yield from _cuts(self._checked)
-        yield from self._joined_caveats()
-        steps = (it for each in self._steps for it in self._told[each])
-        yield from _cuts([*self._worst, *steps, *self._further, *self._caveats, *self._advice])
-        yield from _cuts([self._headline])
+        yield from self._drop_steps(FEWEST_STEPS)
+        yield from _cut_tallest(self._checked)
+        yield from self._merge_caveats()
+        steps = (part for step in self._steps for part in self._step_paragraphs[step])
+        yield from _cut_tallest(
+            [*self._worst, *steps, *self._further, *self._caveats, *self._advice]
+        )
+        yield from _cut_tallest([self._headline])
 
-    def _fewer_steps(self, least: int) -> Iterator[None]:
-        while self._steps[least:]:
+    def _drop_steps(self, least: int) -> Iterator[None]:
+        while len(self._steps) > least:
             yield
             self._steps = key_steps(self._steps, len(self._steps) - 1)
 
-    def _joined_caveats(self) -> Iterator[None]:
-        """Let ever more caveats share a paragraph. Undone if that is not enough, since a cut in
-        it could hide a whole kind."""
-        apart = self._caveats
-        texts = [[f"{it.prefix.strip()}: {it.briefest}"] for it in apart]
-        for at in reversed(range(len(apart))):
+    def _merge_caveats(self) -> Iterator[None]:
+        """Merge one more caveat into a shared last paragraph after each yield.
+
+        If that is not enough, the merge is undone: cutting the shared paragraph could hide a whole
+        kind of caveat.
+        """
+        separate = self._caveats
+        texts = [[f"{caveat.prefix.strip()}: {caveat.briefest}"] for caveat in separate]
+        for first_merged in reversed(range(len(separate))):
             yield
             self._caveats = [
-                *apart[:at],
-                Paragraph(_label("also") if at else "  ", texts[at:], INDENT if at else 2),
+                *separate[:first_merged],
+                Paragraph(
+                    _label("also") if first_merged else "  ",
+                    texts[first_merged:],
+                    INDENT if first_merged else 2,
+                ),
             ]
         yield
-        self._caveats = apart
+        self._caveats = separate
 
 
-def _cuts(parts: Sequence[Paragraph]) -> Iterator[None]:
-    tallest = max((len(each.lines) for each in parts), default=0)
+def _cut_tallest(parts: Sequence[Paragraph]) -> Iterator[None]:
+    """Cut one of the tallest ``parts`` after each yield, until all have a single line."""
+    tallest = max((len(part.lines) for part in parts), default=0)
     for most in range(min(tallest - 1, FAILURE_LINES), 0, -1):
-        for each in (it for it in parts if len(it.lines) > most):
-            yield
-            each.cut(most)
+        for part in parts:
+            if len(part.lines) > most:
+                yield
+                part.cut(most)
 
 
 def _label(label: str) -> str:
@@ -156,10 +183,13 @@ def _label(label: str) -> str:
 
 
 def _verbatim(label: str, lines: Sequence[str]) -> list[Paragraph]:
-    return [Paragraph(_label("" if at else label) + line) for at, line in enumerate(lines)]
+    """Return ``lines`` as paragraphs that are never wrapped, with ``label`` before the first."""
+    return [Paragraph(_label("" if index else label) + line) for index, line in enumerate(lines)]
 
 
-def _rows(rows: Iterable[Caveat]) -> list[Paragraph]:
+def _row_paragraphs(rows: Iterable[Caveat]) -> list[Paragraph]:
+    """Return a paragraph for each label, which lists the distinct non-empty rows with that
+    label."""
     by_label: dict[str, list[list[str]]] = {}
     for label, *wordings in dict.fromkeys(rows):
         if wordings[0]:
@@ -167,12 +197,14 @@ def _rows(rows: Iterable[Caveat]) -> list[Paragraph]:
     return [Paragraph(_label(label), items) for label, items in by_label.items()]
 
 
-def _titled(number: int, cause: AnswerCause, wordings: Sequence[str]) -> Paragraph:
+def _cause_title(number: int, cause: AnswerCause, wordings: Sequence[str]) -> Paragraph:
     return Paragraph(f"[{number}] {cause.severity}: ", [wordings], indent=4)
 
 
-def _step(step: KeyStep) -> Iterator[Paragraph]:
-    place = f"{'>' * bool(step.mark)} {step.place}  ".rjust(INDENT) if step.place else "  "
+def _paragraphs_of_step(step: KeyStep) -> Iterator[Paragraph]:
+    """Yield the sentence of a step, and below it the remark that says why it is decisive, if
+    any."""
+    place = f"{'>' if step.mark else ''} {step.place}  ".rjust(INDENT) if step.place else "  "
     yield Paragraph(place, [[step.text]]).cut(3)
     if step.mark:
         yield Paragraph(" " * INDENT + "^ ", [[step.mark]], INDENT + 2).cut(3)

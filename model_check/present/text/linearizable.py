@@ -1,4 +1,10 @@
-"""The verdict on a history as text: ``raft-ref linearizable``."""
+"""The ``--verbose`` output of ``raft-ref linearizable``, whose phrases other outputs reuse.
+
+A *history* is the record of clients' calls and answers, in this tool's format or in Jepsen's. For
+each key, the checker searches for an order of the operations that explains every answer. It finds
+such orders (`OrderedLines`), shows that there is none (`RefutedLines`), or runs out of budget
+(`UndecidedHistory`).
+"""
 
 from __future__ import annotations
 
@@ -23,6 +29,7 @@ from raft_ref.files.errors import excerpt
 from raft_ref.files.text import listed, printable, shortened
 
 KEYS_SHOWN = 8
+"""Maximum number of undecided keys that the headline names."""
 
 _FORMATS: dict[HistoryFormat, str] = {
     "raft-ref": "the format of raft-ref",
@@ -34,7 +41,7 @@ _FORMATS: dict[HistoryFormat, str] = {
 
 
 def outcome_lines(outcomes: Sequence[HistoryOutcome]) -> Iterator[str]:
-    """The verdict on one history with its grounds, or those on several, each on its own."""
+    """Yield the verdict and the evidence for each history, after a tally if there are several."""
     if len(outcomes) > 1:
         yield f"{worst_verdict(outcomes).replace('-', ' ')}: {tally(outcomes)}"
     for outcome in outcomes:
@@ -42,9 +49,8 @@ def outcome_lines(outcomes: Sequence[HistoryOutcome]) -> Iterator[str]:
             yield ""
         yield history_headline(outcome)
         if isinstance(outcome, UnreadHistory):
-            yield from as_rows(
-                [("not read", listed(outcome.names, width=200))] * bool(outcomes[1:])
-            )
+            if len(outcomes) > 1:
+                yield from as_rows([("not read", listed(outcome.names, width=200))])
             continue
         yield from as_rows(history_rows(outcome))
         if isinstance(outcome.found, RefutedLines):
@@ -53,34 +59,37 @@ def outcome_lines(outcomes: Sequence[HistoryOutcome]) -> Iterator[str]:
 
 
 def tally(outcomes: Sequence[HistoryOutcome]) -> str:
-    """How many histories have each verdict."""
+    """Return how many histories have each verdict, the worst verdict first."""
     counts = Counter(map(verdict_of, outcomes))
-    each = (f"{counts[name]:,} {name.replace('-', ' ')}" for name in WORST_FIRST if counts[name])
-    return f"of {len(outcomes):,} histories, each judged on its own, {', '.join(each)}"
+    parts = (f"{counts[name]:,} {name.replace('-', ' ')}" for name in WORST_FIRST if counts[name])
+    return f"of {len(outcomes):,} histories, each judged on its own, {', '.join(parts)}"
 
 
 def history_headline(outcome: HistoryOutcome) -> str:
-    """The verdict and its reason, in one line."""
+    """Return the verdict on one history and its reason, in one line."""
+    return f"{verdict_of(outcome).replace('-', ' ')}: {history_reason(outcome)}"
+
+
+def history_reason(outcome: HistoryOutcome) -> str:
+    """Return the reason for the verdict on one history."""
     if isinstance(outcome, UnreadHistory):
-        return f"{outcome.verdict}: {outcome.reason}"
+        return outcome.reason
     match outcome.found:
         case OrderedLines() if outcome.operations == outcome.pending:
-            return "linearizable: no operation has succeeded, so there is no answer to explain"
+            return "no operation has succeeded, so there is no answer to explain"
         case OrderedLines():
-            return (
-                "linearizable: each key has an order of its operations that explains every answer"
-            )
+            return "each key has an order of its operations that explains every answer"
         case RefutedLines(found):
-            return f"not linearizable: {headline(found)}"
+            return headline(found)
         case UndecidedHistory(keys):
-            names = f"keys {listed([repr(key) for key in keys], KEYS_SHOWN)}: "
-            return (
-                f"undecided: {names * (list(keys) != [None])}give it more --budget or --max-states"
-            )
+            advice = "give it more --budget or --max-states"
+            if list(keys) == [None]:  # a single register
+                return advice
+            return f"keys {listed([repr(key) for key in keys], KEYS_SHOWN)}: {advice}"
 
 
 def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
-    """The rows on the input, its interpretation, and the work that it took."""
+    """Yield labelled rows on the input, how it was interpreted, and the size of the search."""
     history, work, initial = judged.history, judged.found.work, judged.model.initial
     yield from _read_rows(history)
     yield (
@@ -89,36 +98,47 @@ def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
     )
     failed, remarks = history.failed, history.remarks
     left_out = [
-        f"{failed:,} operation{'s' * (failed > 1)} that failed" * bool(failed),
-        f"{remarks:,} event{'s' * (remarks > 1)} of the nemesis, or remarks" * bool(remarks),
+        f"{failed:,} operation{'s' if failed > 1 else ''} that failed" if failed else "",
+        f"{remarks:,} event{'s' if remarks > 1 else ''} of the nemesis, or remarks"
+        if remarks
+        else "",
     ]
     yield "left out", "; ".join(filter(None, left_out))
-    keys = ", one for each independent key" * history.is_independent
+    keys = ", one for each independent key" if history.is_independent else ""
     start = "no value" if initial is None else shortened(repr(initial))
-    yield "model", judged.model.name + keys + f"; at first {start}" * (judged.model.name != "mutex")
+    at_first = "" if judged.model.name == "mutex" else f"; at first {start}"
+    yield "model", judged.model.name + keys + at_first
     yield (
         "searched",
         f"{work.keys:,} keys, {work.operations:,} operations, {work.configurations:,} "
         f"configurations, in {work.seconds:.1f} s",
     )
     if isinstance(judged.found, RefutedLines):
-        answer = judged.found.found.impasse.refusals[0].operation
-        if place := history.place_of(answer.responded):
-            yield "answer", f"{printable(place)}; times are the numbers of the events, from 0"
+        yield "answer", place_of_wrong_answer(history, judged.found, explains_times=True)
+
+
+def place_of_wrong_answer(
+    history: LoadedHistory, refuted: RefutedLines, *, explains_times: bool
+) -> str:
+    """Return the file and line of the answer that no order explains; empty if they are unknown."""
+    place = history.place_of(refuted.found.impasse.refusals[0].operation.responded)
+    legend = "; times are the numbers of the events, from 0" if explains_times else ""
+    return printable(place) + legend if place else ""
 
 
 def _read_rows(history: LoadedHistory) -> Iterator[tuple[str, str]]:
+    """Yield rows on the files: their formats, the empty files, and the lines that were skipped."""
     files = history.files
-    formats = ", ".join(dict.fromkeys(_FORMATS[each.format] for each in files))
-    yield "read", f"{listed([each.name for each in files], width=200)}: {formats}"
+    formats = ", ".join(dict.fromkeys(_FORMATS[file.format] for file in files))
+    yield "read", f"{listed([file.name for file in files], width=200)}: {formats}"
     if not history.is_jepsens:
         empty = [file.name for file, part in zip(files, history.parts, strict=True) if not part]
         yield "empty", listed(empty, width=200)
-    count = sum(each.skipped.count for each in files)
+    count = sum(file.skipped.count for file in files)
     for file in files:
         if file.skipped.first:
             number, line = file.skipped.first
-            place = f"{printable(file.name)}, " * (len(files) > 1) + f"line {number}"
+            place = f"{printable(file.name)}, line {number}" if len(files) > 1 else f"line {number}"
             yield (
                 "other lines",
                 f"{count:,} without an operation; the first is {place}: {excerpt(line)}",

@@ -1,4 +1,10 @@
-"""The default answer of ``raft-ref linearizable``."""
+"""The default, one-screen output of ``raft-ref linearizable``.
+
+The command checks *histories*: records of clients' calls and answers. For a history that is not
+linearizable (`RefutedLines`), the checker gives an *impasse*: the longest order of operations that
+it could explain, and the *refusals*, operations that might come next but got the wrong answer. The
+output shows the end of that order and the first wrong answer.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +22,7 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.stores.check import RefutedLines
-from model_check.present.text.advice import next_step
+from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import (
     AnswerCause,
     Caveat,
@@ -24,7 +30,12 @@ from model_check.present.text.answer import (
     ShortAnswer,
     rows_without,
 )
-from model_check.present.text.linearizable import history_headline, history_rows, tally
+from model_check.present.text.linearizable import (
+    history_headline,
+    history_rows,
+    place_of_wrong_answer,
+    tally,
+)
 from raft_ref.files.text import abridged, listed
 
 _PROPERTY = "Each operation takes effect at one moment between its call and its answer (§8)."
@@ -33,18 +44,20 @@ _STOPPED = "the check stopped at this wrong answer, so there may be others"
 
 
 def linearizable_answer(outcomes: Sequence[HistoryOutcome], options: Sequence[str]) -> ShortAnswer:
-    """The verdict on all histories, which were read with these ``options``."""
+    """Return the short answer on all histories. The replay command repeats the ``options``."""
     verdict = worst_verdict(outcomes).replace("-", " ")
-    judged = [each for each in outcomes if isinstance(each, JudgedHistory)]
-    operations, pending = sum(it.operations for it in judged), sum(it.pending for it in judged)
-    files = listed([name for each in outcomes for name in _names(each)], 2)
+    judged = [outcome for outcome in outcomes if isinstance(outcome, JudgedHistory)]
+    operations = sum(outcome.operations for outcome in judged)
+    pending = sum(outcome.pending for outcome in judged)
+    is_from_jepsen = any(outcome.history.is_jepsens for outcome in judged)
+    files = listed([name for outcome in outcomes for name in _file_names(outcome)], 2)
     replay, is_pass = history_replay(outcomes), verdict == "linearizable"
     return ShortAnswer(
-        headline=f"{verdict}: {tally(outcomes)}" if outcomes[1:] else _headline(outcomes[0]),
+        headline=f"{verdict}: {tally(outcomes)}" if len(outcomes) > 1 else _headline(outcomes[0]),
         is_pass=is_pass,
         causes=history_causes(outcomes),
         checked=f"{files}: {operations:,} operations, {pending:,} of unknown outcome",
-        effort=_PAIRS * (not is_pass and any(each.history.is_jepsens for each in judged)),
+        effort=_PAIRS if is_from_jepsen and not is_pass else "",
         caveats=[*_caveats(outcomes)],
         advice=_advice(outcomes),
         replay=replay and (*replay, *options),
@@ -53,11 +66,13 @@ def linearizable_answer(outcomes: Sequence[HistoryOutcome], options: Sequence[st
 
 def _headline(outcome: HistoryOutcome) -> str:
     if isinstance(outcome, JudgedHistory) and isinstance(outcome.found, RefutedLines):
-        return f"not linearizable: {_reason(outcome.found, outcome.history.line_numbers())}"
+        lines = outcome.history.line_numbers()
+        return f"not linearizable: {_describe_wrong_answer(outcome.found, lines)}"
     return history_headline(outcome)
 
 
-def _reason(refuted: RefutedLines, lines: Mapping[float, int]) -> str:
+def _describe_wrong_answer(refuted: RefutedLines, lines: Mapping[float, int]) -> str:
+    """Return the wrong answer and where it is. ``lines`` maps the time of an event to its line."""
     time = refuted.found.impasse.refusals[0].operation.responded
     return headline(refuted.found, f"on line {lines[time]}" if time in lines else f"at time {time}")
 
@@ -67,68 +82,82 @@ def _advice(outcomes: Sequence[HistoryOutcome]) -> str:
         return "this covers only what clients saw; raft-ref trace checks the servers"
     if verdict == "not-linearizable":
         return "--html FILE draws the operations on a timeline"
-    reasons = " ".join(history_headline(each) for each in outcomes if verdict_of(each) == verdict)
-    return next_step(reasons, "check a complete history, with few operations of unknown outcome")
+    stops = (outcome.stopped_by for outcome in outcomes if isinstance(outcome, UnreadHistory))
+    stopped_by = next(filter(None, stops), None) if verdict == "inconclusive" else None
+    return advice_after_stop(
+        stopped_by, "check a complete history, with few operations of unknown outcome"
+    )
 
 
-def _names(outcome: HistoryOutcome) -> Sequence[str]:
+def _file_names(outcome: HistoryOutcome) -> Sequence[str]:
     if isinstance(outcome, UnreadHistory):
         return outcome.names
-    return [each.name for each in outcome.history.files]
+    return [file.name for file in outcome.history.files]
 
 
 def _caveats(outcomes: Sequence[HistoryOutcome]) -> Iterator[Caveat]:
-    for each in outcomes:
-        is_empty = isinstance(each, JudgedHistory) and each.operations == each.pending
-        if outcomes[1:] and (is_empty or not verdict_of(each).endswith("linearizable")):
-            reason, word = history_headline(each), "empty" if is_empty else verdict_of(each)
+    """Yield the rows that weaken the verdict: unchecked histories, and what was left out."""
+    for outcome in outcomes:
+        is_empty = isinstance(outcome, JudgedHistory) and outcome.operations == outcome.pending
+        is_decided = verdict_of(outcome) in ("linearizable", "not-linearizable")
+        if len(outcomes) > 1 and (is_empty or not is_decided):
+            reason, word = history_headline(outcome), "empty" if is_empty else verdict_of(outcome)
             yield (
                 "not judged",
-                f"{listed(_names(each), 1)}: {reason}",
+                f"{listed(_file_names(outcome), 1)}: {reason}",
                 reason,
                 f"a history is {word}",
             )
-        if isinstance(each, JudgedHistory):
-            yield from rows_without(history_rows(each), ("read", "history", "searched", "answer"))
-            if isinstance(each.found, RefutedLines):
-                shown = len(each.found.found.impasse.order) + 1
-                yield "limits", _STOPPED * (each.operations > shown)
+        if isinstance(outcome, JudgedHistory):
+            yield from rows_without(
+                history_rows(outcome), ("read", "history", "searched", "answer")
+            )
+            if isinstance(outcome.found, RefutedLines):
+                shown = len(outcome.found.found.impasse.order) + 1
+                yield "limits", _STOPPED if outcome.operations > shown else ""
 
 
 def history_replay(outcomes: Sequence[HistoryOutcome]) -> tuple[str, ...]:
-    """The command that checks the first refuted history again; none if it came from a pipe."""
-    names = next((_names(it) for it in outcomes if verdict_of(it) == "not-linearizable"), ())
+    """Return the command that checks the first refuted history again; empty if it was piped in."""
+    names = next(
+        (_file_names(outcome) for outcome in outcomes if verdict_of(outcome) == "not-linearizable"),
+        (),
+    )
     return ("raft-ref", "linearizable", *names) if names and all(map(os.path.isfile, names)) else ()
 
 
 def history_causes(outcomes: Sequence[HistoryOutcome]) -> list[AnswerCause]:
-    """One for each history that is not linearizable."""
+    """Return an entry of the output's list of defects for each history that is not linearizable."""
     return [
-        _cause(each, each.found)
-        for each in outcomes
-        if isinstance(each, JudgedHistory) and isinstance(each.found, RefutedLines)
+        _refutation_as_cause(outcome, outcome.found)
+        for outcome in outcomes
+        if isinstance(outcome, JudgedHistory) and isinstance(outcome.found, RefutedLines)
     ]
 
 
-def _cause(judged: JudgedHistory, refuted: RefutedLines) -> AnswerCause:
-    lines, place = judged.history.line_numbers(), dict(history_rows(judged)).get("answer", "")
+def _refutation_as_cause(judged: JudgedHistory, refuted: RefutedLines) -> AnswerCause:
+    lines = judged.history.line_numbers()
     return AnswerCause(
         severity="SAFETY BUG",
         title="a client got an answer that no single copy of the data could have given",
-        summary=f"{listed(_names(judged), 1)}: {_reason(refuted, lines)}",
+        summary=f"{listed(_file_names(judged), 1)}: {_describe_wrong_answer(refuted, lines)}",
         rows=[
             ("property", _PROPERTY),
-            ("answer", place.rpartition("; times")[0] if lines else place),
-            ("hint", _failed_write(judged, refuted)),
-            ("note", NOT_FURTHEST * (not refuted.is_furthest)),
+            ("answer", place_of_wrong_answer(judged.history, refuted, explains_times=not lines)),
+            ("hint", _failed_write_hint(judged, refuted)),
+            ("note", "" if refuted.is_furthest else NOT_FURTHEST),
             ("order", "the operations that can be explained, and then one that cannot:"),
         ],
-        steps=[*_steps(refuted, lines)],
+        steps=[*_order_as_steps(refuted, lines)],
     )
 
 
-def _failed_write(judged: JudgedHistory, refuted: RefutedLines) -> str:
-    """Names an operation that is recorded as failed, but has the value of the wrong answer."""
+def _failed_write_hint(judged: JudgedHistory, refuted: RefutedLines) -> str:
+    """Return a hint if an operation that is recorded as failed has the value of the wrong answer.
+
+    For example, a write of 2 times out and is logged as failed, but takes effect, and a read
+    returns 2. Then the history is wrong rather than the store.
+    """
     answer = refuted.found.impasse.refusals[0].operation.result
     for _, _, function, _, value, _, file, line in judged.history.failures:
         written = value[-1] if isinstance(value, list | tuple) and value else value
@@ -140,12 +169,21 @@ def _failed_write(judged: JudgedHistory, refuted: RefutedLines) -> str:
     return ""
 
 
-def _steps(refuted: RefutedLines, lines: Mapping[float, int]) -> Iterator[KeyStep]:
+def _order_as_steps(refuted: RefutedLines, lines: Mapping[float, int]) -> Iterator[KeyStep]:
+    """Yield the last operations of the explained order, and then the wrong answer, marked."""
     order, refusal = refuted.found.impasse.order, refuted.found.impasse.refusals[0]
-    for at, each in enumerate([*order[-SHOWN:], refusal.operation], max(len(order) - SHOWN, 0)):
-        start = f"line {lines[each.invoked]}" if each.invoked in lines else f"time {each.invoked}"
+    for index, operation in enumerate(
+        [*order[-SHOWN:], refusal.operation], max(len(order) - SHOWN, 0)
+    ):
+        start = (
+            f"line {lines[operation.invoked]}"
+            if operation.invoked in lines
+            else f"time {operation.invoked}"
+        )
         end = "on"
-        if isinstance(each, Completed):
-            end = f"to {lines.get(each.responded, each.responded)}"
-        mark = f"the answer should be {abridged(repr(refusal.expected), 100)}" * (at == len(order))
-        yield KeyStep(str(at + 1), f"{abridged(str(each), 100)} (from {start} {end})", mark)
+        if isinstance(operation, Completed):
+            end = f"to {lines.get(operation.responded, operation.responded)}"
+        mark = ""
+        if index == len(order):
+            mark = f"the answer should be {abridged(repr(refusal.expected), 100)}"
+        yield KeyStep(str(index + 1), f"{abridged(str(operation), 100)} (from {start} {end})", mark)

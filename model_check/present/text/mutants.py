@@ -1,4 +1,8 @@
-"""The bug catalogue and the searches for its bugs as text: ``raft-ref mutants``."""
+"""The tables that ``raft-ref mutants`` and ``raft-ref mutants list`` print.
+
+A *mutant* is the reference Raft with one deliberate change: a known bug, or a harmless variation.
+The command explores each mutant to show that the checker catches (*kills*) the bugs, and only them.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ from model_check.raft.mutants import Mutant
 
 
 def catalogue_table(chosen: Iterable[Mutant]) -> Table:
-    """A row for each mutant."""
+    """Return a table that describes each mutant, without running any."""
     table = Table("id", "kind", "rule", "what it does")
     for mutant in chosen:
         table.add_row(mutant.id, mutant.kind, mutant.rule, mutant.title)
@@ -19,7 +23,7 @@ def catalogue_table(chosen: Iterable[Mutant]) -> Table:
 
 
 def mutants_table(runs: Iterable[MutantRun]) -> Table:
-    """A row for each mutant that was explored."""
+    """Return a table with the result of exploring each mutant."""
     words = ("id", "verdict", "by", "rule broken first")
     table = Table(*words, "actions", "states", "seconds")
     for run in runs:
@@ -27,22 +31,25 @@ def mutants_table(runs: Iterable[MutantRun]) -> Table:
         table.add_row(
             run.mutant.id,
             run.verdict,
-            _by(run),
+            _violated_properties(run),
             "" if run.first_breach is None else run.first_breach.rule.id,
-            _length(run),
+            _counterexample_length(run),
             f"{found.states:,}",
             f"{run.seconds:.1f}",
         )
     return table
 
 
-def _by(run: MutantRun) -> str:
+def _violated_properties(run: MutantRun) -> str:
+    """Return the property that killed the mutant, or the auxiliary invariants that it violates
+    while the safety properties of Figure 3 hold."""
     if run.tripped:
         return f"{', '.join(run.tripped)} (auxiliary alone)"
     return run.killed_by or ""
 
 
-def _length(run: MutantRun) -> str:
+def _counterexample_length(run: MutantRun) -> str:
+    """Return the number of actions to the violation, after "≤" if a shorter run may exist."""
     found = run.result.exploration
     if found.violation is None:
         return ""
@@ -50,7 +57,7 @@ def _length(run: MutantRun) -> str:
 
 
 def describe_mutants(runs: Sequence[MutantRun]) -> str:
-    """How many mutants have each verdict."""
+    """Return the lines under the table: how many mutants have each verdict, and a legend."""
     counts = {
         verdict: sum(run.verdict == verdict for run in runs)
         for verdict in dict.fromkeys(run.verdict for run in runs)

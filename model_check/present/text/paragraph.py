@@ -1,4 +1,8 @@
-"""A labelled paragraph of a default answer, which can be said in fewer lines."""
+"""A word-wrapped paragraph of terminal output that can shrink to fewer lines.
+
+`layout` fits a command's default output on one screen by switching paragraphs to briefer wordings,
+and as a last resort by cutting out their middle.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,14 @@ INDENT = 14
 
 
 class Paragraph:
-    """A list after a prefix. Each item has its wordings, the fullest first."""
+    """A prefix, such as a label, followed by a list of items. `lines` is its present form.
+
+    Each item is given as alternative wordings, the fullest first. All items change to their next
+    wording together.
+
+    >>> Paragraph("limits: ", [["very " * 30 + "long", "brief"], ["no proof"]]).reworded(1).lines
+    ['limits: brief; no proof']
+    """
 
     def __init__(
         self, prefix: str, items: Iterable[Sequence[str]] = (), indent: int = INDENT
@@ -27,48 +38,57 @@ class Paragraph:
 
     @property
     def is_abridged(self) -> bool:
-        """Whether it has less than its fullest wording."""
+        """Whether `lines` says less than the fullest wording."""
         return self.lines != self._wordings[0]
 
     @property
     def briefer(self) -> list[str]:
-        """The fullest wording that takes fewer lines; empty if there is none."""
-        return next((each for each in self._wordings if len(each) < len(self.lines)), [])
+        """The lines of the fullest wording that is shorter than `lines`; empty if there is none."""
+        return next((wording for wording in self._wordings if len(wording) < len(self.lines)), [])
 
     @property
     def loss(self) -> float:
-        """The characters that `briefer` loses for each line that it saves."""
-        now, then = (sum(len(it.strip()) for it in each) for each in (self.lines, self.briefer))
+        """The number of characters that changing to `briefer` loses for each line that it saves."""
+        now, then = (
+            sum(len(line.strip()) for line in wording) for wording in (self.lines, self.briefer)
+        )
         return (now - then) / (len(self.lines) - len(self.briefer))
 
     def reworded(self, most: int) -> Paragraph:
-        """Itself, in ``most`` lines if some wording is that brief."""
+        """Take briefer wordings until there are at most ``most`` lines or no more; return self."""
         while len(self.lines) > most and self.briefer:
             self.lines = self.briefer
         return self
 
     def widen(self, most: int) -> None:
         """Take the fullest wording that fits in ``most`` lines, if there is one."""
-        self.lines = next((each for each in self._wordings if len(each) <= most), self.lines)
+        self.lines = next(
+            (wording for wording in self._wordings if len(wording) <= most), self.lines
+        )
 
     def cut(self, most: int) -> Paragraph:
-        """Itself in ``most`` lines, without its middle if no wording is that brief."""
+        """Shrink to ``most`` lines, with "..." for the middle if no wording fits; return self."""
         self.reworded(most)
         text, half = self.briefest, most * (WIDTH - self._indent) // 2
-        total = f" ({len(self.items):,} in all: see details)" * bool(self.items[1:])
+        total = f" ({len(self.items):,} in all: see details)" if len(self.items) > 1 else ""
         while len(self.lines) > most and (half := half - 2 * most) > 0:
             start, end = text[:half].rsplit(" ", 1)[0], text[-half:].split(" ", 1)[-1]
             self.lines = self._wrapped(f"{start} ... {end}{total}")
         return self
 
     def _text(self, level: int) -> str:
-        """Items whose wordings coincide are counted."""
-        times = Counter(each[min(level, len(each) - 1)] for each in self.items)
-        separator = "; " if any(" " in each for each in times) else ", "
-        return as_line(separator.join(it + f" ({n:,} times)" * (n > 1) for it, n in times.items()))
+        """Return the items in their wording number ``level``, with equal texts merged and
+        counted."""
+        counts = Counter(item[min(level, len(item) - 1)] for item in self.items)
+        separator = "; " if any(" " in text for text in counts) else ", "
+        texts = (
+            f"{text} ({times:,} times)" if times > 1 else text for text, times in counts.items()
+        )
+        return as_line(separator.join(texts))
 
     def _wrapped(self, text: str) -> list[str]:
-        wide = 0 if text.isascii() else sum(east_asian_width(each) in "WF" for each in text)
+        """Return ``text`` wrapped after the prefix, with room for double-width characters."""
+        wide = 0 if text.isascii() else sum(east_asian_width(char) in "WF" for char in text)
         return textwrap.wrap(
             text,
             WIDTH - min(wide, WIDTH // 2),

@@ -1,4 +1,7 @@
-"""The rows under a verdict. This module imports little, for commands that must start fast."""
+"""Formats the labelled rows that follow a verdict, such as `` servers 3``.
+
+This module imports little, so that commands which use it start fast.
+"""
 
 from __future__ import annotations
 
@@ -8,10 +11,13 @@ from raft_ref.files.text import abridged
 
 
 def as_line(text: str) -> str:
-    """A line of a result, which may quote users and adapters: `printable`, and not too long."""
+    """Return ``text`` as one line of bounded length, with control characters escaped.
+
+    The text may quote a user's file or the output of the program under test.
+    """
     return abridged(text, 4000)
 
 
 def as_rows(rows: Iterable[tuple[str, str]]) -> Iterator[str]:
-    """One line for each label and text, without rows whose text is empty."""
+    """Yield an aligned line for each label and text, skipping rows whose text is empty."""
     return (f"  {label:<12} {as_line(text)}" for label, text in rows if text)

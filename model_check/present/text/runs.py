@@ -1,5 +1,8 @@
-"""A run as a table, or as a Mermaid sequence diagram, for runs of the core and of
-implementations."""
+"""Renders a whole run, usually a counterexample, as a table or as a Mermaid sequence diagram.
+
+The run may be of the reference Raft or of another implementation. It is shown move by move: a
+*move* is one action, or many repeated actions of one server folded together (see `folding`).
+"""
 
 from __future__ import annotations
 
@@ -25,16 +28,16 @@ from model_check.raft.age import age_of
 from raft_ref.files.text import abridged
 
 Rendering: TypeAlias = Literal["table", "mermaid", "pytest"]
-"""The ways to show a run."""
+"""The values of ``--show``: the ways to print a run."""
 
 MOST_LINES = 20
-"""Those of a failure that are shown at each of its ends."""
+"""Number of lines that are kept at each end of a crashed server's long stack trace."""
 
 # --- a table ---------------------------------------------------------------------------------
 
 
 class RunRow(NamedTuple):
-    """A move: the event, the fields that it changes, and the outputs of the server."""
+    """One row of the table: what happens, the changes of the server's state, and its outputs."""
 
     happens: str
     changes: list[str]
@@ -43,7 +46,7 @@ class RunRow(NamedTuple):
 
 
 def as_table(run: AnyReplay, most: int | None = None) -> Table:
-    """A run with one row for each move; of more than ``most``, only for those at both ends."""
+    """Return a table with a row for each move. Beyond ``most`` rows, the middle is left out."""
     columns = ("", "what happens", "what changes", "what the server puts out")
     table = Table(*columns, show_lines=True)
     if age := age_of(run.initial):
@@ -64,7 +67,11 @@ def as_table(run: AnyReplay, most: int | None = None) -> Table:
 
 
 def rows_of(run: AnyReplay, marked: Collection[int] = ()) -> Iterator[RunRow]:
-    """One row for each of the `shown_moves`."""
+    """Yield a row for each move. Actions whose numbers are ``marked`` are never folded.
+
+    If the run stops making progress, "healing" labels the row from which no more faults occur, and
+    "cycle" the row from which the actions repeat.
+    """
     stall = run.violation if isinstance(run.violation, Stall) else None
     notes = {stall.cycle: "cycle: ", stall.begins: "healing: "} if stall else {}
     if stall and stall.cycle == stall.begins:
@@ -82,7 +89,7 @@ def rows_of(run: AnyReplay, marked: Collection[int] = ()) -> Iterator[RunRow]:
 
 
 def _describe_failure(failure: str | None) -> list[str]:
-    """The failure of a server, which may be a whole stack: its first and its last lines."""
+    """Return the output of a crashed server as one text, without its middle if long; or no text."""
     lines = f"fails: {failure}".expandtabs(4).splitlines() if failure else []
     if len(lines) > 2 * MOST_LINES:
         lines[MOST_LINES:-MOST_LINES] = ["..."]
@@ -93,14 +100,15 @@ def _describe_failure(failure: str | None) -> list[str]:
 
 
 def as_mermaid(run: AnyReplay) -> str:
-    """A run as a Mermaid sequence diagram: arrows for messages that arrive, notes for changes."""
+    """Return a Mermaid sequence diagram: arrows for messages, notes for events and state
+    changes."""
     lines = ["sequenceDiagram"]
     lines += [f"    participant S{node}" for node in range(1, len(run.initial) + 1)]
     for move in shown_moves(run):
         lines += [f"    {line}" for line in _diagram_lines(move)]
     if run.violation is not None:
         over = f"S1,S{len(run.initial)}" if len(run.initial) > 1 else "S1"
-        text = _in_diagram(f"{run.violation.property} is violated: {run.violation.explanation}")
+        text = _escaped(f"{run.violation.property} is violated: {run.violation.explanation}")
         lines.append(f"    Note over {over}: {text}")
     return "\n".join(lines) + "\n"
 
@@ -109,25 +117,26 @@ def _diagram_lines(move: ShownMove) -> Iterator[str]:
     moment, notes = move.moment, list[str]()
     match moment.action:
         case Lose(message) if move.summary:
-            yield f"{_way(message, '-x')}: {_in_diagram(describe_move(move))}"
+            yield f"{_arrow(message, '-x')}: {_escaped(describe_move(move))}"
         case _ if move.summary:
             notes = [describe_move(move)]
         case Deliver(message):
-            yield f"{_way(message, '->>')}: {_in_diagram(describe_message(message))}"
+            yield f"{_arrow(message, '->>')}: {_escaped(describe_message(message))}"
         case Lose(message):
-            yield f"{_way(message, '-x')}: {_in_diagram(describe_message(message))}"
+            yield f"{_arrow(message, '-x')}: {_escaped(describe_message(message))}"
         case Occur(node, event):
             notes = [describe_event(node, event)]
     if moment.before is not None and moment.outcome is not None:
         notes += changes(moment.before, moment.outcome.state)
     if notes:
-        yield f"Note over S{moment.node}: {'<br/>'.join(map(_in_diagram, notes))}"
+        yield f"Note over S{moment.node}: {'<br/>'.join(map(_escaped, notes))}"
 
 
-def _way(message: AnyMessage, arrow: str) -> str:
+def _arrow(message: AnyMessage, arrow: str) -> str:
     return f"S{message.source}{arrow}S{message.destination}"
 
 
-def _in_diagram(text: str) -> str:
-    """``text`` without what would end a Mermaid statement, or begin a directive, HTML or math."""
+def _escaped(text: str) -> str:
+    """Return ``text`` with escapes for what would end a Mermaid statement, or begin a directive,
+    HTML or math."""
     return re.sub("[#;%<>&$`]", lambda match: f"#{ord(match[0])};", abridged(text, 2000))

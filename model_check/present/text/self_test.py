@@ -1,4 +1,9 @@
-"""The result of an adapter's self-test as text."""
+"""The output of ``raft-ref adapter test``.
+
+An *adapter* is the user's program through which the checker drives a Raft implementation. This
+command tests the adapter itself, not the Raft behind it. It also reports the adapter's
+`Visibility`: how many known bugs could be seen through the fields and events that it provides.
+"""
 
 from __future__ import annotations
 
@@ -11,22 +16,24 @@ from model_check.present.text.summary import as_rows
 from model_check.present.text.verdict_text import describe_command
 
 _HIDDEN_WITHOUT = {"answers": "wrong answers to clients' writes"}
-"""The cost of lacking a report that no bug of the catalogue needs."""
+"""What goes unseen without an optional field, for fields on which no known bug depends."""
 
 
 def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
-    """The verdict, the checks, and the cost of what the adapter lacks."""
+    """Return the verdict, the checks that ran, and the bugs that the adapter could not reveal."""
     reason = (
         result.failure
         or "; ".join(result.shortfalls)
         or (f"no fault of the adapter in {len(result.steps):,} steps; its Raft was not checked")
     )
-    rows = [*_rows(result), *(_costs(visible) if visible else ())]
-    warnings = (as_line(f"warning: {each}") for each in result.warnings)
+    rows = [*_rows(result), *(_visibility_rows(visible) if visible else ())]
+    warnings = (as_line(f"warning: {warning}") for warning in result.warnings)
     return "\n".join([as_line(f"{result.verdict}: {reason}"), *as_rows(rows), *warnings])
 
 
 def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
+    """Yield rows on the adapter, what the test exercised, each passed check, and the failed
+    check."""
     command = describe_command(result.adapter)
     yield "adapter", command if result.init is None else f"{result.init.name} ({command})"
     yield "features", ", ".join(sorted(result.init.features)) if result.init else ""
@@ -36,13 +43,15 @@ def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
     yield "other kinds", unread and f"{unread}: delivered, but no rule reads them"
     yield from ((name, CHECKS[name]) for name in result.passed)
     if result.failure is not None:
-        yield from ((name, "FAILED") for name in [*CHECKS][len(result.passed) :][:1])
+        if not_passed := [*CHECKS][len(result.passed) :]:  # the checks run in this order
+            yield not_passed[0], "FAILED"
         yield "request", result.failure.request
         yield "reply", result.failure.reply
         yield from (("stderr", line) for line in result.failure.stderr)
 
 
-def _costs(visible: Visibility) -> Iterator[tuple[str, str]]:
+def _visibility_rows(visible: Visibility) -> Iterator[tuple[str, str]]:
+    """Yield how many known bugs the adapter can show, and which each missing capability hides."""
     shown = visible.known - len(visible.invisible)
     yield "can show", f"{shown} of the {visible.known} known bugs, given the run that exposes each"
     for name, bugs in visible.costs.items():

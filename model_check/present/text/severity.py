@@ -1,4 +1,10 @@
-"""How bad it is to violate a property or to break a rule."""
+"""Rates a defect for the output: its severity label, and the risk in words.
+
+A defect is given by the ``names`` of what it violates: *properties* of the cluster (safety,
+`PROGRESS`, or `TOTALITY`, which means that no server crashes), and *rules* on single steps. A
+broken rule is only a risk until a run shows harm. ``harmful`` names the rules that some run of the
+same check breaks on its way to harm.
+"""
 
 from __future__ import annotations
 
@@ -21,13 +27,15 @@ _PREVENTED = {
         f"two leaders in a term and {_LOST}",
     ),
 }
-"""By the group of a safety rule: the harm that the group guards against."""
-
-ONLY_LIVENESS = ", since the rule serves only liveness"
+"""The harm that each group of safety rules guards against."""
 
 
 def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity:
-    """The severity of a cause that violates ``names``. No ``harmful`` rule is called minor."""
+    """Return the severity of a defect that violates ``names``. A ``harmful`` rule is never minor.
+
+    >>> [severity_of([name]) for name in ("ElectionSafety", "VOTE-ONCE", "PREVOTE-QUORUM")]
+    ['SAFETY BUG', 'BROKEN RULE', 'minor']
+    """
     if any(name in SAFETY for name in names):
         return "SAFETY BUG"
     if TOTALITY in names:
@@ -39,22 +47,22 @@ def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity
 
 
 def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
-    """The risk of a cause that violates ``names``, in words."""
+    """Return what a defect that violates ``names`` does or may do to users, in words."""
     if names[0] in SAFETY:
         return SAFETY[names[0]]
     if severity_of(names, harmful) == "minor":
-        return f"no data is at risk{ONLY_LIVENESS}; {at_worst(names)}"
+        return f"no data is at risk, since the rule serves only liveness; {at_worst(names)}"
     if severity_of(names) == "minor":
         return "a harmful run of another cause breaks this rule, too"
     if all(name in RULES_BY_ID and RULES_BY_ID[name].group == "client" for name in names):
         return "clients may be sent to the wrong server"
     rules = (RULES_BY_ID[name] for name in names if name in RULES_BY_ID)
-    group = next((each.group for each in rules if not risks_no_data(each.id)), "")
+    group = next((rule.group for rule in rules if not risks_no_data(rule.id)), "")
     return f"safety may be at risk: rules of this kind prevent {_PREVENTED.get(group, _LOST)}"
 
 
 def rule_row(name: str) -> AnswerRow:
-    """The rule with its section of the paper; an empty row if ``name`` is no rule."""
+    """Return a row that states a rule and cites the paper; an empty row if ``name`` is no rule."""
     if (rule := RULES_BY_ID.get(name)) is None:
         return "rule", ""
     section = rule.citation.partition(";")[0].partition(":")[0]

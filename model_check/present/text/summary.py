@@ -1,8 +1,16 @@
-"""The result of a check as text, and phrases that several results share."""
+"""The ``--verbose`` text of ``raft-ref check`` with bounds, and phrases that other commands share.
+
+That command explores every state of a small cluster that runs the *core*: the reference Raft, the
+user's own step function, or a *mutant* (the reference with a planted change). It checks
+*properties* of the cluster and *rules* on single steps. A *milestone* is an event, such as an
+election or a commit, that shows how far the runs got; a property is *vacuous* if no run reached a
+milestone without which the property cannot fail.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from functools import partial
 
 from model_check.findings import stall
 from model_check.kernel.explore import Exploration
@@ -10,7 +18,9 @@ from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import M
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.describe import describe_action, server_name
+from model_check.present.text.answer import Caveat
 from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.notes import Note, UntestedNote
 from model_check.present.text.rows import as_line
 from model_check.present.text.rows import as_rows as as_rows
 from model_check.raft.bounds import Bounds
@@ -28,7 +38,8 @@ from spec.rules import RULES_BY_ID
 
 
 def summary(result: CheckResult) -> str:
-    """The verdict, bounds, figures, milestones, and properties that could not have been broken."""
+    """Return the verbose text of an exploration: the verdict, a row for each fact, and the
+    notes."""
     found = result.exploration
     rows = [
         ("core", result.setup.core or ""),
@@ -42,31 +53,37 @@ def summary(result: CheckResult) -> str:
     ]
     profile = profile_named(result.setup.profile)
     tolerated = describe_departures(profile) if found.verdict == "holds" else ""
-    notes = map(as_line, check_notes(result))
+    notes = (as_line(str(note)) for note in check_notes(result))
     return "\n".join([check_headline(result) + tolerated, *as_rows(rows), *notes])
 
 
-def check_notes(result: CheckResult) -> tuple[str, ...]:
-    """The notes and warnings on an exploration of a core."""
-    found, profile = result.exploration, profile_named(result.setup.profile)
-    notes = *warnings(found, result.vacuous), *notes_on_departures(profile)
-    if profile.membership and result.setup.bounds.membership == "none":
-        notes += (
-            f"note: {profile.name} allows changes of the members; --membership explores them",
-        )
-    holds_with_changes = found.verdict == "holds" and result.setup.bounds.membership != "none"
-    if holds_with_changes and "configuration_committed" not in found.reached:
-        notes += ("warning: these bounds never committed a change of the members; see --max-log",)
-    notes += (*notes_on_limits(result.setup.bounds.features),) if found.verdict == "holds" else ()
-    return notes
+def check_notes(result: CheckResult) -> Iterator[Note]:
+    """Yield the notes and warnings on an exploration of a core."""
+    found, bounds = result.exploration, result.setup.bounds
+    profile = profile_named(result.setup.profile)
+    yield from warnings(found, result.vacuous)
+    yield from notes_on_departures(profile)
+    if profile.membership and bounds.membership == "none":
+        yield Note(f"{profile.name} allows changes of the members; --membership explores them")
+    if found.verdict != "holds":
+        return
+    if bounds.membership != "none" and "configuration_committed" not in found.reached:
+        yield Note("these bounds never committed a change of the members; see --max-log", "warning")
+    yield from notes_on_limits(bounds.features)
 
 
-def notes_on_limits(features: Collection[str]) -> Iterator[str]:
-    """The limits of a positive verdict on servers with these features."""
+def notes_on_limits(features: Collection[str]) -> Iterator[Note]:
+    """Yield the known weaknesses of servers with these features, which a pass does not rule out."""
     if "members_on_apply" in features:
-        yield (
-            "note: with members_on_apply, leaders that remove themselves can leave a cluster "
-            "unable to elect another; this known limit of the variant is not reported as a finding"
+        elections = "elections after a leader removes itself"
+        yield Note(
+            "with members_on_apply, leaders that remove themselves can leave a cluster "
+            "unable to elect another; this known limit of the variant is not reported as a finding",
+            caveat=(
+                "not judged",
+                f"{elections}, which can stall if changes take effect on apply",
+                elections,
+            ),
         )
 
 
@@ -75,7 +92,7 @@ def _describe_mutant(setup: Setup) -> str:
 
 
 def describe_figures(found: Exploration[E, M]) -> str:
-    """States, transitions, depth and speed of an exploration."""
+    """Return the states, transitions, depth and speed of an exploration, in one line."""
     return (
         f"{found.states:,} states, {found.transitions:,} transitions, depth {found.depth}, "
         f"in {found.seconds:.1f} s ({found.states / max(found.seconds, 1e-9):,.0f} states/s)"
@@ -85,9 +102,9 @@ def describe_figures(found: Exploration[E, M]) -> str:
 def reached_rows(
     reached: Mapping[str, int], milestones: Iterable[RaftMilestone] = MILESTONES
 ) -> Iterator[tuple[str, str]]:
-    """The milestones that were reached, each with the fewest actions to it, and those that were
-    not."""
-    names = [item.name for item in milestones]
+    """Yield a row of the milestones that were reached, each with the fewest actions that led to it,
+    and a row of the other milestones."""
+    names = [milestone.name for milestone in milestones]
     by_depth = sorted(reached.items(), key=lambda item: (item[1], names.index(item[0])))
     yield "reached", ", ".join(f"{name} ({least})" for name, least in by_depth)
     yield "not reached", ", ".join(name for name in names if name not in reached)
@@ -102,23 +119,40 @@ _SWITCHES = {
     },
     "leader_timeouts": "timeouts of leaders",
 }
+"""The words for each on/off field of `Bounds`, which are listed if the field is on."""
+
+
+NETWORK_FAULTS = {
+    "replayable": "messages may be lost, late or repeated",
+    "once": "messages may be lost or late, but not repeated",
+    "fifo": "messages arrive in order",
+}
+"""What each value of ``--network`` lets happen to messages, in plain words."""
 
 
 def describe_servers(setup: Setup) -> str:
-    """The number of servers and of initial voters, and the network."""
+    """Return the number of servers and of initial voters, and the name of the network."""
     voters = f" ({count(setup.bounds.voters, 'voter')} at first)" if setup.bounds.voters else ""
     return f"{setup.bounds.servers}{voters}, {setup.network} network"
 
 
-def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = False) -> str:
-    """The bounds in words, with those of the network; ``has_disk`` if an adapter reports one."""
+def bounds_caveat(setup: Setup, *, of_our_core: bool = True, has_disk: bool = False) -> Caveat:
+    """Return the default output's row on the bounds: in plain words, and tersely."""
+    describe = partial(describe_bounds, setup, of_our_core=of_our_core, has_disk=has_disk)
+    return "bounds", describe(is_plain=True), describe()
+
+
+def describe_bounds(
+    setup: Setup, *, of_our_core: bool = True, has_disk: bool = False, is_plain: bool = False
+) -> str:
+    """Return the bounds of an exploration as a list: "3 servers, terms to 2, logs to 1, ...".
+
+    ``of_our_core`` is false for another implementation, which decides by itself how it sends
+    entries; ``has_disk`` says that it reports asynchronous writes. ``is_plain`` chooses longer
+    words, for a reader who does not know the options.
+    """
     bounds = setup.bounds
-    parts = [
-        count(bounds.servers, "server"),
-        f"terms to {bounds.max_term}",
-        f"logs to {bounds.max_log}",
-        count(bounds.values, "value"),
-    ]
+    parts = [count(bounds.servers, "server"), *_describe_sizes(bounds, is_plain=is_plain)]
     if of_our_core:
         parts.append(f"{count(bounds.max_entries, 'entry', 'entries')} a message")
         parts += [f"{bounds.max_size} characters a message"] if bounds.max_size else []
@@ -134,7 +168,7 @@ def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = 
     if not bounds.restarts or bounds.max_restarts is None:
         parts.append("any restarts" if bounds.restarts else "no restarts")
     if not bounds.heartbeats:
-        parts.append("no heartbeats")
+        parts.append("no heartbeat timer" if is_plain else "no heartbeats")
     if bounds.redirects:
         parts.append("redirects")
     if bounds.only_timeout:
@@ -145,12 +179,35 @@ def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = 
         if isinstance(limit, AtMost)
     ]
     if bounds.script:
-        parts.append(f"nothing but {', '.join(bounds.script)}, in this order")
-    parts.append(f"{setup.network} network")
+        script = map(_describe_scripted_event, bounds.script) if is_plain else bounds.script
+        parts.append(f"nothing but {', '.join(script)}, in this order")
+    parts.append(NETWORK_FAULTS[setup.network] if is_plain else f"{setup.network} network")
     if setup.network == "fifo":
         parts.append(f"{count(setup.max_in_flight, 'message')} a link")
         parts.append("with loss" if setup.loss else "without loss")
     return ", ".join(parts)
+
+
+def _describe_sizes(bounds: Bounds, *, is_plain: bool) -> list[str]:
+    if is_plain:
+        entries = count(bounds.max_log, "entry", "entries")
+        commands = count(bounds.values, "distinct command")
+        return [f"terms up to {bounds.max_term}", f"logs of up to {entries}", commands]
+    return [
+        f"terms to {bounds.max_term}",
+        f"logs to {bounds.max_log}",
+        count(bounds.values, "value"),
+    ]
+
+
+def _describe_scripted_event(line: str) -> str:
+    """Return a line of a script with its server named.
+
+    >>> _describe_scripted_event("timeout 1")
+    'timeout at S1'
+    """
+    event, _, arguments = line.partition(" ")
+    return f"{event} at S{arguments}" if arguments else event
 
 
 def _describe_reads(bounds: Bounds) -> Iterator[str]:
@@ -177,7 +234,7 @@ def _describe_membership(bounds: Bounds) -> Iterator[str]:
 
 
 def describe_means(result: CheckResult) -> str:
-    """How the space was explored."""
+    """Return how the states were explored: the engine, its workers, reductions and memory use."""
     found = result.exploration
     parts = [f"{result.engine} engine", count(found.workers, "worker")]
     if found.renamings > 1:
@@ -190,7 +247,7 @@ def describe_means(result: CheckResult) -> str:
 
 
 def describe_reductions(found: Exploration[E, M]) -> Iterator[str]:
-    """How the exploration was reduced."""
+    """Yield a phrase for each technique by which the exploration merged or skipped states."""
     if found.is_reduced:
         yield "reduced (so are the figures)"
     if found.control_states is not None:
@@ -201,13 +258,13 @@ def describe_reductions(found: Exploration[E, M]) -> Iterator[str]:
         yield f"a beam of width {found.beam.width}, seed {found.beam.seed}"
 
 
-def count(number: int, one: str, many: str = "") -> str:
-    """A number and a noun, in the singular for 1."""
-    return f"{number} {one if number == 1 else many or one + 's'}"
+def count(number: int, singular: str, plural: str = "") -> str:
+    """Return a number with its noun, such as "1 server" or "3 servers"."""
+    return f"{number} {singular if number == 1 else plural or singular + 's'}"
 
 
 def check_headline(result: CheckResult) -> str:
-    """The verdict on an exploration of a core."""
+    """Return the first line of the output: the verdict on an exploration, and its reason."""
     found = result.exploration
     if found.violation is not None:
         return "violated: " + describe_violation(found.violation, found.depth)
@@ -219,7 +276,7 @@ def check_headline(result: CheckResult) -> str:
 
 
 def describe_violation(violation: Violation, depth: int) -> str:
-    """The property or rule that is violated, how, and its statement."""
+    """Return two lines: what was violated after ``depth`` actions and how; and its statement."""
     label = "rule" if violation.property in RULES_BY_ID else "property"
     statement = statement_of(violation.property).split("\n\n")[0]
     return (
@@ -229,20 +286,20 @@ def describe_violation(violation: Violation, depth: int) -> str:
 
 
 def statement_of(name: str) -> str:
-    """The statement of the property or rule with this name."""
+    """Return the sentence that states the property or rule with this name."""
     rule = RULES_BY_ID.get(name)
     return STATEMENTS[name] if rule is None else f"{rule.statement} ({rule.citation})"
 
 
-STATEMENTS = {item.name: item.statement for item in ALL_PROPERTIES} | {
+STATEMENTS = {checked.name: checked.statement for checked in ALL_PROPERTIES} | {
     TOTALITY: "A step is defined for everything that can happen.",
     stall.PROGRESS: stall.STATEMENT,
 }
-"""By name, the statement of each property."""
+"""The statement of each property, by its name."""
 
 
 def describe_stop(found: Exploration[E, M]) -> str:
-    """Why an exploration ended early."""
+    """Return why an exploration ended early, and how many states it left unexpanded."""
     if not found.states:
         return f"stopped by {found.stopped_by}; nothing was explored"
     return (
@@ -252,45 +309,51 @@ def describe_stop(found: Exploration[E, M]) -> str:
 
 
 def describe_unreproduced(run: RaftReplay | ForeignReplay) -> str:
-    """Why a replayed run no longer leads to a violation."""
+    """Return the verdict line for a replayed run that no longer leads to a violation."""
+    return f"not reproduced: {why_unreproduced(run)}"
+
+
+def why_unreproduced(run: RaftReplay | ForeignReplay) -> str:
+    """Return how a replay without a violation ended: at its end, or at an impossible action."""
     if run.not_enabled is None:
-        return f"not reproduced: all {len(run.moments)} actions, and nothing is violated"
+        return f"all {len(run.moments)} actions, and nothing is violated"
     return (
-        f"not reproduced: after {len(run.moments)} actions the next one cannot happen any more: "
+        f"after {len(run.moments)} actions the next one cannot happen any more: "
         f"{describe_action(run.not_enabled)}"
     )
 
 
-def warnings(found: Exploration[E, M], vacuous: Mapping[str, Iterable[str]]) -> Iterator[str]:
-    """Notes to read before relying on the verdict."""
-    for note in found.notes:
-        yield f"note: {note}"
+def warnings(found: Exploration[E, M], vacuous: Mapping[str, Iterable[str]]) -> Iterator[Note]:
+    """Yield the engine's notes on an exploration, and warnings on the ``vacuous`` properties."""
+    yield from map(Note, found.notes)
     if found.states:  # before the first state, a warning for each property would say nothing
         where = "these bounds" if found.stopped_by is None else "what was explored so far"
         yield from describe_vacuous(vacuous, where)
 
 
-def describe_vacuous(vacuous: Mapping[str, Iterable[str]], where: str) -> Iterator[str]:
-    """The properties that could not have been broken, one sentence for each set of missing
-    milestones."""
+def describe_vacuous(vacuous: Mapping[str, Iterable[str]], where: str) -> Iterator[Note]:
+    """Yield warnings on the properties that could not have failed, grouped by the reason.
+
+    ``vacuous`` maps each property to the milestones that it lacked. ``where`` names what was
+    searched, such as "these runs".
+    """
     by_lacking: dict[str, list[str]] = {}
     for name, lacking in vacuous.items():
         by_lacking.setdefault(" or ".join(lacking), []).append(name)
     for milestones, names in by_lacking.items():
-        yield (
-            f"warning: nothing could have broken {', '.join(names)}: {where} never reached "
-            f"{milestones}"
-        )
+        text = f"nothing could have broken {', '.join(names)}: {where} never reached {milestones}"
+        yield UntestedNote(text, "warning", names=names)
 
 
 def describe_exercised(rule: Rule) -> str:
-    """The milestones without which a rule cannot be broken, in words."""
+    """Return when a rule can be broken: the descriptions of the milestones that it needs."""
     words = sorted(DESCRIPTIONS[name] for name in rule.exercised_by)
     return " or ".join(words) or "at any time"
 
 
 def without_guard(ids: Iterable[str]) -> Iterator[str]:
-    """A line for each of these rules that the proof does not assume, with the reason."""
-    for each in ids:
-        if each in WITHOUT_GUARD:
-            yield f"not assumed by raft-ref prove: {each}, since {WITHOUT_GUARD[each]}"
+    """Yield a line for each of these rules that ``raft-ref prove`` does not assume, with the
+    reason."""
+    for rule in ids:
+        if rule in WITHOUT_GUARD:
+            yield f"not assumed by raft-ref prove: {rule}, since {WITHOUT_GUARD[rule]}"

@@ -1,4 +1,4 @@
-"""Tables for terminals of any width, in which no value is cut off."""
+"""Prints tables so that no value is cut off, however narrow the terminal is."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from rich.table import Column, Row, Table
 from rich.text import Text
 
 PIPE_WIDTH = 160
-"""The width where there is neither a terminal nor COLUMNS."""
+"""The width to assume if the output is not a terminal and ``COLUMNS`` is not set."""
 
-_POINTS = str.maketrans("", "", ",.")
+_WITHOUT_SEPARATORS = str.maketrans("", "", ",.")
 
 
 def show_table(table: Table) -> None:
@@ -26,45 +26,46 @@ def show_table(table: Table) -> None:
 
 
 def fitted(table: Table, width: int) -> RenderableType:
-    """``table``, laid out so that nothing is cut off at this width.
+    """Return ``table``, laid out so that nothing is cut off at this width.
 
     If the columns do not fit beside each other, each row becomes several lines, one for each
     column.
     """
-    # What stands between them, and beside them.
+    # The least width: the borders, and then each column's padding and longest word.
     needed = len(table.columns) - 1 + (2 if table.show_edge else 0) - (0 if table.pad_edge else 2)
     for column in table.columns:
-        words = [text.split() for text in _lines_of(column)]
-        if all(map(_is_figure, map(_plain, column.cells))):
+        words_by_line = [text.split() for text in _lines_of(column)]
+        if all(map(_is_number, map(_cell_text, column.cells))):
             column.justify = "right"
-        # Columns of words, such as ids and figures, keep their width; sentences give way.
-        column.no_wrap = all(len(each) <= 1 for each in words)
+        # Columns of single words, such as ids and numbers, keep their width; sentences wrap.
+        column.no_wrap = all(len(line) <= 1 for line in words_by_line)
         column.overflow = "fold"
-        needed += 2 + max((len(word) for each in words for word in each), default=0)
+        needed += 2 + max((len(word) for line in words_by_line for word in line), default=0)
     return table if needed <= width else Group(*_records(table))
 
 
 def _lines_of(column: Column) -> Iterator[str]:
     for cell in (column.header, *column.cells):
-        yield from _plain(cell).splitlines()
+        yield from _cell_text(cell).splitlines()
 
 
-def _plain(cell: RenderableType) -> str:
+def _cell_text(cell: RenderableType) -> str:
     return cell.plain if isinstance(cell, Text) else str(cell)
 
 
-def _is_figure(text: str) -> bool:
+def _is_number(text: str) -> bool:
     """Whether ``text`` is a number, perhaps with a sign or unit around it, or empty."""
-    return text.strip("≤ %").translate(_POINTS).isdigit() or not text
+    return text.strip("≤ %").translate(_WITHOUT_SEPARATORS).isdigit() or not text
 
 
 def _records(table: Table) -> Iterator[Text]:
+    """Yield the narrow form of ``table``: for each row, a block of "header: value" lines."""
     if table.title:
         yield Text(f"{table.title}\n")
     cells = zip(*(column.cells for column in table.columns), strict=True)
-    headers = [_plain(column.header) for column in table.columns]
+    headers = [_cell_text(column.header) for column in table.columns]
     for row, values in zip(table.rows, cells, strict=True):
-        yield from _record(row, headers, [_plain(value) for value in values])
+        yield from _record(row, headers, [_cell_text(value) for value in values])
         yield Text()
 
 

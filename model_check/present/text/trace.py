@@ -1,10 +1,16 @@
-"""The verdict on a trace as text: ``raft-ref trace``."""
+"""The default and the verbose output of ``raft-ref trace``.
+
+A trace is a log of the steps that real servers took; the command checks that Raft allows each step.
+The first line of a trace may make *claims*, for example that no line is missing. Without the claim,
+a step that seems to break a rule is only a *potential violation*, and the verdict is inconclusive;
+a rule that needs a missing claim is *unjudged*.
+"""
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 
 from model_check.findings.cost import SAFETY
 from model_check.oracle.describe import server_name
@@ -18,7 +24,6 @@ from model_check.oracle.traces.describe import (
 from model_check.oracle.traces.steps import Place
 from model_check.oracle.traces.verdict import TraceVerdict, TraceViolation
 from model_check.oracle.traces.whole import Trace
-from model_check.present.text.advice import next_step
 from model_check.present.text.allowed import allowed_caveat
 from model_check.present.text.answer import (
     FIRST_ONLY,
@@ -28,22 +33,24 @@ from model_check.present.text.answer import (
     rows_without,
 )
 from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.notes import Note, note_rows
 from model_check.present.text.rows import as_line, as_rows
 from model_check.present.text.severity import risk_of, rule_row, severity_of
-from model_check.present.text.wording import note_rows, plain, unjudged_rows
+from model_check.present.text.wording import plain, plain_mismatch, unjudged_rows
 from raft_ref import NodeId
 from raft_ref.files.text import listed, shortened
 from spec.rules import RULES_BY_ID
 
 _MOST_NOTES = 10
+"""Maximum number of notes on unreadable files and torn lines that are printed."""
 
 
 def trace_lines(verdict: TraceVerdict) -> Iterator[str]:
-    """The verdict, what it rests on, and the step that Raft forbids, if there is one."""
-    return map(as_line, _lines(verdict))
+    """Yield the verbose text: the verdict, what was read, and any step that Raft forbids."""
+    return map(as_line, _verbose_lines(verdict))
 
 
-def _lines(verdict: TraceVerdict) -> Iterator[str]:
+def _verbose_lines(verdict: TraceVerdict) -> Iterator[str]:
     trace, violation = verdict.trace, verdict.violation
     yield _headline(verdict)
     last = "" if verdict.last is None else f", up to {verdict.last}"
@@ -60,95 +67,92 @@ def _lines(verdict: TraceVerdict) -> Iterator[str]:
     if verdict.potential_violations:
         rows.append(("may violate", _describe_potential(verdict.potential_violations)))
     yield from as_rows(rows)
-    yield from (f"not judged: {rule}, since {why}" for rule, why in _unjudged(verdict))
-    yield from _notes(verdict)
+    yield from (f"not judged: {rule}, since {why}" for rule, why in _unjudged_rules(verdict))
+    yield from map(str, _notes(verdict))
     if violation is not None:
-        yield from _details(violation)
+        yield from _violation_lines(violation)
 
 
 def trace_answer(verdict: TraceVerdict, replay: Sequence[str]) -> ShortAnswer:
-    """The default answer. The command ``replay`` checks the same files again."""
+    """Return the one-screen default output. The command ``replay`` checks the same files again."""
     trace, violation, potential = verdict.trace, verdict.violation, verdict.potential_violations
     is_pass = verdict.verdict == "conforms"
     servers = "; ".join(" ".join(row) for row in _server_rows(trace))
     steps = f"{verdict.matched:,} of {len(trace.steps):,} steps"
-    advice = "" if violation else _advice(verdict)
+    has_unchecked_steps = violation is not None and verdict.matched + 1 < len(trace.steps)
     return ShortAnswer(
-        headline=plain(_headline(verdict)),
+        headline=_plain_headline(verdict),
         is_pass=is_pass,
-        causes=[_cause(violation)] if violation else [],
+        causes=[_violation_as_cause(violation)] if violation else [],
         checked=f"{steps} before the violation" if violation else f"Raft allows {steps}",
         effort=f"; {servers}",
         caveats=[
-            *[FIRST_ONLY] * (violation is not None and verdict.matched + 1 < len(trace.steps)),
+            *([FIRST_ONLY] if has_unchecked_steps else []),
             ("may violate", _describe_potential(potential) if potential else ""),
-            *unjudged_rows(dict(_unjudged(verdict))),
-            (
-                "not shown",
-                gaps := _describe_gaps(trace),
-                re.sub(r"in (\S+) of the steps", r"(\1)", gaps),
-            ),
+            *unjudged_rows(dict(_unjudged_rules(verdict))),
+            ("not shown", _describe_gaps(trace), _describe_gaps(trace, is_brief=True)),
             allowed_caveat(verdict.profile),
-            *note_rows(each for each in _notes(verdict) if each != f"note: {advice}"),
+            *note_rows(_notes(verdict)),
             *rows_without(_reading_rows(trace), ("read", "steps")),
         ],
-        advice=advice,
+        advice="" if violation else _advice(verdict),
         replay=replay if violation else (),
     )
 
 
 def _advice(verdict: TraceVerdict) -> str:
+    """Return what the user should do next, after a verdict without a certain violation."""
     if verdict.potential_violations:
         claims = verdict.trace.claims_of(verdict.potential_violations[0].step.server)
         return f"{_how_to_settle(verdict.trace, claims)}; see spec/formats/trace_format.md"
     if verdict.reason is None:
         return "this covers one recorded run; raft-ref conform searches others"
-    more = "log the missing steps or fields, and check again; see spec/formats/trace_format.md"
-    return next_step(verdict.reason, more)
+    return "log the missing steps or fields, and check again; see spec/formats/trace_format.md"
 
 
-def _cause(violation: TraceViolation) -> AnswerCause:
+def _violation_as_cause(violation: TraceViolation) -> AnswerCause:
+    """Return the violation for the default output: the possible states before the step, the step
+    itself, the state after it, and its outputs."""
     name, step = violation.name, violation.step
     is_known = name in RULES_BY_ID or name in SAFETY
     steps = [
         *(
-            KeyStep("or" if at else "before", it, weight=-at)
-            for at, it in enumerate(violation.before)
+            KeyStep("or" if index else "before", state, weight=-index)
+            for index, state in enumerate(violation.before)
         ),
         KeyStep("step", describe_step(step), f"breaks {name}" if is_known else name),
         KeyStep("after", describe_observed_fields(step.observed), weight=1),
-        *(KeyStep("it", each) for each in describe_sent(step)),
+        *(KeyStep("it", output) for output in describe_sent(step)),
     ]
     return AnswerCause(
         severity=severity_of([name]),
         title=risk_of([name]) if is_known else "no run of Raft explains this line",
-        rows=[rule_row(name), ("expected", _expected(violation))],
-        steps=[each for each in steps if each.text],
+        rows=[rule_row(name), ("expected", _describe_allowed_changes(violation))],
+        steps=[line for line in steps if line.text],
     )
 
 
-def _expected(violation: TraceViolation) -> str:
-    """The changes of state that Raft allows in the violating step, as a sentence."""
-    role = r"(^|, )(follower|pre.candidate|candidate|leader)(?=,|$)"
-    changes = [re.sub(role, r"\1the role \2", it) for it in violation.allowed if it != NO_CHANGE]
-    ways = ["keeps its state"] * (NO_CHANGE in violation.allowed)
-    ways += [f"changes only to {'; or to '.join(changes)}"] * bool(changes)
+def _describe_allowed_changes(violation: TraceViolation) -> str:
+    """Return the changes of state that Raft allows in the violating step, as a sentence."""
+    ways = ["keeps its state"] if NO_CHANGE in violation.allowed else []
+    if changes := [change for change in violation.allowed if change != NO_CHANGE]:
+        ways.append(f"changes only to {'; or to '.join(changes)}")
     return f"in this step, S{violation.step.server} {', or '.join(ways)}" if ways else ""
 
 
-def _unjudged(verdict: TraceVerdict) -> Iterator[tuple[str, str]]:
+def _unjudged_rules(verdict: TraceVerdict) -> Iterator[tuple[str, str]]:
+    """Yield the id of each rule that was not checked, with the claims that it would need."""
     for rule, lacking in verdict.unjudged.items():
-        needed = (f"complete {each}" if each in EVENT_NAMES else each for each in lacking)
+        needed = (f"complete {claim}" if claim in EVENT_NAMES else claim for claim in lacking)
         yield rule, f"the trace does not claim: {', '.join(needed)}"
 
 
-def _notes(verdict: TraceVerdict) -> Iterator[str]:
-    trace = verdict.trace
-    yield from (f"note: {each}" for each in _notes_on_files(verdict))
-    yield from (f"note: {each}" for each in trace.notes)
+def _notes(verdict: TraceVerdict) -> Iterator[Note]:
+    yield from _notes_on_files(verdict)
+    yield from map(Note, verdict.trace.notes)
     yield from notes_on_departures(verdict.profile)
     if verdict.potential_violations:
-        yield f"note: {_advice(verdict)}"
+        yield Note(_advice(verdict), is_verbose_only=True)  # the default output has the row "next"
 
 
 def _server_rows(trace: Trace) -> Iterator[tuple[str, str]]:
@@ -164,52 +168,59 @@ def _server_rows(trace: Trace) -> Iterator[tuple[str, str]]:
 
 
 def _reading_rows(trace: Trace) -> Iterator[tuple[str, str]]:
+    """Yield rows on the input: the files and steps that were read, and what was skipped."""
     reading = trace.reading
-    read = [each for each in reading.files if each.records]
+    read = [file for file in reading.files if file.records]
     if read:
-        of_each = [f"{each.name} ({each.records:,})" for each in read]
-        files = f"{len(read):,} files: {listed(of_each, width=300)}" if read[1:] else read[0].name
-        yield "read", f"{sum(each.records for each in read):,} lines of {files}"
+        sizes = [f"{file.name} ({file.records:,})" for file in read]
+        files = f"{len(read):,} files: {listed(sizes, width=300)}" if read[1:] else read[0].name
+        yield "read", f"{sum(file.records for file in read):,} lines of {files}"
     steps = trace.steps_by_server.items()
     yield "steps", listed([f"{server_name(server)} {count:,}" for server, count in steps], 20)
-    if firsts := [(each.name, *each.first_other) for each in read if each.first_other]:
-        count, (file, number, line) = sum(each.other_lines for each in read), firsts[0]
+    if first_skipped := [(file.name, *file.first_other) for file in read if file.first_other]:
+        count, (file_name, number, line) = sum(file.other_lines for file in read), first_skipped[0]
         others = "1 other line," if count == 1 else f"{count:,} other lines, such as"
-        yield "skipped", f"{others} {Place(number, file if read[1:] else '')}: {line}"
+        yield "skipped", f"{others} {Place(number, file_name if read[1:] else '')}: {line}"
     kinds = Counter(reading.other_kinds).most_common()
     yield "other kinds", listed([f"{shortened(kind, 60)} ({count:,})" for kind, count in kinds])
     if reading.ignored_fields:
         yield "ignored", f"the fields {listed(reading.ignored_fields, 20)}"
 
 
-def _notes_on_files(verdict: TraceVerdict) -> Iterator[str]:
-    trace = verdict.trace
-    notes = [f"{each.name} {each.unread}" for each in trace.reading.files if each.unread]
-    notes += [f"{place} is cut off in the middle, and was left out" for place in trace.torn]
+def _notes_on_files(verdict: TraceVerdict) -> Iterator[Note]:
+    """Yield notes on the files and lines that could not be read."""
+    reading = verdict.trace.reading
+    notes = [Note(f"{file.name} {file.unread}") for file in reading.files if file.unread]
+    for place in verdict.trace.torn:
+        text = f"{place} is cut off in the middle, and was left out"
+        notes.append(Note(text, caveat=("note", text, "a torn line was left out")))
     yield from notes[:_MOST_NOTES]
-    if notes[_MOST_NOTES:]:
-        yield f"{len(notes) - _MOST_NOTES:,} more notes on files are in the report of --json"
-    if trace.reading.doubt not in (None, verdict.reason):
-        yield str(trace.reading.doubt)
+    if len(notes) > _MOST_NOTES:
+        yield Note(f"{len(notes) - _MOST_NOTES:,} more notes on files are in the report of --json")
+    if reading.doubt is not None and reading.doubt != verdict.reason:  # else it is the headline
+        yield Note(reading.doubt)
 
 
 def _describe_potential(violations: Sequence[TraceViolation]) -> str:
-    """How many steps may break a rule, in all and by rule."""
-    times = Counter(each.name for each in violations).most_common()
+    """Return how many steps may break a rule, in all and by rule."""
+    times = Counter(violation.name for violation in violations).most_common()
     steps = "1 step" if len(violations) == 1 else f"{len(violations):,} steps"
     return f"{steps}: " + ", ".join(f"{name} ({count:,})" for name, count in times)
 
 
 def _how_to_settle(trace: Trace, claims: Claims) -> str:
-    """The claim in the first line that turns a potential violation into a violation."""
+    """Return what else may explain a potential violation, and which claim would rule that out."""
     if claims.has_all_steps and (lacking := ", ".join(trace.lacking_for_members)):
         return f"other members in force may explain this, since the trace lacks {lacking}"
     if not claims.has_all_steps:
-        excuse, condition, claim = "a missing line", "none is missing", "complete"
+        explanation, condition, claim = "a missing line", "none is missing", "complete"
     else:
-        excuse, condition = "a step that shows in several lines", "each line shows a whole step"
+        explanation, condition = (
+            "a step that shows in several lines",
+            "each line shows a whole step",
+        )
         claim = "synchronous"
-    return f'{excuse} may explain this; if {condition}, say so in the first line ("{claim}")'
+    return f'{explanation} may explain this; if {condition}, say so in the first line ("{claim}")'
 
 
 def _headline(verdict: TraceVerdict) -> str:
@@ -220,22 +231,36 @@ def _headline(verdict: TraceVerdict) -> str:
     return "conforms: Raft allows every step, and nothing is violated"
 
 
-def _details(violation: TraceViolation) -> Iterator[str]:
-    """The forbidden step, and what Raft would have allowed instead."""
+def _plain_headline(verdict: TraceVerdict) -> str:
+    """Return the headline with the broken rule explained in the words of the default output."""
+
+    def reworded(violation: TraceViolation) -> TraceViolation:
+        mismatch = violation.mismatch
+        words = plain_mismatch(mismatch) if mismatch else plain(violation.explanation)
+        return replace(violation, explanation=words)
+
+    certain = reworded(verdict.violation) if verdict.violation else None
+    potential = tuple(map(reworded, verdict.potential_violations[:1]))
+    return _headline(replace(verdict, violation=certain, potential_violations=potential))
+
+
+def _violation_lines(violation: TraceViolation) -> Iterator[str]:
+    """Yield the verbose lines on the forbidden step, and on what Raft would have allowed
+    instead."""
     step, rule = violation.step, RULES_BY_ID.get(violation.name)
     if rule is not None:
         yield from as_rows([("rule", rule.statement), ("cites", rule.citation)])
     yield ""
     yield describe_step(step)
     rows = [
-        ("before" if number == 0 else "or", each) for number, each in enumerate(violation.before)
+        ("before" if number == 0 else "or", text) for number, text in enumerate(violation.before)
     ]
     rows += [("seen after", describe_observed_fields(step.observed))]
-    rows += [("" if number else "it", each) for number, each in enumerate(describe_sent(step))]
+    rows += [("" if number else "it", text) for number, text in enumerate(describe_sent(step))]
     yield from as_rows(rows)
     if violation.allowed:
         yield "  Raft would allow any one of these changes:"
-        yield from (f"    {each}" for each in violation.allowed)
+        yield from (f"    {text}" for text in violation.allowed)
 
 
 def _describe_servers(trace: Trace, servers: Iterable[NodeId]) -> str:
@@ -247,9 +272,9 @@ def _describe_servers(trace: Trace, servers: Iterable[NodeId]) -> str:
     return listed(names, 20)
 
 
-def _describe_gaps(trace: Trace) -> str:
-    """The fields of the state that the trace does not show in every step."""
+def _describe_gaps(trace: Trace, *, is_brief: bool = False) -> str:
+    """Return the fields of the state that some steps do not show, with the share of those steps."""
     steps = len(trace.steps)
     gaps = {name: steps - times for name, times in trace.steps.times_shown.items() if times < steps}
-    parts = [f"{name} in {count / steps:.0%} of the steps" for name, count in gaps.items()]
-    return ", ".join(parts)
+    template = "{} ({:.0%})" if is_brief else "{} in {:.0%} of the steps"
+    return ", ".join(template.format(name, count / steps) for name, count in gaps.items())

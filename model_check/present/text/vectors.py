@@ -1,4 +1,9 @@
-"""A suite of test vectors as text: ``raft-ref vectors``."""
+"""The output of ``raft-ref vectors`` and ``raft-ref vectors check``.
+
+A test vector (*case*) gives the inputs of a server and the reference Raft's (*core's*) answers, for
+use in the tests of other implementations. The first command writes a suite of vector files; the
+second checks that the core still agrees with a suite.
+"""
 
 from __future__ import annotations
 
@@ -10,18 +15,18 @@ from model_check.present.json.vectors import FilePart, VectorsReport
 from model_check.present.text.summary import as_rows
 
 SHOWN = 20
-"""The number of problems that are printed."""
+"""Maximum number of problems that are printed."""
 
 
 def suite_lines(report: VectorsReport) -> Iterator[str]:
-    """The verdict, the files of the suite, and its first problems."""
+    """Yield the verdict, a row for each file of the suite, and its first problems."""
     problems = report.problems
-    whole = ", and would write the same bytes" if report.bounds else ""
+    also_checked = ", and would write the same bytes" if report.bounds else ""
     if report.release is not None:
-        whole = f", and the suite, of release {report.release}, covers its bounds"
+        also_checked = f", and the suite, of release {report.release}, covers its bounds"
     yield {
         "written": f"written: a suite of vectors, in {report.directory}",
-        "holds": f"holds: the core answers each case as it says{whole}",
+        "holds": f"holds: the core answers each case as it says{also_checked}",
         "differs": f"differs: {len(problems):,} problems",
     }[report.verdict]
     bounds = msgspec.to_builtins(report.bounds) or {}
@@ -29,7 +34,7 @@ def suite_lines(report: VectorsReport) -> Iterator[str]:
     yield from as_rows(
         [
             ("bounds", limits or "none: these are paths through the core"),
-            *((name, _described(file)) for name, file in report.files.items()),
+            *((name, _describe_file(file)) for name, file in report.files.items()),
             ("seconds", f"{report.seconds:.1f}"),
         ]
     )
@@ -38,5 +43,7 @@ def suite_lines(report: VectorsReport) -> Iterator[str]:
         yield f"and {len(problems) - SHOWN:,} more"
 
 
-def _described(file: FilePart) -> str:
+def _describe_file(file: FilePart) -> str:
+    """Return the size of a file. *Covering* cases exercise the steps within the suite's bounds; the
+    other cases come from runs that expose known bugs."""
     return f"{file.cases:,} cases, {file.covering:,} of them covering; {file.bytes:,} bytes"

@@ -1,11 +1,19 @@
-"""The verdict on an implementation as text, for a terminal and for a page."""
+"""The text of a verdict on a Raft implementation, shared by all ``raft-ref conform`` commands.
+
+Each command turns its result into a `VerdictText`. This module prints that in full (``--verbose``)
+and as GitHub annotations; the one-screen default output and the HTML page are made from it, too.
+
+The *adapter* is the program through which the checker drives the implementation. A *finding* is a
+run that violates a property, breaks a rule, or crashes a server; its `Cost` is the worst
+consequence that a further search found, such as a lost commit. A *schedule* is a saved run.
+"""
 
 from __future__ import annotations
 
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import repeat, zip_longest
+from itertools import repeat
 
 import click
 
@@ -22,6 +30,7 @@ from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.answer import Caveat
 from model_check.present.text.crashes import harm_of_failure
 from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.notes import Note
 from model_check.present.text.rows import as_line
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.severity import risk_of, severity_of
@@ -29,52 +38,64 @@ from model_check.present.text.summary import (
     as_rows,
     count,
     describe_servers,
-    describe_unreproduced,
     describe_violation,
+    why_unreproduced,
 )
 from model_check.present.text.tables import show_table
 from raft_ref.entry.github import annotation
 from spec.describe import describe_undecidable
 
 MOST_ACTIONS = 100
-"""Those that a terminal shows of a run, unless it is the first."""
+"""Maximum number of rows in the table of a run. The first finding's run is always shown whole."""
+
+
+CHECK_ADAPTER = "check the adapter's events and declared features; raft-ref adapter test helps"
+"""The advice for a check that was not stopped, but whose runs reached too little for a verdict."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class VerdictText:
-    """A verdict on an implementation, and what it rests on."""
+    """A verdict on an implementation with its evidence, in words but not yet laid out."""
 
     setup: ForeignSetup
     name: str
     """The name that the adapter gives the implementation."""
     verdict: str
     otherwise: str
-    """The headline if there are no findings."""
+    """The reason that follows the verdict in the headline if there are no findings."""
     rows: tuple[tuple[str, str], ...]
     """Labels and texts: what was checked, how, and how much of it."""
     unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The properties and rules that could not be checked, and what was not observable."""
-    notes: tuple[str, ...] = ()
-    """Notes to read before relying on the verdict."""
+    remarks: tuple[Note, ...] = ()
+    """The notes and warnings to read before relying on the verdict."""
     findings: tuple[Finding, ...] = ()
     costs: tuple[Cost | None, ...] = ()
-    """One for each finding, if consequences were looked for."""
+    """The consequence of each finding, in the same order; empty if none were searched for."""
     hidden: frozenset[str] = frozenset()
     """The fields of a server's state that the adapter does not show."""
     known: frozenset[int] = frozenset()
-    """The entries of the baseline that have accepted a violation."""
+    """The indexes of the entries of the baseline (the user's accepted findings) that were seen."""
     scope: str = ""
-    """For the default answer, as are the next three: the work that was done, in a few words."""
+    """The work that was done, in a few words. Only the default output uses this and the following
+    fields."""
     effort: str = ""
-    """Follows `scope` if there is room."""
+    """More detail on the work, which is appended to `scope` if there is room."""
     limits: tuple[Caveat, ...] = ()
     """The rows that weaken the verdict."""
     advice: str = ""
     """The next step after a pass."""
+    advice_if_undecided: str = CHECK_ADAPTER
+    """The next step if the check has neither passed nor found anything."""
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """The `remarks` as lines, for the verbose text, the HTML page and the JSON report."""
+        return tuple(map(str, self.remarks))
 
     @property
     def costed(self) -> list[tuple[Finding, Cost | None]]:
-        """Each finding with its cost."""
+        """Each finding, paired with its consequence if that is known."""
         return [*zip(self.findings, self.costs or repeat(None), strict=False)]
 
     @property
@@ -82,18 +103,23 @@ class VerdictText:
         """The verdict, with the first finding if there is one."""
         if self.findings:
             return describe_finding(*self.costed[0])
+        return f"{self.verdict}: {self.reason}"
+
+    @property
+    def reason(self) -> str:
+        """The reason for a verdict without findings; for a pass, with the allowed deviations."""
         is_clean = self.setup.space.rules and self.verdict in ("conforms", "played")
         departures = describe_departures(self.setup.profile) if is_clean else ""
-        return as_line(f"{self.verdict}: {self.otherwise}{departures}")
+        return as_line(self.otherwise + departures)
 
 
 def verdict_text(
     judged: ForeignResult,
     otherwise: str,
     rows: Iterable[tuple[str, str]],
-    notes: Iterable[str] = (),
+    notes: Iterable[Note] = (),
 ) -> VerdictText:
-    """The text of a verdict, with what every result of judging an implementation has."""
+    """Return a `VerdictText` with a command's own words, and the fields that all results share."""
     return VerdictText(
         setup=judged.setup,
         name=judged.name,
@@ -101,7 +127,7 @@ def verdict_text(
         otherwise=otherwise,
         rows=tuple(rows),
         unjudged=judged.unjudged,
-        notes=(
+        remarks=(
             *notes,
             *(notes_on_departures(judged.setup.profile) if judged.setup.space.rules else ()),
         ),
@@ -111,7 +137,11 @@ def verdict_text(
 
 
 def show_verdict(text: VerdictText, rendering: Rendering) -> None:
-    """Print everything, with the run of every finding."""
+    """Print the verbose text, and the run of every finding.
+
+    If the runs are rendered as a diagram or a test file, the text goes to standard error, so that
+    standard output can be saved as that file.
+    """
     unjudged = [
         f"not judged: {name}, since {describe_undecidable(lacking, text.hidden)}"
         for name, lacking in text.unjudged.items()
@@ -122,7 +152,7 @@ def show_verdict(text: VerdictText, rendering: Rendering) -> None:
 
 
 def show_findings(text: VerdictText, rendering: Rendering) -> None:
-    """Print the runs. The headline has described the first finding already."""
+    """Print the run of each finding, after its description unless the headline has given that."""
     for number, (finding, cost) in enumerate(text.costed):
         is_first = number == 0
         if not is_first:
@@ -146,59 +176,66 @@ def _as_pytest(setup: ForeignSetup, findings: Sequence[Finding]) -> str:
 
 
 def describe_cost(cost: Cost | None) -> Iterator[str]:
-    """The row that says what a finding costs, if that is known."""
+    """Yield the line that names the consequence of a finding, if that is known."""
     return as_rows([("consequence", f"{cost} (cause {cost.cause})" if cost else "")])
 
 
 def describe_finding(finding: Finding, cost: Cost | None = None) -> str:
-    """The violated property or rule, its cost, and the first rule that was broken on the way."""
-    violation, actions = finding.violation, len(finding.run.moments)
+    """Return the lines that describe a finding, beginning with its verdict."""
+    return f"{verdict_on_finding(finding)}: {_finding_details(finding, cost)}"
+
+
+def verdict_on_finding(finding: Finding) -> str:
+    """Return ``failed-step`` if a server crashed or hung, and ``violates`` for other findings."""
+    return "failed-step" if finding.is_failure else "violates"
+
+
+def _finding_details(finding: Finding, cost: Cost | None) -> str:
+    """Return what a finding violates, its consequence, and the first rule that its run breaks."""
+    violation, actions, breach = finding.violation, len(finding.run.moments), finding.breach
     if finding.is_failure:
-        # What a server died of may be a whole stack; the run shows it.
+        # The explanation may be a whole stack trace, which the table of the run shows.
         first, *_ = violation.explanation.splitlines() or [""]
-        words = f"failed-step: after {actions} actions: {as_line(first)}"
+        lines = [f"after {actions} actions: {as_line(first)}"]
         if cost is None:
-            harm = harm_of_failure(first)
-            words = "\n".join([words, *as_rows([("consequence", harm)])])
+            lines += as_rows([("consequence", harm_of_failure(first))])
     else:
-        words = f"violates: {describe_violation(violation, actions)}"
+        lines = [describe_violation(violation, actions)]
         if cost is None and severity_of(finding.labels) == "minor":
-            words = "\n".join([words, *as_rows([("safe", risk_of(finding.labels))])])
-    words, breach = "\n".join([words, *describe_cost(cost)]), finding.breach
-    if breach is None or finding.is_broken_rule:
-        return words
-    return (
-        f"{words}\n  {'broken first':<12} {breach.rule.id} by action {breach.action}: "
-        f"{server_name(breach.node)}: {as_line(str(breach.mismatch))}\n"
-        f"  {'':<12} {breach.rule.statement} ({breach.rule.citation})"
-    )
+            lines += as_rows([("safe", risk_of(finding.labels))])
+    lines += describe_cost(cost)
+    if breach is not None and not finding.is_broken_rule:
+        lines += [
+            f"  {'broken first':<12} {breach.rule.id} by action {breach.action}: "
+            f"{server_name(breach.node)}: {as_line(str(breach.mismatch))}",
+            f"  {'':<12} {breach.rule.statement} ({breach.rule.citation})",
+        ]
+    return "\n".join(lines)
 
 
 def annotate(text: VerdictText, *, err: bool) -> None:
-    """Print each finding as an annotation for GitHub; without any, a verdict that fails the job."""
-    if text.findings:
-        failures = [describe_finding(*each) for each in text.costed]
-    elif text.verdict == "adapter-failed":
-        failures = [describe_failure(text)]
-    elif text.verdict == "violates":  # with known findings only
+    """Print a GitHub annotation for each finding, or else for any verdict but ``conforms``."""
+    for finding, cost in text.costed:
+        title, details = verdict_on_finding(finding), _finding_details(finding, cost)
+        click.echo(annotation(title, details, is_error=cost is None or cost.fails), err=err)
+    if text.findings or text.verdict == "conforms":
+        return
+    if text.verdict == "violates":  # with known findings only
         click.echo(annotation("baseline", text.otherwise, is_error=False), err=err)
         return
-    else:
-        failures = [] if text.verdict == "conforms" else [text.headline]
-    for failure, cost in zip_longest(failures, text.costs):
-        verdict, _, details = failure.partition(": ")
-        click.echo(annotation(verdict, details, is_error=cost is None or cost.fails), err=err)
+    rows = as_rows(text.rows if text.verdict == "adapter-failed" else ())
+    click.echo(annotation(text.verdict, "\n".join([text.reason, *rows]), is_error=True), err=err)
 
 
 def describe_adapter(name: str, setup: ForeignSetup) -> Iterator[tuple[str, str]]:
-    """The implementation and its options."""
+    """Yield the rows that name the implementation, its options and its features."""
     yield "adapter", f"{choice_of(setup.adapter) or name} ({describe_command(setup.adapter)})"
     yield "options", _describe_options(setup)
     yield "features", ", ".join(sorted(setup.features))
 
 
 def describe_command(adapter: Adapter) -> str:
-    """The adapter's command, or the options that name its library."""
+    """Return the adapter's command line, or the options that name its shipped library."""
     return shlex.join(arguments_of(adapter)).removeprefix("-- ")
 
 
@@ -206,20 +243,20 @@ def _describe_options(setup: ForeignSetup) -> str:
     return ", ".join(f"{name}={value}" for name, value in setup.adapter.options)
 
 
-def notes_on_stop(stopped_by: str | None) -> Iterator[str]:
-    """The meaning of early termination for the findings."""
+def notes_on_stop(stopped_by: str | None) -> Iterator[Note]:
+    """Yield a note that the findings may be unshortened and incomplete, if the search stopped."""
     if stopped_by is not None:
-        yield (
-            f"note: stopped by {stopped_by}: a run may have actions that it does not need, and "
+        yield Note(
+            f"stopped by {stopped_by}: a run may have actions that it does not need, and "
             "there may be more to find"
         )
 
 
-def note_on_unconfirmed(finding: Finding | None) -> Iterator[str]:
-    """The finding that was not confirmed, and why it does not count."""
+def note_on_unconfirmed(finding: Finding | None) -> Iterator[Note]:
+    """Yield a note on a finding that does not count, since there was no time to reproduce it."""
     if finding is not None:
-        yield (
-            f"note: {finding.violation.property} was violated after {len(finding.run.moments)} "
+        yield Note(
+            f"{finding.violation.property} was violated after {len(finding.run.moments)} "
             f"actions, and there was no time to do it again on a fresh process, so it does not "
             f"count: give it more --budget, or do it again with --save-schedule and "
             "raft-ref conform replay"
@@ -229,7 +266,7 @@ def note_on_unconfirmed(finding: Finding | None) -> Iterator[str]:
 def describe_rules(
     setup: ForeignSetup, unjudged: Mapping[str, tuple[str, ...]], steps: int | None = None
 ) -> str:
-    """How many rules were checked, on how many steps, with which profile."""
+    """Return how many rules were checked, on how many steps, and with which allowed deviations."""
     if not setup.space.rules:
         return ""
     rules = reported_rules(setup.features)
@@ -239,42 +276,43 @@ def describe_rules(
     return f"{which}{where}; profile {setup.profile.name}"
 
 
-# --- what comes of a schedule that was done again ------------------------------------------------
+# --- replays -------------------------------------------------------------------------------------
 
 
-def text_of_replay(redone: ReplayResult) -> VerdictText:
-    """The result of replaying a schedule."""
-    setup, run = redone.setup, redone.run
-    space = setup.space
-    _, _, otherwise = describe_unreproduced(run).partition(": ")
+def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> VerdictText:
+    """Return the text for a replayed schedule; with a row on its length if ``shows_length``."""
+    setup, run = replay.setup, replay.run
+    reason = why_unreproduced(run)
     if run.not_enabled is not None:
-        otherwise += "; run raft-ref conform again, which adapts its runs to what your servers send"
+        reason += "; run raft-ref conform again, which adapts its runs to what your servers send"
+    length = [("done again", f"{len(run.moments)} actions of a schedule")] if shows_length else []
     rows = (
-        *describe_adapter(redone.name, setup),
-        ("servers", describe_servers(space)),
-        ("done again", f"{len(run.moments)} actions of a schedule"),
-        ("properties", ", ".join(redone.judged)),
-        ("rules", describe_rules(setup, redone.unjudged)),
+        *describe_adapter(replay.name, setup),
+        ("servers", describe_servers(setup.space)),
+        *length,
+        ("properties", ", ".join(replay.judged)),
+        ("rules", describe_rules(setup, replay.unjudged)),
     )
     return replace(
-        verdict_text(redone, otherwise, rows),
+        verdict_text(replay, reason, rows),
         scope=f"one run of {len(run.moments)} actions on {count(len(run.initial), 'server')}",
         advice="raft-ref conform searches other runs",
+        advice_if_undecided="search again with raft-ref conform; this run no longer fits",
     )
 
 
 def show_replay(text: VerdictText, rendering: Rendering) -> None:
-    """Print the result of replaying a schedule, without what the schedule says."""
+    """Print the verdict and the run of a replay, without the setup, which the schedule has."""
     library = as_rows([("library", str(choice_of(text.setup.adapter) or ""))])
     click.echo("\n".join([text.headline, *library]), err=rendering != "table")
     show_findings(text, rendering)
 
 
-# --- when nothing can be said of the implementation ----------------------------------------------
+# --- failures of the adapter itself --------------------------------------------------------------
 
 
 def text_of_failure(setup: ForeignSetup, failed: AdapterFailed) -> VerdictText:
-    """How the adapter failed."""
+    """Return the text for an adapter that broke the protocol, so that its Raft was not checked."""
     rows = (
         ("request", failed.request),
         ("reply", failed.reply or ("none" if failed.request else "")),
@@ -297,5 +335,5 @@ def show_failure(text: VerdictText, *, err: bool) -> None:
 
 
 def describe_failure(text: VerdictText) -> str:
-    """How the adapter failed, with the last request and reply."""
+    """Return how the adapter failed, with the last request and reply."""
     return "\n".join([text.headline, *as_rows(text.rows)])

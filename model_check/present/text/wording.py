@@ -1,4 +1,9 @@
-"""Plain words for messages that reports, baselines and the verbose text keep as they are."""
+"""Wordings for the default output, whose reader knows Raft but not this tool.
+
+The module words the message of a finding in the field's terms, and shortens long lists of checks so
+that they fit on one screen. A check is a *property* of the whole cluster, such as ElectionSafety,
+or a *rule* on one step of one server, such as VOTE-ONCE.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +12,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from model_check.present.text.answer import Caveat
+from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
 
 BROKEN_CONDITIONS: Mapping[str, str] = {
@@ -23,69 +29,23 @@ BROKEN_CONDITIONS: Mapping[str, str] = {
     "sent.read_index_is_committed == true": "hands out a read index that it has not committed",
     "sent.read_is_of_leader == true": "answers a read that it has not confirmed as the leader",
 }
-"""By the side condition of a built-in deviation: what a server does that breaks it."""
+"""What a server does when it breaks a side condition, by the formula of the condition.
 
-_CONDITION = re.compile(r"the promise of (\S+): expected (\S+ \S+ \S+), observed (.*)")
+A check may allow a deviation from a rule that is safe only as long as a side condition holds.
+"""
+
+
 _TERMS = {
     "a departure": "a deviation",
     "departures": "deviations",
     "rung": "search",
     "rungs": "searches",
-    "ladder": "plan",
-    "healing phase": "fault-free phase",
-    "healing phases": "fault-free phases",
-    "mend": "fix",
-    "Raft promises": "Raft guarantees",
+    "not counted: no vote)": "must not count: not among the voters)",
 }
-_TERM = re.compile(rf"(?<!\S)({'|'.join(_TERMS)})(?=[:;,]?(?:\s|$))")
+"""Terms that JSON reports use, each with its synonym in the default output."""
+_TERM = re.compile(rf"(?<!\S)({'|'.join(map(re.escape, _TERMS))})(?=[:;,]?(?:\s|$))")
 
-_NOTES = (
-    (r"(?s)note: tolerates \S+, a departure from .*", "allowed", ""),  # see `allowed_caveat`
-    (r"note: a run breaks \S+ in a way that is known to be safe; .*", "allowed", ""),
-    (
-        r"note: with members_on_apply, leaders that remove themselves .*",
-        "not judged",
-        "elections after a leader removes itself, which can stall if changes take effect on apply",
-        "elections after a leader removes itself",
-    ),
-    (
-        r"note: detection was measured on the replayable network; .* on (\S+)",
-        "limits",
-        r"a \1 network may hide bugs that need repeated or reordered messages",
-        r"fewer on a \1 network",
-    ),
-    (
-        r"note: no run had (high terms or indexes): the adapter lacks (\S+)",
-        "limits",
-        r"no \1: the adapter lacks \2",
-        r"no \2",
-    ),
-    (
-        r"(?s)warning: (.*, the fingerprint is new .* may never end).*",
-        "warning",
-        r"\1",
-        "a fingerprint keeps changing, so an exploration may never end",
-    ),
-    (
-        r"note: (.*) was not shortened to the end.*",
-        "note",
-        r"\1 may have needless actions",
-        "some runs are not shortened",
-    ),
-    (
-        r"note: ((\S+) is broken in a way that is known to be safe, but not together .*)",
-        "note",
-        r"\1",
-        r"breaking \2 this way is safe alone, but unexplored with the other deviations",
-    ),
-    (r"note: (.* is cut off in the middle.*)", "note", r"\1", "a torn line was left out"),
-    (r"(?s)warning: (.*)", "warning", r"\1"),
-    (r"(?s)(?:note: )?(.*)", "note", r"\1"),
-)
-"""The first pattern that matches a note gives its label and its wordings."""
 
-_VACUOUS = re.compile(r"warning: nothing could have broken (.*?): ")
-_USED = re.compile(r"warning: the profile tolerates a departure from (\S+), .*\(cause (\d+)\)")
 _TOPICS = {
     "acknowledgement": "acks",
     "apply": "applying",
@@ -94,93 +54,74 @@ _TOPICS = {
     "membership": "membership",
     "prevote": "pre-votes",
 }
-"""By the group of a rule, unless its plural will do."""
+"""The name of a group of rules in a list, for groups whose plural would not be clear."""
 
 
 def plain(text: str) -> str:
-    """A message of raft-ref in the field's terms. Not for texts that a server has written.
+    """Return one of our messages with the synonyms of `_TERMS`. Not for the output of a server.
 
     >>> plain("3 of the 9 rungs are left")
     '3 of the 9 searches are left'
     """
-    text = text.replace(" not counted: no vote)", " must not count: not among the voters)")
-    return _TERM.sub(lambda found: _TERMS[found[0]], _CONDITION.sub(_broken_condition, text))
+    return _TERM.sub(lambda found: _TERMS[found[0]], text)
 
 
-def plain_bounds(text: str) -> str:
-    """The bounds of a run that fails, for a reader who knows neither scripts nor kinds of network.
-
-    >>> plain_bounds("nothing but timeout 1, in this order, replayable network")
-    'nothing but timeout at S1, in this order, messages may be lost, late or repeated'
-    """
-    text = re.sub(
-        r"nothing but .*, in this order", lambda it: re.sub(r" (\d+)\b", r" at S\1", it[0]), text
+def plain_mismatch(mismatch: Mismatch) -> str:
+    """Return how a step breaks a rule, with words in place of the formula of a side condition."""
+    kind, _, deviation = mismatch.key.partition("/")
+    if kind != "side-condition":
+        return plain(str(mismatch))
+    condition, observed = mismatch.expected, mismatch.observed
+    if behaviour := BROKEN_CONDITIONS.get(condition):
+        return f"it {behaviour}, which an allowed deviation relies on never happening"
+    return (
+        f"it breaks the condition {condition} of your deviation {deviation} (observed {observed})"
     )
-    text = text.replace("no heartbeats", "no heartbeat timer")
-    return text.replace("replayable network", "messages may be lost, late or repeated")
-
-
-def _broken_condition(found: re.Match[str]) -> str:
-    name, condition, observed = found.groups()
-    if does := BROKEN_CONDITIONS.get(condition):
-        return f"it {does}, which an allowed deviation relies on never happening"
-    return f"it breaks the condition {condition} of your deviation {name} (observed {observed})"
-
-
-def note_rows(notes: Iterable[str], allowed: Mapping[str, str] | None = None) -> Iterator[Caveat]:
-    """The notes and warnings of a verbose text as caveats, but for the allowed deviations.
-
-    ``allowed`` has the words for these deviations, by their rule.
-    """
-    untested, used = list[str](), dict[str, list[str]]()
-    for note in notes:
-        if found := _VACUOUS.match(note):
-            untested += found[1].split(", ")
-        elif found := _USED.match(note):
-            behaviour = (allowed or {}).get(found[1], f"breaking {found[1]}")
-            used.setdefault(behaviour, []).append(f"[{found[2]}]")
-        else:
-            yield next(
-                (label, *(plain(match.expand(each)) for each in wordings))
-                for pattern, label, *wordings in _NOTES
-                if (match := re.fullmatch(pattern, note))
-            )
-    if used:
-        uses = "; ".join(f"{what} in {', '.join(causes)}" for what, causes in used.items())
-        causes = ", ".join(sorted({it for each in used.values() for it in each}))
-        start = "an allowed deviation may add to the harm"
-        whole = f"these are faults, but {start}: {uses}"
-        yield "warning", whole, f"{start}: {uses}", f"{start} of {causes}"
-    if untested:
-        names = _wordings_of(untested)
-        yield "not tested", f"no run got far enough to test {names[0]}", *names
 
 
 def unjudged_rows(reasons: Mapping[str, str]) -> Iterator[Caveat]:
-    """The rules and properties that were not checked, grouped by their ``reasons``."""
-    by_reason: dict[str, list[str]] = {}
+    """Yield one row for the rules and properties that could not be checked, if there are any.
+
+    ``reasons`` maps each name to why it was not checked. The fuller wordings of the row group the
+    names by reason; the briefer wordings omit the reasons.
+    """
+    names_by_reason: dict[str, list[str]] = {}
     for name, reason in reasons.items():
-        by_reason.setdefault(reason, []).append(name)
-    groups = [[f"{it}, since {why}" for it in _wordings_of(own)] for why, own in by_reason.items()]
+        names_by_reason.setdefault(reason, []).append(name)
+    groups = [
+        [f"{wording}, since {reason}" for wording in name_list_wordings(names)]
+        for reason, names in names_by_reason.items()
+    ]
     if groups:
-        yield "not judged", *map("; ".join, zip(*groups, strict=True)), *_wordings_of([*reasons])
+        with_reasons = map("; ".join, zip(*groups, strict=True))
+        yield "not judged", *with_reasons, *name_list_wordings([*reasons])
 
 
 def by_topic(rules: Iterable[str], *, counted: bool = True) -> str:
-    """The topics of these rules, the most frequent first.
+    """Return the topics of the rules with these ids, the most frequent first.
 
     >>> by_topic(["ACK-TERM", "VOTE-ONCE", "VOTE-SELF"])
     'votes (2), acks (1)'
     """
-    groups = Counter(RULES_BY_ID[each].group for each in rules).most_common()
-    return ", ".join(_TOPICS.get(it, f"{it}s") + f" ({n})" * counted for it, n in groups)
+    groups = (RULES_BY_ID[rule].group for rule in rules)
+    topics = Counter(_TOPICS.get(group, f"{group}s") for group in groups).most_common()
+    return ", ".join(f"{topic} ({number})" if counted else topic for topic, number in topics)
 
 
-def _wordings_of(names: Sequence[str]) -> tuple[str, str, str]:
-    """Properties and rules: by name; the rules by topic; and both counted."""
-    rules, whole = [each for each in names if each in RULES_BY_ID], ", ".join(names)
-    others = [each for each in names if each not in rules]
-    topics = [f"{len(rules)} rules on {by_topic(rules)}"] if rules[2:] else rules
-    counts = [f"{len(others)} properties"] if others[1:] else [*others]
-    counts += [f"{len(rules)} rules on {by_topic(rules, counted=False)}"] if rules[1:] else rules
-    return whole, ", ".join([*others, *topics]), ", ".join(counts)
+def name_list_wordings(names: Sequence[str]) -> tuple[str, str, str]:
+    """Return three wordings for a list of properties and rules, the fullest first.
+
+    >>> for wording in name_list_wordings(["LogMatching", "ACK-TERM", "VOTE-ONCE", "VOTE-SELF"]):
+    ...     print(wording)
+    LogMatching, ACK-TERM, VOTE-ONCE, VOTE-SELF
+    LogMatching, 3 rules on votes (2), acks (1)
+    LogMatching, 3 rules on votes, acks
+    """
+    rules = [name for name in names if name in RULES_BY_ID]
+    properties = [name for name in names if name not in RULES_BY_ID]
+    topics = [f"{len(rules)} rules on {by_topic(rules)}"] if len(rules) > 2 else rules
+    counts = [f"{len(properties)} properties"] if len(properties) > 1 else [*properties]
+    counts += (
+        [f"{len(rules)} rules on {by_topic(rules, counted=False)}"] if len(rules) > 1 else rules
+    )
+    return ", ".join(names), ", ".join([*properties, *topics]), ", ".join(counts)

@@ -1,4 +1,8 @@
-"""The worst effect of breaking each rule that risks no data, if all other rules hold."""
+"""The worst that can happen if a server breaks a rule that serves only liveness.
+
+Such rules (on pre-votes, check-quorum, leadership transfer and the like) protect no data. The
+output marks a finding on them as minor, and quotes these texts so that the user can judge it.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +26,13 @@ WORST_CASES: Mapping[str, str] = {
     "TRANSFER-TARGET": "the transfer fails, and clients wait until the leader abandons it",
     "TRANSFER-STANDS": "the transfer fails, or causes a needless election",
 }
+"""The worst effect of breaking a rule while all other rules hold, by the id of the rule."""
 
 
 def at_worst(rules: Iterable[str]) -> str:
-    """The worst effects of breaking ``rules``, all of which serve only liveness."""
-    return "at worst, " + ", or ".join(dict.fromkeys(WORST_CASES[each] for each in rules))
+    """Return the worst effects of breaking ``rules``, all of which serve only liveness.
+
+    >>> at_worst(["VOTE-STRANGER", "REJOIN"])
+    'at worst, no leader is elected, or a server with a later term never rejoins'
+    """
+    return "at worst, " + ", or ".join(dict.fromkeys(WORST_CASES[rule] for rule in rules))

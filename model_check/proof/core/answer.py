@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from model_check.oracle.describe import describe_event
-from model_check.present.text.advice import next_step
+from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep, ShortAnswer
 from model_check.present.text.severity import risk_of, rule_row, severity_of
 from model_check.proof.core.prove import CoreProof
@@ -43,13 +43,17 @@ def core_answer(proof: CoreProof) -> ShortAnswer:
             runs={"1.py": script_text(proof, breach)},
         )
     if answer.is_pass:
-        return replace(answer, caveats=[*_scope(proof)], advice="raft-ref check explores the rest")
+        return replace(
+            answer, caveats=[*_scope(proof)], advice="raft-ref check tests what is not proved"
+        )
     unproved = [("not proved", each.name) for each in proof.received if each.verdict != "proved"]
     caveats = [
         (*open_row(case, it), f"a goal of the kind {it.kind}") for case, it in open_goals(proof)
     ]
     advice = unknown_advice(proof) or "the details show each open goal with its source line"
-    return replace(answer, caveats=[*caveats, *unproved], advice=next_step(answer.headline, advice))
+    if not any(goal.kind == "subset" for _, goal in open_goals(proof)):  # else time would not help
+        advice = advice_after_stop(proof.stopped_by, advice)
+    return replace(answer, caveats=[*caveats, *unproved], advice=advice)
 
 
 def theorem_answer(headline: str, core: CoreProof, rules: ShortAnswer) -> ShortAnswer:
@@ -57,7 +61,7 @@ def theorem_answer(headline: str, core: CoreProof, rules: ShortAnswer) -> ShortA
     answer = core_answer(core)
     if not answer.is_pass:
         return answer
-    if not headline.startswith("proved"):
+    if not rules.is_pass:
         return replace(rules, headline=headline, is_pass=False)
     return replace(answer, headline=headline, checked=rules.checked, effort=f"; {answer.checked}")
 

@@ -59,6 +59,8 @@ class CaseResult:
     breach: RuleBreach | None = None
     functions: frozenset[str] = frozenset()
     """The functions that were interpreted."""
+    is_with_changes: bool = False
+    """Whether a proof for fixed members does without this case."""
 
 
 class Figure2Case(NamedTuple):
@@ -107,7 +109,15 @@ def prove_case(
     asked, seconds = sum(not is_trivial(each) for each in every), round(monotonic() - start, 3)
     functions = names_of(step.machine.called)
     return CaseResult(
-        case.name, len(every), asked, count, seconds, (*open_goals,), breach, functions
+        case.name,
+        len(every),
+        asked,
+        count,
+        seconds,
+        (*open_goals,),
+        breach,
+        functions,
+        bool(case.stage),
     )
 
 
@@ -194,7 +204,17 @@ def _prove_side_case(
     )
     first, asked = tuple(islice(found, 1)), sum(not is_trivial(each) for each in goals)
     count, seconds = sum(it.count for it in queries), round(monotonic() - start, 3)
-    return CaseResult(case.name, len(goals), asked, count, seconds, first, None, names_of(called))
+    return CaseResult(
+        case.name,
+        len(goals),
+        asked,
+        count,
+        seconds,
+        first,
+        None,
+        names_of(called),
+        case.is_with_changes,
+    )
 
 
 def proved_contracts(

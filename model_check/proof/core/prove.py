@@ -69,6 +69,8 @@ class CoreProof:
     """Why the cases do not suffice for a proof, if they do not."""
     seconds: float = 0.0
     is_asynchronous: bool = False
+    stopped_by: str | None = None
+    """The deadline or interrupt that is the `obstacle`, if one is."""
     """Whether it includes `disks`."""
     random_breach: RuleBreach | None = None
     """A breach from `random_runs` or `backlogs`."""
@@ -154,7 +156,8 @@ def prove_core(
     except OutsideSubset as refusal:
         run.proof = replace(run.proof, obstacle=f"the proof cannot model {refusal}")
     except KeyboardInterrupt as interrupt:
-        run.proof = replace(run.proof, obstacle=f"stopped by {deadline.interrupted(interrupt)}")
+        stopped_by = deadline.interrupted(interrupt)
+        run.proof = replace(run.proof, obstacle=f"stopped by {stopped_by}", stopped_by=stopped_by)
     cases, left_out = (*run.proof.cases, *run.results.values()), run.total - len(run.results)
     return replace(run.proof, cases=cases, left_out=left_out, seconds=monotonic() - start)
 

@@ -33,12 +33,14 @@ class SideCase(NamedTuple):
     name: str
     goals: Callable[[ProofSubject, frozenset[str]], SideGoals]
     features: frozenset[str]
+    is_with_changes: bool = False
+    """Whether it is the variant of a case in which the members may change."""
 
 
 def _of_each_membership(case: SideCase) -> Iterator[SideCase]:
     yield case._replace(features=without_changes(case.features))
     if has_changes(case.features):
-        yield case._replace(name=f"{case.name}, with changes")
+        yield case._replace(name=f"{case.name}, with changes", is_with_changes=True)
 
 
 def initial_cases(features: frozenset[str]) -> Iterator[SideCase]:

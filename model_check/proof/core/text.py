@@ -22,7 +22,6 @@ from model_check.proof.core.scope import (
     free_settings,
     has_changes,
 )
-from model_check.proof.core.stages import STAGES
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.witnesses import ELEMENTS_OF_A_WITNESS, SERVERS_OF_A_WITNESS
 from model_check.proof.prove import ProofResult
@@ -181,7 +180,8 @@ def feature_advice(proof: CoreProof, breach: RuleBreach) -> str:
 def unknown_advice(proof: CoreProof) -> str:
     """A weaker claim that may be provable; empty if there is none."""
     goals = open_goals(proof)
-    if any(", with changes" in name or name.split()[0] in STAGES for name, _ in goals):
+    with_changes = {case.name for case in proof.cases if case.is_with_changes}
+    if any(name in with_changes for name, _ in goals):
         return "raft-ref prove core --fixed-members proves it without changes"
     if proof.features and any(goal.kind != "subset" for _, goal in goals):
         return "--figure-2 or --feature proves it with fewer features"

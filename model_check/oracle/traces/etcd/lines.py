@@ -133,7 +133,7 @@ ROLES: dict[str, RoleName] = {
 def number_of(place: Place, name: str) -> NodeId:
     """The number of the server with this name."""
     if not name.isascii() or not name.isdecimal() or len(name) > MAX_DIGITS:
-        raise TraceError(f"{place}: {name[:40]!r} is not the number of a server")
+        raise TraceError(f"{name[:40]!r} is not the number of a server", place)
     return int(name)
 
 
@@ -151,10 +151,10 @@ def message_of(place: Place, event: EtcdEvent) -> ObservedMessage:
     """The message that an event is about."""
     message = event.msg
     if message is None:
-        raise TraceError(f"{place}: a {event.name} without a message")
+        raise TraceError(f"a {event.name} without a message", place)
     source, destination = number_of(place, message.source), number_of(place, message.to)
     if message.entries < 0 or (message.entries > MAX_ENTRIES and message.type != "MsgSnap"):
-        raise TraceError(f"{place}: a message with {message.entries} entries")
+        raise TraceError(f"a message with {message.entries} entries", place)
     match message.type:
         case "MsgVote":
             return RequestVote(

@@ -104,7 +104,7 @@ class StepAssembler:
         become = next((name for name in reversed(names) if name.startswith("Become")), None)
         is_reliable = event.name.startswith(("Become", "Send", "Commit"))
         if become is not None and is_reliable and event.role != become.replace("Become", "State"):
-            raise TraceError(f"{place}: the role is {event.role}, after {become}")
+            raise TraceError(f"the role is {event.role}, after {become}", place)
 
     def _ends_start(self, event: EtcdEvent) -> bool:
         """Once the hard state is read, the refusal of a pre-vote from before a crash may arrive."""
@@ -172,7 +172,7 @@ class StepAssembler:
 
     def _begin(self, place: Place, cause: Cause) -> None:
         if not self.steps and not isinstance(cause, Start):
-            raise TraceError(f"{place}: server {self.server} has an event before its InitState")
+            raise TraceError(f"server {self.server} has an event before its InitState", place)
         self.steps.append(_EtcdStepDraft(place, cause))
         self.is_open = True
 

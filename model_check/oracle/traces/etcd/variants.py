@@ -57,7 +57,7 @@ def event_in(place: Place, line: bytes) -> EtcdEvent:
 
 
 def _malformed(place: Place, error: Exception) -> TraceError:
-    return TraceError(f"{place}: not an event as etcd writes it: {error}; correct or remove it")
+    return TraceError(f"not an event as etcd writes it: {error}; correct or remove it", place)
 
 
 def is_start(record: EtcdEvent | Loose) -> bool:
@@ -83,8 +83,9 @@ class EtcdWords:
         self._servers.add(event.nid)
         if len(self._servers) > MAX_SERVERS or sum(map(len, event.conf)) > 2 * MAX_SERVERS:
             raise TraceError(
-                f"{place}: there are more than {MAX_SERVERS:,} servers, which is the limit; give "
-                "only the lines of one cluster"
+                f"there are more than {MAX_SERVERS:,} servers, which is the limit; give "
+                "only the lines of one cluster",
+                place,
             )
         if event.name not in EVENT_WORDS:
             name = word_among(event.name, EVENT_WORDS)

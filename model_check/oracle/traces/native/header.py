@@ -32,24 +32,26 @@ def header_in(place: Place, line: bytes) -> Header:
     """
     version = decoded_line(place, line, _VERSION).version
     if version != 1:
-        raise TraceError(f"{place}: version {version} of the format is not known, only version 1")
+        raise TraceError(f"version {version} of the format is not known, only version 1", place)
     header = decoded_line(place, line, _HEADER)
     names = [str(name) for name in (*header.servers, *header.learners, *header.joining)]
     if len(names) > MAX_SERVERS:
         raise TraceError(
-            f"{place}: it names {len(names):,} servers, and the limit is {MAX_SERVERS:,}; name "
-            "only those of one Raft group"
+            f"it names {len(names):,} servers, and the limit is {MAX_SERVERS:,}; name "
+            "only those of one Raft group",
+            place,
         )
     if len(set(names)) < len(names):
         twice = Counter(names).most_common(1)[0][0]
         raise TraceError(
-            f"{place}: server {twice} is named twice among the servers and learners "
-            '(1 and "1" are the same name)'
+            f"server {twice} is named twice among the servers and learners "
+            '(1 and "1" are the same name)',
+            place,
         )
     unknown = [] if isinstance(header.complete, tuple) else sorted({*header.complete} - {*names})
     if unknown:
         raise TraceError(
-            f'{place}: "complete" names {unknown[0]!r}, which is neither a server nor a learner'
+            f'"complete" names {unknown[0]!r}, which is neither a server nor a learner', place
         )
     return header
 
@@ -76,4 +78,4 @@ def decoded_line(place: Place, line: bytes, decoder: msgspec.json.Decoder[T]) ->
 
 def malformed_line(place: Place, error: Exception) -> TraceError:
     """The error of a line that does not have its type."""
-    return TraceError(f"{place}: {error}; see spec/formats/trace_format.md")
+    return TraceError(f"{error}; see spec/formats/trace_format.md", place)

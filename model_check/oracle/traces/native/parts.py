@@ -134,8 +134,9 @@ class Parts:
         if not 1 <= number <= len(self.names):
             among = listed([repr(each) for each in self.names])
             raise TraceError(
-                f"{place}: the first line does not name server {shortened(repr(name))}, only "
-                f'{among}; add a server without a vote to "learners", or to "joining"'
+                f"the first line does not name server {shortened(repr(name))}, only "
+                f'{among}; add a server without a vote to "learners", or to "joining"',
+                place,
             )
         return number
 
@@ -190,7 +191,7 @@ class Parts:
         message = self.message(place, part)
         if self.address(place, part.destination) != server:
             raise TraceError(
-                f"{place}: a message to server {part.destination!r} arrives at another server"
+                f"a message to server {part.destination!r} arrives at another server", place
             )
         if source_of(message) == server:
             return MessageArrival(message)  # whatever its kind, it is taken for a timer
@@ -203,8 +204,9 @@ class Parts:
         message, part = self.message(place, line.message), line.message
         if source_of(message) != server:
             raise TraceError(
-                f"{place}: server {line.server!r} sends a message from {part.source!r} to "
-                f"{part.destination!r}; log a message as sent only at its source"
+                f"server {line.server!r} sends a message from {part.source!r} to "
+                f"{part.destination!r}; log a message as sent only at its source",
+                place,
             )
         if isinstance(message, OpaqueMessage) and isinstance(cause, MessageArrival):
             due = _REPLIES.get(type(cause.message))
@@ -288,8 +290,9 @@ class Parts:
     def _configuration(self, place: Place, part: NamedMembers) -> Members:
         if self.initial is None:
             raise TraceError(
-                f"{place}: a configuration, though the members cannot change; add "
-                'single_server_changes or joint_consensus to "features" in the first line'
+                "a configuration, though the members cannot change; add "
+                'single_server_changes or joint_consensus to "features" in the first line',
+                place,
             )
         return self._members(place, part)
 
@@ -354,8 +357,9 @@ def _require_complete(place: Place, part: ObservedFieldsPart) -> None:
         missing += [name for name in base if isinstance(getattr(part, name), UnsetType)]
     if missing and part != ObservedFieldsPart():
         raise TraceError(
-            f"{place}: the state at a start lacks {', '.join(missing)}; it must be complete, or "
-            "empty for a server that has never run; see spec/formats/trace_format.md"
+            f"the state at a start lacks {', '.join(missing)}; it must be complete, or "
+            "empty for a server that has never run; see spec/formats/trace_format.md",
+            place,
         )
 
 
@@ -367,8 +371,9 @@ def _require_base(place: Place, part: ObservedFieldsPart) -> None:
         end = part.log.start - 1 + len(part.log.entries)
     if not isinstance(end, UnsetType) and end < base.index:
         raise TraceError(
-            f"{place}: the log ends at {end}, before snapshot_index {base.index}; a log without "
-            "later entries ends with its snapshot"
+            f"the log ends at {end}, before snapshot_index {base.index}; a log without "
+            "later entries ends with its snapshot",
+            place,
         )
 
 

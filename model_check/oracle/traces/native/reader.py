@@ -40,6 +40,7 @@ from model_check.oracle.traces.steps import (
     EmptyTrace,
     EntryApplied,
     MessageArrival,
+    MissingHeader,
     ObservedFields,
     OpaqueMessage,
     Place,
@@ -107,9 +108,10 @@ def read_records(logs: Iterable[PlacedRecords], variants: Variants) -> Trace:
             elif reader is not None and has_begun:
                 reader.add(place, record)
             else:
-                raise TraceError(
-                    f"{place}: the first line must name all servers: {_FIRST_LINE}; see "
-                    "spec/formats/trace_format.md"
+                raise MissingHeader(
+                    f"the first line must name all servers: {_FIRST_LINE}; see "
+                    "spec/formats/trace_format.md",
+                    place,
                 )
     if reader is None:
         raise EmptyTrace(
@@ -175,8 +177,9 @@ class _Reader:
         """Add a first line; ``is_repeated`` if its log has had one."""
         if header != self.header:
             raise TraceError(
-                f"{place}: another first line than before; all files must name all servers, in the "
-                "same order, and make the same claims. Check different runs one by one"
+                "another first line than before; all files must name all servers, in the "
+                "same order, and make the same claims. Check different runs one by one",
+                place,
             )
         self._is_joined |= is_repeated
 
@@ -254,7 +257,7 @@ class _Reader:
             self._require_no_start(place, server, line)
         if isinstance(cause, Start) and server in self._last:
             raise TraceError(
-                f"{place}: server {line.server!r} starts a second time; log a restart after a crash"
+                f"server {line.server!r} starts a second time; log a restart after a crash", place
             )
         state = self._parts.state(place, line.state, is_start=isinstance(cause, Start))
         step = TraceStep(place, server, cause, state)
@@ -285,9 +288,10 @@ class _Reader:
         """The start of a server may lack a line, unless the first line says that it has one."""
         if "start" in self._claims[server].complete:
             raise TraceError(
-                f"{place}: the first event of server {line.server!r} is {_event(line)}, though the "
+                f"the first event of server {line.server!r} is {_event(line)}, though the "
                 'first line says that every start has a line ("complete"); begin with a start that '
-                "shows its state, also after a crash"
+                "shows its state, also after a crash",
+                place,
             )
 
     def _begin(self, step: TraceStep) -> None:
@@ -325,15 +329,16 @@ class _Reader:
         last = state.log.start - 1 + len(state.log.entries)
         if state.last_log_index not in (UNSET, last):
             raise TraceError(
-                f"{place}: the log of server {name!r} ends at {last}, but last_log_index is "
-                f"{state.last_log_index}"
+                f"the log of server {name!r} ends at {last}, but last_log_index is "
+                f"{state.last_log_index}",
+                place,
             )
         covered = max(beginning, self._offered.get(server, 0))
         is_gap = end is not None and state.log.start > max(end, covered) + 1
         if is_gap and self._claims[server].has_all_steps:
             raise TraceError(
-                f"{place}: the log of server {name!r} changes from {state.log.start} on, but ended "
-                f"at {end}"
+                f"the log of server {name!r} changes from {state.log.start} on, but ended at {end}",
+                place,
             )
         self._log_ends[server] = last
 
@@ -345,8 +350,9 @@ class _Reader:
         if isinstance(draft.beginning.cause, Start):
             if isinstance(line, SendLine) and self._claims[server].has_all_steps:
                 raise TraceError(
-                    f"{place}: {_event(line)} of server {line.server!r} right after its start; log "
-                    "first the event that causes it"
+                    f"{_event(line)} of server {line.server!r} right after its start; log "
+                    "first the event that causes it",
+                    place,
                 )
             # Nothing need happen before a server applies what it knows to be committed.
             self._begin(TraceStep(place, server, HeartbeatTimeout()))

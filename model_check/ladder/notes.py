@@ -1,0 +1,118 @@
+"""The notes and warnings on a result of the default plan of ``raft-ref check`` and ``conform``.
+
+The plan is a fixed list of searches. Its notes say what a user should know before relying on the
+verdict: counterexamples that were not fully shortened, what the adapter or the network kept the
+searches from testing, and the deviations (*departures*) from Raft's rules that were allowed. The
+set of those deviations is the *profile* of the *subject*, the Raft under test. A *cost* is the
+worst consequence of one defect.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterator
+
+from model_check.ladder.foreign import ForeignSubject
+from model_check.ladder.subject import F, Subject
+from model_check.ladder.verdict import PlanResult
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.setup import judged_vacuously
+from model_check.present.text.causes import harmful_rules
+from model_check.present.text.departures import notes_on_departures
+from model_check.present.text.notes import HarmfulDeviationNote, Note
+from model_check.present.text.summary import (
+    describe_vacuous,
+    notes_on_limits,
+)
+from model_check.present.text.wording import plain
+
+
+def plan_notes(result: PlanResult[F]) -> Iterator[Note]:
+    """Yield the notes that apply to both ``check`` and ``conform``."""
+    if unshortened := [fault.names[0] for fault in result.findings if not fault.is_shortened]:
+        yield _unshortened_note(unshortened)
+    if result.is_tolerated:
+        text = f"no finding is bad enough for --fail-on {result.costs[0].fail_on}"
+        if reason := result.doubt_of_tolerance:
+            text += f", but a worse one may have been missed: {reason}"
+        yield Note(text, caveat=("note", plain(text)))
+    yield from profile_notes(result)
+    if result.outcome == "passed":
+        yield from notes_on_limits(result.subject.features)
+
+
+def _unshortened_note(violated: list[str]) -> Note:
+    """Return the note on runs that were not fully shortened, given what each ``violated``."""
+    names = [*dict.fromkeys(violated)]
+    if len(names) > 1:
+        runs = f"a run to each of {', '.join(names)}"
+    else:
+        runs = f"{'a' if len(violated) > 1 else 'the'} run to {names[0]}"
+    return Note(
+        f"{runs} was not shortened to the end, and may have actions that it does not need",
+        caveat=("note", f"{runs} may have needless actions", "some runs are not shortened"),
+    )
+
+
+def profile_notes(result: PlanResult[F]) -> Iterator[Note]:
+    """Yield the allowed deviations, the harmful runs that use any, and which were not asked for."""
+    harmful = harmful_rules(result.costs)
+    for cost in result.costs:
+        for rule in cost.tolerated:
+            text = (
+                f"the profile tolerates a departure from {rule}, but it is part of the "
+                f"run that {cost.consequence} (cause {cost.cause})"
+            )
+            yield HarmfulDeviationNote(text, "warning", rule=rule, cause=cost.cause)
+    for rule in dict.fromkeys(fault.names[-1] for fault in result.subject.tolerated):
+        if rule not in harmful:
+            yield Note(
+                f"a run breaks {rule} in a way that is known to be safe; "
+                "--profile paper shows such a run as a finding",
+                is_verbose_only=True,
+            )
+    yield from notes_on_departures(result.subject.profile, harmful)
+    yield from notes_on_uncombined(result.subject, harmful)
+
+
+def notes_on_uncombined(subject: Subject[F], harmful: Collection[str] = ()) -> Iterator[Note]:
+    """Yield a note for each finding that is a deviation known to be safe alone, and is reported
+    only because it was never explored together with the deviations already allowed."""
+    for rule, alone in subject.uncombined:
+        if rule in harmful:
+            continue
+        both = (*subject.profile.safety_departures, *alone.safety_departures)
+        ids = json.dumps([*dict.fromkeys(departure.id for departure in both)])
+        text = (
+            f"{rule} is broken in a way that is known to be safe, but not together with the "
+            f"other departures; to explore that, put includes = {ids} "
+            "into raft-ref.toml, and run raft-ref rules sufficient --departure raft-ref.toml"
+        )
+        brief = f"breaking {rule} this way is safe alone, but unexplored with the other deviations"
+        yield Note(text, caveat=("note", plain(text), brief))
+
+
+def implementation_notes(result: PlanResult[Finding], subject: ForeignSubject) -> Iterator[Note]:
+    """Yield the notes on the plan, and on what the adapter or the network kept it from testing."""
+    for warning in subject.tested.endless_fingerprints:
+        brief = "a fingerprint keeps changing, so an exploration may never end"
+        yield Note(str(warning), "warning", caveat=("warning", warning.problem, brief))
+    if not result.faults and INITIAL_SNAPSHOT not in subject.init.provided:
+        lack = f"high terms or indexes: the adapter lacks {INITIAL_SNAPSHOT}"
+        yield Note(f"no run had {lack}", caveat=("limits", f"no {lack}", f"no {INITIAL_SNAPSHOT}"))
+    yield from plan_notes(result)
+    if subject.failure is not None:
+        yield Note(f"the adapter has failed, too: {subject.failure.reason}", "warning")
+    if result.outcome != "passed":
+        return
+    space = subject.setup.space
+    if space.network != "replayable":
+        risk = f"--network {space.network} may hide bugs"
+        yield Note(
+            "detection was measured on the replayable network; bugs that need a message "
+            f"to be repeated or overtaken may not show on {space.network}",
+            caveat=("limits", f"{risk} that need repeated or reordered messages", risk),
+        )
+    vacuous = judged_vacuously(space, subject.tested.hidden, result.reached)
+    yield from describe_vacuous(vacuous, "these rungs")

@@ -1,0 +1,256 @@
+"""Describes one step of a Raft server as clauses, such as "votes for S2 in term 3".
+
+A step (*moment*) has a trigger, which is a message or a local event, and effects, which are read
+from the server's state before and after. Each clause has a weight for how much it is likely to
+matter to someone who debugs the run. `story` joins the clauses into sentences, and uses the weights
+to decide which steps of a long run are shown.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from model_check.kernel.actions import Deliver, Occur
+from model_check.oracle.describe import (
+    AnyEvent,
+    AnyMessage,
+    AnyMoment,
+    describe_output,
+    event_predicate,
+    server_name,
+)
+from model_check.oracle.wire.messages import ForeignMessage, understood
+from raft_ref import (
+    NOOP,
+    AppendEntries,
+    AppendEntriesReply,
+    Apply,
+    ApplyTurn,
+    Candidate,
+    ChangeRequest,
+    ClientRequest,
+    Compact,
+    ElectionTimeout,
+    InstallSnapshot,
+    Leader,
+    LeaseExpired,
+    NodeState,
+    PreVote,
+    PreVoteReply,
+    ReadIndex,
+    ReadIndexReply,
+    ReadReady,
+    ReadRequest,
+    RequestVote,
+    RequestVoteReply,
+    Restart,
+    TimeoutNow,
+    TransferRequest,
+)
+from raft_ref.disk import WriteCompleted
+from raft_ref.files.text import shortened
+from spec.describe import members_text
+from spec.observation.answers import answers_in
+
+NOISE, MINOR, USUAL, MAJOR = 0, 2, 4, 7
+"""The scale of weights. For example, a heartbeat is noise, a vote is minor, a leader's append is
+usual, and a restart or a truncation is major."""
+
+MOST_LISTED = 3
+"""Maximum number of reads or commands that are named in one step."""
+
+
+class StepClause(NamedTuple):
+    """Something that a server does, as a phrase without its subject."""
+
+    text: str
+    weight: int = NOISE
+    topics: str = ""
+    """The groups of Raft's rules to which the clause is relevant, separated by spaces."""
+    is_of_read: bool = False
+    """Whether it only requests, forwards or answers a single read."""
+    if_not_durable: str = ""
+    """For a clause that adds log entries: its text if these never reach the disk."""
+
+
+_NOUNS: Mapping[type, StepClause] = {
+    RequestVote: StepClause("a vote request"),
+    PreVote: StepClause("a pre-vote request", topics="prevote"),
+    InstallSnapshot: StepClause("a snapshot", topics="snapshot"),
+    TimeoutNow: StepClause("a TimeoutNow", USUAL, "transfer"),
+    ReadIndex: StepClause("a read request", MINOR, "read", is_of_read=True),
+    ReadIndexReply: StepClause("a read index", MINOR, "read", is_of_read=True),
+}
+"""The noun for each type of message whose fields do not affect its name."""
+
+
+def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> list[StepClause]:
+    """Return the clauses of a step: its trigger, and then its effects.
+
+    Unless the step ``is_decisive`` for the violation, a trigger that the effects imply is omitted:
+    "starts an election" needs no "times out". ``lateness`` is appended to the trigger, for a
+    message that is delayed or duplicated.
+    """
+    effects = [effect for effect in effect_clauses(moment) if effect.weight or is_decisive]
+    if isinstance(moment.action, Deliver):
+        message = moment.action.message
+        noun = _message_noun(message)
+        text = f"gets {noun.text} from {server_name(message.source)}{lateness.text}"
+        trigger = noun._replace(text=text, weight=max(noun.weight, lateness.weight))
+        is_implied = not trigger.weight
+    else:
+        assert isinstance(moment.action, Occur)
+        trigger = _event_clause(moment.action.event)
+        requests = ElectionTimeout | ClientRequest | ChangeRequest | Compact | WriteCompleted
+        is_implied = isinstance(moment.action.event, requests)
+    return effects if effects and is_implied and not is_decisive else [trigger, *effects]
+
+
+def write_answer_clauses(moment: AnyMoment) -> Iterator[StepClause]:
+    """Yield a clause for each of the last answers that the step gives to clients' writes."""
+    assert moment.outcome is not None
+    event = moment.action.event if isinstance(moment.action, Occur) else None
+    answers = answers_in(event, moment.outcome.state, moment.outcome.outputs)
+    for answer in [*dict.fromkeys(answers)][-MOST_LISTED:]:
+        yield StepClause(
+            f"answers that {answer}", MAJOR if answer.outcome == "accepted" else 2 * MAJOR
+        )
+
+
+def send_clause(message: AnyMessage) -> StepClause:
+    """Return the clause for sending ``message``, such as "sends S2 a vote (term 3)"."""
+    noun = _message_noun(message)
+    text = f"sends {server_name(message.destination)} {noun.text}"
+    return StepClause(text, MAJOR, is_of_read=noun.is_of_read)
+
+
+def _message_noun(message: AnyMessage) -> StepClause:
+    """Return a message as a noun phrase, such as "an ack up to entry 4 (term 2)"."""
+    match known := understood(message) if isinstance(message, ForeignMessage) else message:
+        case RequestVote() | PreVote() | InstallSnapshot() | TimeoutNow():
+            noun = _NOUNS[type(known)]
+        case RequestVoteReply(vote_granted=granted):
+            noun = StepClause("a vote" if granted else "a refused vote", topics="election")
+        case PreVoteReply(vote_granted=granted):
+            noun = StepClause("a pre-vote" if granted else "a refused pre-vote", topics="prevote")
+        case AppendEntries(prev_log_index=last, entries=entries) if entries:
+            return StepClause(f"{_entry_range(last + 1, last + len(entries))} (term {known.term})")
+        case AppendEntries():
+            noun = StepClause("a heartbeat", topics="contact")
+        case AppendEntriesReply(success=True, match_index=index):
+            noun = StepClause(f"an ack up to entry {index}" if index else "an ack", topics="commit")
+        case AppendEntriesReply():
+            noun = StepClause("a rejection")
+        case ReadIndex() | ReadIndexReply():
+            return _NOUNS[type(known)]
+        case _:
+            kind = message.kind if isinstance(message, ForeignMessage) else type(message).__name__
+            return StepClause(f"a message {shortened(kind, 40)}", MINOR)
+    return noun._replace(text=f"{noun.text} (term {known.term})")
+
+
+def _event_clause(event: AnyEvent) -> StepClause:
+    """Return the clause for a local event, such as a timeout or a client's request."""
+    text = event_predicate(event)
+    match event:
+        case ClientRequest():
+            return StepClause(text, topics="client")
+        case ReadRequest():
+            return StepClause(text, MAJOR, "read", is_of_read=True)
+        case WriteCompleted():
+            return StepClause(text, topics="disk")
+        case ApplyTurn():
+            return StepClause(text, topics="apply membership")
+        case LeaseExpired():
+            return StepClause(text, USUAL, "read")
+        case Restart():
+            return StepClause("restarts after a crash", MAJOR, "restart disk")
+        case TransferRequest():
+            return StepClause(text, MAJOR, "transfer")
+        case _:
+            return StepClause(text, topics="prevote contact transfer")
+
+
+def effect_clauses(moment: AnyMoment) -> Iterator[StepClause]:
+    """Yield what a step changes and answers: elections, the log, commits, and reads."""
+    before, outcome = moment.before, moment.outcome
+    if before is None or outcome is None or outcome.failure is not None:
+        return
+    after = outcome.state
+    yield from _election_clauses(before, after, moment.node)
+    yield from _log_clauses(before, after)
+    if after.commit_index > before.commit_index:
+        weight = MAJOR - 1 if isinstance(before.role, Leader) else MINOR
+        entries = _entry_range(before.commit_index + 1, after.commit_index)
+        yield StepClause(f"commits {entries}", weight, "commit apply")
+    elif applied := [output.index for output in outcome.outputs if isinstance(output, Apply)]:
+        yield StepClause(f"applies {_entry_range(applied[0], applied[-1])}")
+    answers = [
+        describe_output(output) for output in outcome.outputs if isinstance(output, ReadReady)
+    ]
+    if len(answers) > MOST_LISTED:
+        yield StepClause(f"answers {len(answers):,} reads", MAJOR)
+    else:
+        yield from (StepClause(answer, MAJOR, is_of_read=True) for answer in answers)
+
+
+def _election_clauses(
+    before: NodeState, after: NodeState, node: int | None
+) -> Iterator[StepClause]:
+    """Yield the changes of role, term and vote: stepping down, and the most telling other
+    change."""
+    term, vote = after.current_term, after.voted_for
+    is_new_term = term != before.current_term
+    is_new_role = is_new_term or type(before.role) is not type(after.role)
+    if isinstance(before.role, Leader) and not isinstance(after.role, Leader):
+        yield StepClause("steps down", USUAL, "term")
+    if term < before.current_term:
+        yield StepClause(f"falls back to term {term}", MAJOR)
+    elif is_new_role and isinstance(after.role, Leader):
+        yield StepClause(f"becomes leader of term {term}", MAJOR + 1)
+    elif is_new_role and isinstance(after.role, Candidate):
+        yield StepClause(f"starts an election for term {term}", MINOR - 1, "vote election")
+    elif vote not in (None, node) and (is_new_term or vote != before.voted_for):
+        text = f"votes for {server_name(vote)} in term {term}"
+        yield StepClause(text, MINOR, "vote election restart disk")
+    elif is_new_term:
+        yield StepClause(f"enters term {term}", MINOR, "term")
+    elif vote is None and before.voted_for is not None:
+        yield StepClause(f"forgets its vote for {server_name(before.voted_for)}", MAJOR)
+
+
+def _log_clauses(before: NodeState, after: NodeState) -> Iterator[StepClause]:
+    """Yield the changes of the log: a new snapshot, dropped entries, and added entries."""
+    base = max(before.log.snapshot_index, after.log.snapshot_index)
+    if base > before.log.snapshot_index:
+        yield StepClause(f"stores a snapshot up to entry {base}", MAJOR - 1, "snapshot")
+    old, new = (log.entries[base - log.snapshot_index :] for log in (before.log, after.log))
+    pairs = [*zip(old, new, strict=False)]
+    kept = next((offset for offset, (was, now) in enumerate(pairs) if was != now), len(pairs))
+    if old[kept:]:
+        yield StepClause(f"drops {_entry_range(base + kept + 1, base + len(old))}", MAJOR, "log")
+    if not new[kept:]:
+        return
+    entries, last = _entry_range(base + kept + 1, base + len(new)), new[-1]
+    if not isinstance(after.role, Leader):
+        term = f" of term {last.term}" if new[kept].term == last.term else ""
+        yield StepClause(
+            f"stores {entries}{term}",
+            MINOR + 1,
+            "log acknowledgement restart disk",
+            if_not_durable=f"holds {entries}{term} in memory only",
+        )
+        return
+    text, weight, topics = f"appends {entries}", USUAL, "log append commit"
+    if last.members is not None:
+        text += f" (new members: {members_text(last.members)})"
+        weight, topics = MAJOR, "membership"
+    elif len(new) - kept <= MOST_LISTED:
+        content = "no-op" if last.payload is NOOP else f"command {shortened(str(last.payload), 20)}"
+        text += f" ({content})"
+    yield StepClause(text, weight, topics, if_not_durable=f"{text} in memory only")
+
+
+def _entry_range(first: int, last: int) -> str:
+    return f"entry {last}" if first == last else f"entries {first} to {last}"

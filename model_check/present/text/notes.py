@@ -1,0 +1,84 @@
+"""Notes and warnings: remarks that a user should read before relying on a verdict.
+
+``--verbose`` prints each note as a line of its own. The default output must fit on one screen, so
+`note_rows` turns the notes into caveats (labelled rows with shorter alternative wordings), and
+merges notes of the same kind into a single row.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass
+from typing import Literal
+
+from model_check.present.text.answer import Caveat
+from model_check.present.text.wording import name_list_wordings
+
+
+@dataclass(frozen=True)
+class Note:
+    """A remark on a verdict. As a string, it is the line that ``--verbose`` prints."""
+
+    text: str
+    level: Literal["note", "warning"] = "note"
+    _: KW_ONLY
+    caveat: Caveat | None = None
+    """The row that stands for the note in the default output; None for its level and text."""
+    is_verbose_only: bool = False
+    """Whether the default output omits the note, because another row already covers it."""
+
+    def __str__(self) -> str:
+        return f"{self.level}: {self.text}"
+
+
+@dataclass(frozen=True, kw_only=True)
+class UntestedNote(Note):
+    """A warning that no run got far enough for some properties or rules to be able to fail."""
+
+    names: Sequence[str]
+
+
+@dataclass(frozen=True, kw_only=True)
+class HarmfulDeviationNote(Note):
+    """A warning that a run which ends in harm breaks a rule in a way that the check allows."""
+
+    rule: str
+    cause: int
+    """The number under which the output lists the defect that this run shows."""
+
+
+def note_rows(notes: Iterable[Note], allowed: Mapping[str, str] | None = None) -> Iterator[Caveat]:
+    """Yield the caveats that stand for ``notes`` in the default output.
+
+    ``allowed`` maps the id of a rule to a description of the allowed deviations from that rule.
+    """
+    untested: list[str] = []
+    causes_by_behaviour: dict[str, list[str]] = {}
+    for note in notes:
+        if isinstance(note, UntestedNote):
+            untested += note.names
+        elif isinstance(note, HarmfulDeviationNote):
+            behaviour = (allowed or {}).get(note.rule, f"breaking {note.rule}")
+            causes_by_behaviour.setdefault(behaviour, []).append(f"[{note.cause}]")
+        elif not note.is_verbose_only:
+            yield note.caveat or (note.level, note.text)
+    if causes_by_behaviour:
+        yield _harmful_deviations_caveat(causes_by_behaviour)
+    if untested:
+        wordings = name_list_wordings(untested)
+        yield "not tested", f"no run got far enough to test {wordings[0]}", *wordings
+
+
+def _harmful_deviations_caveat(causes_by_behaviour: Mapping[str, Sequence[str]]) -> Caveat:
+    """Return one warning for all allowed deviations that occur in harmful runs."""
+    uses = "; ".join(
+        f"{behaviour} in {', '.join(causes)}" for behaviour, causes in causes_by_behaviour.items()
+    )
+    all_causes = sorted({cause for causes in causes_by_behaviour.values() for cause in causes})
+    warning = "an allowed deviation may add to the harm"
+    return (
+        "warning",
+        f"these are faults, but {warning}: {uses}",
+        f"{warning}: {uses}",
+        f"{warning} of {', '.join(all_causes)}",
+    )
