@@ -158,7 +158,9 @@ def _progress() -> Iterator[tuple[Callable[[PlanResult[Any]], None], Callable[[s
         return
     with described_bar("searching") as show:
         yield (
-            lambda it: show(describe_progress(it), len(it.results), len(it.planned) + 1),
+            lambda so_far: show(
+                describe_progress(so_far), len(so_far.results), len(so_far.planned) + 1
+            ),
             lambda phase: show(phase, None, None),
         )
 

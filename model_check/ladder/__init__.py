@@ -1,21 +1,22 @@
-"""One question and one plan of work: is this Raft wrong, and what does it mean if nothing is found?
+"""The default check of ``raft-ref check`` and ``raft-ref conform``: a fixed plan of many searches.
 
-No single search finds most bugs. A *ladder* is a fixed list of searches (`plan`), its `rungs`:
-guided random `runs`, which know no particular bug (`guided`), and small exhaustive searches
-(`explorations`, `membership`, `features`). They are spread over workers (`run_plan`), and run on a
-`subject`: a core (`core`), or the implementation behind an adapter (`foreign`).
+No single search finds most bugs. The plan is called the *ladder*, and each search in it a *rung*.
+The system under test is the *subject* (`subject`): a Python step function (`core`), or an external
+implementation that is driven through an adapter (`foreign`).
 
-The `verdict` is positive only if the whole plan was done, and all that the subject declares had an
-effect. The clock can only make it inconclusive.
+- The plan. `rungs` defines a search, and `plan` selects and orders the searches. `runs` and `large`
+  list those that take random or scripted runs; `explorations`, `membership` and `features` list
+  small exhaustive searches.
+- Running it. `execution` spreads the searches over workers, and `guided` runs one random search.
+- The `verdict` is positive only if the whole plan was done, and every feature that the subject
+  declares had an effect. Running out of time can only make it inconclusive.
+- Findings. `costs` groups them by presumed bug, and looks for the worst consequence of each bug
+  (`searches`). `variants` adds further bugs that break the same rule, and `baseline` turns findings
+  into entries for the user's list of known bugs.
+- The strength of a pass. `detection` says how many known bugs the completed searches would have
+  found, as measured on mutants of the reference Raft (`measure`).
+- Output: JSON (`report`), terminal text (`text`) or JUnit XML (`junit`).
 
-Findings are grouped by their cause (`costs`), and `searches` look for the consequences of each.
-`variants` adds further causes that break the same rule, and `baseline` makes entries of findings.
-
-The *detection power* of a run is the number of known bugs that it would have found (`detection`).
-It is measured on the mutants of the catalogue (`measure`).
-
-The result is shown as JSON (`report`), for a terminal (`text`), or as JUnit XML (`junit`).
-
-A new rung goes into `explorations` or `runs`, and into `plan`. ``raft-ref mutants detection``
-measures it; first delete its old lines.
+To add a search, put it into `explorations` or `runs`, and into `plan`. ``raft-ref mutants
+detection`` measures it; for a changed search, first delete its lines in the ``.ndjson`` files here.
 """

@@ -1,7 +1,9 @@
-"""The runs of the catalogue's bugs, in old clusters.
+"""A search for integer overflows: it follows the runs of known bugs at very high terms and indexes.
 
-A number that wraps or saturates makes a comparison fail, much as the catalogue's bugs do. Random
-runs seldom meet a boundary and a rare order of events at once.
+A term or index that wraps or saturates makes a comparison fail, much like the bugs in the catalogue
+of mutants. Random runs seldom meet a boundary and a rare order of events at once. So this search
+starts an *old* cluster, for example at term and index 2**32 - 2, and follows the recorded run of
+each catalogued bug as a `Guide`. The boundary is then crossed in the middle of the run.
 """
 
 from __future__ import annotations
@@ -12,7 +14,7 @@ from functools import partial
 from itertools import product
 
 from model_check.drive.ages import without_snapshot
-from model_check.drive.consequences.guides import Following, Guide, guide_for, shape_of
+from model_check.drive.consequences.guides import Guide, GuideFollower, guide_for, shape_of
 from model_check.drive.goals import GoalDriver, RunEnded
 from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.guided.extent import extent_of, greatest
@@ -26,13 +28,15 @@ from model_check.raft.mutants.catalogue import MUTANTS, known_bugs
 from model_check.raft.runs.stored import recorded_runs
 
 GAPS = 2, 1, 3
-"""The distances to the boundary: the second term or entry of a run crosses it, then the first."""
+"""How far below the boundary a cluster starts, in the order tried. With 2, the second new term or
+entry of the run reaches the boundary."""
 BOUNDARIES = 2**32, 2**16
-"""The first that the servers accept is used."""
+"""The values at which integers may overflow. The first at which the servers can start is used."""
 
 
 class OldClusterSearch(ContinuingSearch[M]):
-    """Follows the known runs that fit the shape of ``servers`` and these ``features``."""
+    """Follows the recorded runs that fit the number of ``servers`` and these ``features``. The base
+    class collects the violations."""
 
     def __init__(
         self,
@@ -43,35 +47,40 @@ class OldClusterSearch(ContinuingSearch[M]):
     ) -> None:
         super().__init__(servers, seed, before_each)
         runs, shape = recorded_runs(), shape_of(servers.initial)
-        bounds = {runs[it]: MUTANTS[it].bounds for it in known_bugs(features) if it in runs}
-        guides = ((guide_for(run), each) for run, each in bounds.items())
-        self._guides = [(guide, each) for guide, each in guides if guide.shape == shape]
+        bounds = {runs[bug]: MUTANTS[bug].bounds for bug in known_bugs(features) if bug in runs}
+        guides = ((guide_for(run), run_bounds) for run, run_bounds in bounds.items())
+        self._guides = [(guide, run_bounds) for guide, run_bounds in guides if guide.shape == shape]
 
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[M]]:
         for gap, (guide, bounds) in product(GAPS, self._guides):
-            if self.reach.steps >= steps or (servers := self._old(bounds, gap)) is None:
+            if (
+                self.reach.steps >= steps
+                or (servers := self._servers_near_boundary(bounds, gap)) is None
+            ):
                 return
-            yield self._followed(guide, servers)
+            yield self._follow(guide, servers)
 
-    def _old(self, bounds: Bounds, gap: int) -> Servers[M] | None:
+    def _servers_near_boundary(self, bounds: Bounds, gap: int) -> Servers[M] | None:
+        """Return servers with the features of ``bounds`` that start ``gap`` below a boundary; None
+        if they cannot. A high index needs an initial snapshot, so snapshots are turned on."""
         on = features_in(bounds) | {"snapshots"}
         scale = Scale(bounds.max_entries, bounds.window or 2, on, ALL_FEATURES - on)
         servers = self._servers.scaled(scale)
         for boundary in BOUNDARIES:
             age = ClusterAge(term=boundary - gap, index=boundary - gap)
-            if old := servers.aged(
-                age if servers.setup.bounds.snapshots else without_snapshot(age)
-            ):
+            possible_age = age if servers.setup.bounds.snapshots else without_snapshot(age)
+            if old := servers.aged(possible_age):
                 return old
         return None
 
-    def _followed(self, guide: Guide, servers: Servers[M]) -> Run[M]:
+    def _follow(self, guide: Guide, servers: Servers[M]) -> Run[M]:
+        """Return the run that follows ``guide``, and add it to the coverage."""
         run, reach = self._begin(servers).resume(), self.reach
         driver = GoalDriver(run, partial(self._take, run))
-        following = Following(driver, driver.others, is_literal=guide.is_literal)
+        guide_follower = GuideFollower(driver, driver.others, is_literal=guide.is_literal)
         with suppress(RunEnded):
-            for cue in guide.cues:
-                following.take(cue)
+            for guide_step in guide.steps:
+                guide_follower.take(guide_step)
         reach.runs += 1
         reach.undecided |= run.judge.rules.undecided
         reach.extent = greatest([reach.extent, extent_of(run, 0)])

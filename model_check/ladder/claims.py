@@ -1,7 +1,9 @@
-"""Telling later rungs which violations an earlier rung is about to report.
+"""Lets parallel searches tell each other which violations they are about to report.
 
-Rungs that run side by side mostly meet the same bugs. Only the finding of the earliest is reported,
-and shortening a run may cost as much as the search. So the others leave that work out.
+The searches of a check have a fixed order, but run on several workers and mostly meet the same
+bugs. Only the finding of the earliest search is reported, and shortening its run may cost as much
+as the search. So a search *claims* the label (the name) of each violation by creating an empty
+file, and later searches skip that violation.
 """
 
 from __future__ import annotations
@@ -15,22 +17,25 @@ from pathlib import Path
 
 @dataclass(frozen=True)
 class FindingClaims:
-    """The claims in a shared ``directory``, as the rung at this ``place`` of the plan sees them.
-    A claim is only a hint: `model_check.ladder.execution` repeats a rung that was misled.
+    """The claims in a shared ``directory``, as the search at this ``position`` of the plan sees
+    them.
+
+    A claim is only a hint. If its finding is never reported, `model_check.ladder.execution` repeats
+    the search that relied on it.
     """
 
     directory: Path
-    place: int
+    position: int
 
     def add(self, labels: Iterable[str]) -> None:
-        """Announce findings with these labels."""
+        """Claim the violations with these labels."""
         with suppress(OSError):  # a worker on another machine lacks the directory
             for label in labels:
-                self._file(label, self.place).touch()
+                self._file(label, self.position).touch()
 
     def is_taken(self, label: str) -> bool:
-        """Whether an earlier rung has announced this label."""
-        return any(self._file(label, place).exists() for place in range(self.place))
+        """Whether a search earlier in the plan has claimed ``label``."""
+        return any(self._file(label, position).exists() for position in range(self.position))
 
-    def _file(self, label: str, place: int) -> Path:
-        return self.directory / f"{place}-{sha256(ascii(label).encode()).hexdigest()}"
+    def _file(self, label: str, position: int) -> Path:
+        return self.directory / f"{position}-{sha256(ascii(label).encode()).hexdigest()}"

@@ -1,4 +1,13 @@
-"""Rungs on the reference core, on a mutant of it, or on a core of the user's."""
+"""Runs the searches of ``raft-ref check`` on a *core*: Raft as a pure Python step function.
+
+The core is the reference, a *mutant* (the reference with a function replaced, from the catalogue of
+bugs or by the user), or the user's own. `CoreSubject` makes it the system under test of the fixed
+plan of searches. Each search, or *rung*, takes guided random runs or explores all states within
+small bounds. A violation that it finds is a `RungFault`.
+
+A *profile* lists the harmless deviations from the paper's rules that are allowed. A *fallback* is
+such a deviation that is allowed automatically once a run shows it.
+"""
 
 from __future__ import annotations
 
@@ -36,12 +45,12 @@ from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
 SHORTEST_WITHIN = 500_000
-"""The states that the search for a shortest run may store."""
+"""The maximum number of states that the search for a shortest counterexample stores."""
 
 
 @dataclass
 class CoreSubject(Subject[CheckResult]):
-    """The core that `Setup.core` and `Setup.mutant` name."""
+    """A core as the system under test. Without ``core`` and ``mutant``, it is the reference."""
 
     core: str | None = None
     mutant: str | None = None
@@ -49,109 +58,133 @@ class CoreSubject(Subject[CheckResult]):
     declared: frozenset[str] = frozenset()
     """The features that the user names. Most guided runs have them."""
     excluded: frozenset[str] = frozenset()
+    """The features that the user turns off."""
     seed: int = 0
     kind = "core"
 
     def __post_init__(self) -> None:
         self._was_called = False
         """Whether a step has called the function that the user has replaced."""
-        self.features = self._features()
+        self.features = self._features_to_check()
 
     @property
     def is_reference(self) -> bool:
-        """Whether it is the unchanged core."""
+        """Whether this is the unchanged reference core."""
         return self.core is None and self.mutant is None
 
     @property
-    def _own(self) -> frozenset[str]:
-        """The features that it is written for, as opposed to those that it merely has."""
+    def _intended_features(self) -> frozenset[str]:
+        """The features that the user has declared or the mutant needs."""
         if self.mutant is None:
             return self.declared
         return self.declared | features_in(mutant_named(self.mutant).bounds)
 
-    def _features(self) -> frozenset[str]:
-        """With one function replaced, the core still has all its features. But a correct function
-        may rely on a synchronous disk, as by keeping the commit index in a restart."""
-        on = self._own | WAYS_TO_SEND
+    def _features_to_check(self) -> frozenset[str]:
+        """Return the features with which the core is checked.
+
+        With one function replaced by the user, the core still has all features. But asynchronous
+        disks stay off unless they are declared or the function is disk code: a correct function may
+        rely on a synchronous disk, as by keeping the commit index in a restart.
+        """
+        on = self._intended_features | WAYS_TO_SEND
         if self.is_reference:
             on = ALL_FEATURES
         elif self.mutant is not None:
-            changed = (each.original.__module__ for each in mutant_named(self.mutant).substitutions)
-            on |= {ASYNC_DISK} if disk.__name__ in changed else set()
-            on |= set() if self.mutant in ALL_MUTANTS else ALL_FEATURES - {ASYNC_DISK}
-        if self._variant is not None:
-            on -= VARIANT_FEATURES - self._variant
+            changed = (
+                patch.original.__module__ for patch in mutant_named(self.mutant).substitutions
+            )
+            if disk.__name__ in changed:
+                on |= {ASYNC_DISK}
+            if self.mutant not in ALL_MUTANTS:
+                on |= ALL_FEATURES - {ASYNC_DISK}
+        if self._membership_variant is not None:
+            on -= VARIANT_FEATURES - self._membership_variant
         return supported(on - self.excluded)
 
     @property
-    def _variant(self) -> frozenset[str] | None:
-        """The variant of membership to which the profile limits it, if there is one."""
+    def _membership_variant(self) -> frozenset[str] | None:
+        """The membership features to which the profile limits the core; None if it sets no
+        limit."""
         profile = self.profile
         if profile.membership is None or all(map(profile.covers, (MEMBERSHIP, VARIANT_FEATURES))):
             return None
         variants = profile.membership, *profile.other_variants
-        alone = (replace(profile, membership=each, other_variants=()) for each in variants)
-        return next((each.membership for each in alone if each.covers(self._own)), None)
+        alone = (replace(profile, membership=variant, other_variants=()) for variant in variants)
+        return next(
+            (narrowed.membership for narrowed in alone if narrowed.covers(self._intended_features)),
+            None,
+        )
 
     @property
     def _swarm(self) -> Swarm:
-        required = set() if self.is_reference else self._own & {ON_APPLY, ASYNC_DISK}
-        required |= (self._variant or set()) & {ON_APPLY}
-        stressed = self._own - WAYS_TO_SEND
+        """The features that random runs draw from, with those that are mostly or always on."""
+        required = set() if self.is_reference else self._intended_features & {ON_APPLY, ASYNC_DISK}
+        required |= (self._membership_variant or set()) & {ON_APPLY}
+        stressed = self._intended_features - WAYS_TO_SEND
         features = self.features
         return Swarm(features=features, stressed=stressed, required=features & required)
 
     @property
     def milestones(self) -> Sequence[RaftMilestone]:
-        """Those of its features."""
+        """The notable events, such as a commit, that runs with the core's features can reach."""
         return reachable_milestones(self.features, has_disk=ASYNC_DISK in self.features)
 
     @property
     def events(self) -> frozenset[type]:
-        """Those of its features."""
+        """The event types that the core's features use."""
         return events_with(self.features)
 
     @property
-    def promised(self) -> frozenset[str]:
-        """All its features."""
+    def features_to_exercise(self) -> frozenset[str]:
+        """The features that must have an effect: all that are checked."""
         return self.features
 
     def shortfalls(self) -> Iterator[str]:
-        """That the user's function was never called."""
+        """Yield a reason to distrust a pass if no step has called the user's function."""
         if self.mutant is not None and self.mutant not in ALL_MUTANTS and not self._was_called:
             yield never_called(self.mutant)
 
     def learn_from(self, other: Self) -> None:
-        """Also whether the user's function was called."""
+        """Merge what a worker's copy has learnt, including whether the user's function ran."""
         super().learn_from(other)
         self._was_called |= other._was_called
-        self.features = self._features()
+        self.features = self._features_to_check()
 
     def run(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[CheckResult]:
-        """A fallback may tolerate a guided run only once shortening has turned features off."""
+        """Run ``rung``, but withhold a fault that might prove harmless once it is shortened.
+
+        A fallback may apply only after shortening has turned off the features that a random run
+        does not need. If there was no time for that, the rung counts as incomplete instead.
+        """
         result = super().run(rung, ignored, deadline, goes_on=goes_on)
-        for fault in result.faults if rung.steps else ():
-            features = fault.finding.setup.bounds.features
-            if not fault.is_shortened and any(
-                each.weakened.issuperset(fault.names)
-                and {*each.departures} <= {*self.fallbacks}
-                and not each.covers(features)
-                and is_cleared(fault.finding, replace(each, membership=None))
-                for each in PROFILES.values()
-            ):
+        if not rung.steps:
+            return result
+        for fault in result.faults:
+            if not fault.is_shortened and self._may_be_allowed_with_fewer_features(fault):
                 why = f"no time to find out whether a departure from {fault.names[0]} is harmless"
-                others = tuple(each for each in result.faults if each is not fault)
+                others = tuple(other for other in result.faults if other is not fault)
                 result = replace(result, faults=others, incomplete=why)
         return result
+
+    def _may_be_allowed_with_fewer_features(self, fault: RungFault[CheckResult]) -> bool:
+        """Whether only the features of its run keep a fallback profile from allowing ``fault``."""
+        features = fault.finding.setup.bounds.features
+        return any(
+            profile.weakened.issuperset(fault.names)
+            and {*profile.departures} <= {*self.fallbacks}
+            and not profile.covers(features)
+            and is_cleared(fault.finding, replace(profile, membership=None))
+            for profile in PROFILES.values()
+        )
 
     @watchdog()
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[CheckResult]:
         """Take the guided runs of ``rung``, or explore within its bounds."""
-        self.features = self._features()  # the profile may have changed
+        self.features = self._features_to_check()  # the profile may have changed
         setup = self._setup_for(rung.bounds, ignored)
         CALLED.discard(self.mutant or "")
         try:
@@ -175,6 +208,8 @@ class CoreSubject(Subject[CheckResult]):
         )
 
     def _explore(self, rung: Rung, setup: Setup, deadline: Deadline) -> RungResult[CheckResult]:
+        """Explore all states within the bounds of ``rung``, unless its membership variant differs
+        from the core's."""
         if not self.profile.covers(rung.bounds.features):
             return RungResult.skipped(rung, "the profile is for another variant")
         is_on_append = rung.bounds.membership != "none" and rung.bounds.effective == "append"
@@ -196,19 +231,22 @@ class CoreSubject(Subject[CheckResult]):
         )
 
     def obeys(self, finding: CheckResult, profile: Profile) -> bool:
-        """Everything of a core is observed."""
-        return profile.covers(self._own) and is_cleared(finding, profile)
+        """Whether ``profile`` applies to the core's features and allows the run of ``finding``."""
+        return profile.covers(self._intended_features) and is_cleared(finding, profile)
 
     def observed(self, finding: CheckResult) -> ObservedRun:
-        """With the features of the finding."""
+        """Return the run of ``finding`` with its steps, and the rule checker for its features."""
         run, checker = finding.counterexample, finding.setup.bounds.checker
         assert run is not None
         return ObservedRun(run, [*core_steps(run.moments)], replace(checker, profile=self.profile))
 
     def servers_like(self, finding: CheckResult, shape: ClusterShape) -> CoreServers:
-        """With the features and the age of the finding, and its sizes of messages and windows."""
-        own, features = finding.setup.bounds, features_in(finding.setup.bounds)
-        sizes = Bounds(max_entries=own.max_entries, window=own.window, max_size=own.max_size)
+        """Return a cluster of the size ``shape`` with the settings of ``finding``: its features,
+        initial term and index, and limits on messages."""
+        original, features = finding.setup.bounds, features_in(finding.setup.bounds)
+        sizes = Bounds(
+            max_entries=original.max_entries, window=original.window, max_size=original.max_size
+        )
         bounds = bounds_with(sizes, features)
         has_spares = shape.voters < shape.servers and not features.isdisjoint(MEMBERSHIP)
         bounds = replace(bounds, servers=shape.servers, voters=shape.voters if has_spares else None)
@@ -218,7 +256,7 @@ class CoreSubject(Subject[CheckResult]):
         )
 
     def confirmed(self, run: Run[Message]) -> RungFault[CheckResult]:
-        """By the kernel."""
+        """Return the fault of ``run``, after the model checker has replayed it."""
         return _confirmed(run)
 
     def shortest(self, fault: RungFault[CheckResult], deadline: Deadline) -> RungFault[CheckResult]:
@@ -226,7 +264,7 @@ class CoreSubject(Subject[CheckResult]):
         if fault.finding.exploration.is_shortest:
             return fault
         setup = fault.finding.setup
-        names = frozenset(PROPERTY_NAMES).union(each.id for each in setup.bounds.checker.rules)
+        names = frozenset(PROPERTY_NAMES).union(rule.id for rule in setup.bounds.checker.rules)
         result = check(
             replace(setup, ignored=names.difference(fault.names)),
             Budget(max_states=SHORTEST_WITHIN, deadline=deadline),
@@ -239,12 +277,16 @@ class CoreSubject(Subject[CheckResult]):
 
 
 def _confirmed(run: Run[Message]) -> RungFault[CheckResult]:
-    """``run`` as the kernel replays it, within the smallest bounds that hold it."""
+    """Replay ``run`` in the model checker, and return its fault with the smallest bounds that fit.
+
+    Raises:
+        ContractError: if the violation does not recur.
+    """
     name, setup = run.violated or "", run.servers.setup
-    actions = cast("list[AnyDiskAction]", [each.action for each in run.moves])
+    actions = cast("list[AnyDiskAction]", [move.action for move in run.moves])
     others = frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name})
-    needed = (replace(setup, ignored=ignored) for ignored in (setup.ignored - {TOTALITY}, others))
-    for setup in needed:  # in a shortened run, something else may be violated first
+    setups = (replace(setup, ignored=ignored) for ignored in (setup.ignored - {TOTALITY}, others))
+    for setup in setups:  # in a shortened run, something else may be violated first
         replayed = replay(setup.system(), actions)
         if run.stall and replayed.violation is None and replayed.not_enabled is None:
             replayed = replace(replayed, violation=run.stall)
@@ -255,18 +297,20 @@ def _confirmed(run: Run[Message]) -> RungFault[CheckResult]:
             f"a run violated {name}, but not when it was taken again: the core must be a pure "
             "function, without global variables, clocks or randomness"
         )
-    states = [each.outcome.state for each in replayed.moments if each.outcome is not None]
+    states = [moment.outcome.state for moment in replayed.moments if moment.outcome is not None]
     bounds = replace(
         setup.bounds,
-        max_term=max(0, *(each.current_term for each in states)),
-        max_log=max(0, *(each.log.last_index for each in states)),
-        max_rounds=max(1, *(run.servers.reads(each).round for each in states)),
-        max_writes=max(1, *(len(own.writes) if (own := disk_of(it)) else 0 for it in states)),
+        max_term=max(0, *(state.current_term for state in states)),
+        max_log=max(0, *(state.log.last_index for state in states)),
+        max_rounds=max(1, *(run.servers.reads(state).round for state in states)),
+        max_writes=max(
+            1, *(len(storage.writes) if (storage := disk_of(state)) else 0 for state in states)
+        ),
     )
     found = Exploration(
         verdict="violated",
         violation=replayed.violation,
-        actions=[each.action for each in replayed.moments],
+        actions=[moment.action for moment in replayed.moments],
         depth=len(replayed.moments),
         is_shortest=False,
         notes=["a guided random run found this"],

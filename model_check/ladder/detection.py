@@ -1,6 +1,11 @@
-"""Detection power: which known bugs the rungs find, according to the stored measurements.
+"""Says how much a passed check means: which known bugs the same searches would have found.
 
-``raft-ref mutants detection`` measures them, and writes the files beside this module.
+The known bugs are mutants of the reference Raft. ``raft-ref mutants detection`` runs each search of
+the fixed plan (each *rung*) on them, and stores the results in the ``.ndjson`` files beside this
+module. `detection` looks up the rungs that a check has completed.
+
+A *situation* is a class of steps, such as "a leader gets a vote request of a later term". A bug
+that shows only in a situation which the system under test never reached does not count as found.
 """
 
 from __future__ import annotations
@@ -25,23 +30,25 @@ KNOWN_BUGS = known_bugs(ALL_FEATURES)
 
 
 class MatrixCell(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One rung run on one mutant, up to the first finding."""
+    """The result of running one rung on one mutant, up to the first finding."""
 
     rung: str
     mutant: str | None
-    """None for the unchanged core."""
+    """The id of the bug; None for the unchanged reference, which is run to measure the time."""
     found_by: tuple[str, ...]
     """The violated property, the broken rule, or both; empty if nothing was found."""
     actions: int
+    """The length of the run to the finding."""
     seconds: float
     """Processor time."""
     situation: Situation | None = None
-    """That of the last step of the finding."""
+    """The situation of the step in which the bug showed."""
 
 
 @cache
 def matrix(kind: SubjectKind) -> tuple[MatrixCell, ...]:
-    """The stored cells. A bug is not tried on the rungs after one that finds it."""
+    """Return the stored results for Python cores or for adapters. A bug has no results for the
+    rungs after the first that finds it."""
     lines = files(__package__).joinpath(f"{kind}.ndjson").read_bytes()
     return tuple(msgspec.json.Decoder(MatrixCell).decode_lines(lines))
 
@@ -52,14 +59,14 @@ class Detection:
 
     found: tuple[str, ...]
     missed: tuple[str, ...]
-    """Those that it is not known to find."""
+    """The bugs that such a run is not known to find."""
 
     def __str__(self) -> str:
         known = len(self.found) + len(self.missed)
         found = f"of the {known} known bugs, a run like this finds {len(self.found)}"
         if len(self.missed) <= 3:
             return found + (f"; not {', '.join(self.missed)}" if self.missed else "")
-        groups = Counter(map(_group, self.missed)).most_common()
+        groups = Counter(map(_topic_of_bug, self.missed)).most_common()
         return f"{found}; not those of " + ", ".join(f"{name} ({count})" for name, count in groups)
 
 
@@ -70,7 +77,7 @@ def bug_situations(bug: str) -> frozenset[Situation]:
     return frozenset(cell.situation for cell in cells if cell.mutant == bug and cell.situation)
 
 
-def _group(bug: str) -> str:
+def _topic_of_bug(bug: str) -> str:
     return "disk" if MUTANTS[bug].is_of_disk else RULES_BY_ID[MUTANTS[bug].breaks or ""].group
 
 
@@ -81,25 +88,28 @@ def detection(
     features: frozenset[str] = frozenset(),
     situations: Collection[Situation] | None = None,
 ) -> Detection:
-    """The detection power of ``rungs``, each given with the properties and rules that it could not
-    check. The ``invisible`` bugs count as missed; those of other ``features`` do not count. If
-    the ``situations`` of a subject are given, a bug is missed unless one of them shows it."""
+    """Return the known bugs that the completed ``rungs`` find, and the bugs that they miss.
+
+    ``rungs`` maps each name to the properties and rules that the rung could not check. The
+    ``invisible`` bugs count as missed, and bugs that need other ``features`` are left out. If the
+    ``situations`` that were reached are given, a bug must show in one of them.
+    """
     found = {
         cell.mutant
         for cell in matrix(kind)
         if cell.rung in rungs and any(name not in rungs[cell.rung] for name in cell.found_by)
     }.difference(invisible)
     if situations is not None:
-        by_event = defaultdict(list)
-        for each in situations:
-            by_event[each[:4]].append(each)
+        by_event = defaultdict(list)  # by all fields but the last, which is the pending work
+        for situation in situations:
+            by_event[situation[:4]].append(situation)
         found = {
             bug
             for bug in found.intersection(known_bugs(features))
             if any(
-                each.includes(needed)
+                reached.includes(needed)
                 for needed in bug_situations(bug)
-                for each in by_event[needed[:4]]
+                for reached in by_event[needed[:4]]
             )
         }
     return Detection(

@@ -1,7 +1,10 @@
-"""Running the rungs of a ladder, in this process or on workers.
+"""Runs the fixed plan of searches on a system under test, in this process or on workers.
 
-Results are taken in the order of the plan, whichever worker finishes first. So the verdict depends
-neither on the number of workers nor on their speed.
+Each search is a *rung*, the system under test is the *subject*, and a violation that a rung finds
+is a *fault*. Results are taken in the order of the plan, whichever worker finishes first. So the
+verdict depends neither on the number of workers nor on their speed.
+
+The larger exhaustive searches need a compiled engine, which is built while the first rungs run.
 """
 
 from __future__ import annotations
@@ -23,6 +26,7 @@ from typing import Any, Generic
 from model_check.drive.failures import is_known
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline, OutOfTime, enforced
 from model_check.kernel.explore import COMPILING
+from model_check.kernel.stop_reason import StopReason
 from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interrupts_to_the_parent
 from model_check.ladder.claims import FindingClaims
 from model_check.ladder.reference import missed_situations
@@ -31,11 +35,13 @@ from model_check.ladder.subject import F, RungResult, Subject
 from model_check.ladder.verdict import PlanResult
 
 POLL = 0.2
-"""Seconds between two looks at the compiler."""
-AFTER_SAFE = 3
-"""A finding that risks no data ends a search for the first one only after so many guided rungs."""
-FOR_COSTS = 0.3
-"""Once there is a finding, no rung begins in this last share of a budget that is too small."""
+"""Seconds to wait for a worker before checking the deadline and the compiler again."""
+RUNGS_AFTER_HARMLESS = 3
+"""With ``stop_at_first``, the number of random searches to complete, counted from a finding that
+risks no data. A worse bug may first show in such a harmless way."""
+CONSEQUENCE_SHARE = 0.3
+"""The last share of the time budget, which is reserved for finding the consequences of faults if
+the remaining rungs would not fit."""
 
 
 @dataclass(frozen=True)
@@ -58,12 +64,13 @@ def run_plan(
     workers: Workers | None = None,
     on_rung: Callable[[PlanResult[F]], None] = lambda _: None,
 ) -> PlanResult[F]:
-    """Run ``rungs`` until the deadline or an interrupt; ``on_rung`` is called after each."""
+    """Run ``rungs`` until all are done, the deadline passes or an interrupt comes, and return the
+    results so far. ``on_rung`` is called after each rung."""
     count = workers.count if workers else 1
     so_far = PlanResult(
         subject=subject, planned=rungs, depth=depth, workers=count, budget=deadline.seconds
     )
-    is_needed = any(each.stage == "compiled" for each in rungs)
+    is_needed = any(rung.stage == "compiled" for rung in rungs)
     claims = TemporaryDirectory(prefix="raft-ref-", ignore_cleanup_errors=True)
     queue = _Queue(subject, deadline, workers, Path(claims.name), stop_at_first=stop_at_first)
     queue.begin(rungs)
@@ -74,19 +81,21 @@ def run_plan(
         ):
             queue.compiler = compiler
             while len(so_far.results) < len(rungs):
-                profile, result = subject.profile, queue.next_result(_known(so_far))
+                profile, result = subject.profile, queue.next_result(_labels_found(so_far))
                 if not subject.profile.extends(profile) and not so_far.faults:
-                    # The other rungs have not checked the promises of the new profile.
-                    others = [each for each in rungs if each != result.rung]
+                    # This rung has enabled an allowed deviation from the rules. Earlier rungs
+                    # have not checked its side conditions, so they run again.
+                    others = [rung for rung in rungs if rung != result.rung]
                     so_far = replace(so_far, planned=(result.rung, *others), results=())
                     queue.begin(others)
                 so_far = _with_result(so_far, result)
                 on_rung(so_far)
-                if stop_at_first and _has_first_finding(so_far):
+                if stop_at_first and _may_stop_early(so_far):
                     break
                 if _must_leave_time(so_far, deadline):
                     budget = f"the budget of {deadline.seconds:g} seconds"
-                    return replace(so_far, stopped_by=f"{budget}, less the time for consequences")
+                    reason = StopReason("time", f"{budget}, less the time for consequences")
+                    return replace(so_far, stopped_by=reason)
         if not so_far.faults and not so_far.left:
             with enforced(deadline), suppress(OutOfTime):  # the verdict does not depend on it
                 so_far = replace(so_far, missed_situations=missed_situations(so_far, deadline))
@@ -96,27 +105,31 @@ def run_plan(
     return replace(so_far, stopped_by=deadline.ended if so_far.left else None)
 
 
-def _has_first_finding(so_far: PlanResult[F]) -> bool:
-    since = itertools.dropwhile(lambda each: not each.faults, so_far.results)
-    is_searched = sum(bool(each.rung.steps) for each in since) >= AFTER_SAFE
-    return is_searched or not all(each.is_safe for each in so_far.faults)
+def _may_stop_early(so_far: PlanResult[F]) -> bool:
+    """Whether a fault may risk data, or enough rungs have followed a harmless fault."""
+    since = itertools.dropwhile(lambda result: not result.faults, so_far.results)
+    is_searched = sum(bool(result.rung.steps) for result in since) >= RUNGS_AFTER_HARMLESS
+    return is_searched or not all(fault.is_safe for fault in so_far.faults)
 
 
 def _must_leave_time(so_far: PlanResult[F], deadline: Deadline) -> bool:
-    """Whether the other rungs would use up the budget before the findings get their costs."""
+    """Whether the remaining rungs would use up the time for finding the faults' consequences."""
     if deadline.left is None or deadline.seconds is None or deadline.ended or not so_far.faults:
         return False
     is_unfinished = len(so_far.results) < len(so_far.planned)
-    return is_unfinished and deadline.left < min(FOR_COSTS * deadline.seconds, so_far.seconds_left)
+    return is_unfinished and deadline.left < min(
+        CONSEQUENCE_SHARE * deadline.seconds, so_far.seconds_left
+    )
 
 
-def _known(so_far: PlanResult[F]) -> frozenset[str]:
-    return frozenset(name for each in so_far.faults for name in each.labels)
+def _labels_found(so_far: PlanResult[F]) -> frozenset[str]:
+    return frozenset(name for fault in so_far.faults for name in fault.labels)
 
 
 def _with_result(so_far: PlanResult[F], result: RungResult[F]) -> PlanResult[F]:
-    """Another worker may have found the same faults meanwhile."""
-    new = (each for each in result.faults if each.is_new(_known(so_far)))
+    """Return ``so_far`` with ``result`` appended, minus the faults that earlier rungs have
+    found."""
+    new = (fault for fault in result.faults if fault.is_new(_labels_found(so_far)))
     return replace(so_far, results=(*so_far.results, replace(result, faults=tuple(new))))
 
 
@@ -134,18 +147,21 @@ class _Queue(Generic[F]):
     ) -> None:
         self._subject, self._deadline, self._workers = subject, deadline, workers
         self._stop_at_first = stop_at_first
-        self._claims = (FindingClaims(claims, place) for place in itertools.count())
+        self._claims = (FindingClaims(claims, position) for position in itertools.count())
         self.compiler: Thread | None = None
-        """Waits for the engine to be compiled."""
+        """The thread that is alive while the engine is being compiled."""
         self._waiting: deque[Rung] = deque()
         self._begun: deque[tuple[Rung, Future[bytes | None]]] = deque()
 
     def begin(self, rungs: Sequence[Rung]) -> None:
-        """Forget all other rungs."""
+        """Replace the contents of the queue with ``rungs``."""
         self._waiting, self._begun = deque(rungs), deque()
 
     def next_result(self, known: frozenset[str]) -> RungResult[F]:
-        """The result of the next rung, in which the ``known`` names need not be found again.
+        """Return the result of the next rung, which need not find the ``known`` violations again.
+
+        A worker's rung is repeated in this process if its result cannot be pickled, or if it left a
+        violation to an earlier rung that then did not report it.
 
         Raises:
             KeyboardInterrupt: on an interrupt, or if the deadline passes before the rung begins.
@@ -168,14 +184,14 @@ class _Queue(Generic[F]):
         except BrokenExecutor:  # killed, as for lack of memory
             raise WorkerLost(LOSS) from None
         result = None if pickled is None else self._received(pickled)
-        if result is None or not all(is_known(each, known) for each in result.deferred):
+        if result is None or not all(is_known(label, known) for label in result.deferred):
             result = self._run_here(rung, known)
         self._begun.popleft()
         return result
 
     def results_at_hand(self, why: str) -> Iterator[RungResult[F]]:
-        """The results of the rungs that were begun; those not finished are incomplete for the
-        reason ``why``."""
+        """Yield the results of the rungs that were begun, without waiting. Unfinished rungs are
+        marked as incomplete for the reason ``why``."""
         for rung, future in self._begun:
             has_ended = future.done() and not future.cancelled() and future.exception() is None
             pickled = future.result() if has_ended else None
@@ -183,10 +199,11 @@ class _Queue(Generic[F]):
             yield result if pickled and not result.deferred else replace(result, incomplete=why)
 
     def _received(self, pickled: bytes) -> RungResult[F]:
-        result, other, ended = pickle.loads(pickled)  # noqa: S301 - from our worker
+        """Unpickle a worker's result, and merge what its copy of the subject has learnt."""
+        result, subject_copy, ended = pickle.loads(pickled)  # noqa: S301 - from our worker
         if ended is not None:
             self._deadline.interrupted(OutOfTime(ended))
-        return self._subject.adopted(result, other)
+        return self._subject.adopted(result, subject_copy)
 
     def _run_here(self, rung: Rung, known: frozenset[str]) -> RungResult[F]:
         stop = self._stop_at_first
@@ -196,6 +213,7 @@ class _Queue(Generic[F]):
         return self.compiler is not None and self.compiler.is_alive()
 
     def _wait_until_possible(self) -> None:
+        """Wait for the compiler, if the next rung needs the compiled engine."""
         self._deadline.check()
         if self.compiler and self._waiting[0].stage == "compiled" and self._is_compiling():
             with self._deadline.phase(COMPILING):
@@ -205,7 +223,9 @@ class _Queue(Generic[F]):
     def _submit(self, workers: Workers, known: frozenset[str]) -> None:
         """Give each idle worker a rung. The compiler counts as one worker."""
         deadline, is_compiling = self._deadline, self._is_compiling()
-        idle = max(1, workers.count - is_compiling) - sum(not f.done() for _, f in self._begun)
+        idle = max(1, workers.count - is_compiling) - sum(
+            not future.done() for _, future in self._begun
+        )
         for _ in range(min(idle, len(self._waiting))):
             if deadline.ended or (is_compiling and self._waiting[0].stage == "compiled"):
                 return
@@ -216,12 +236,12 @@ class _Queue(Generic[F]):
             arguments = subject, rung, known, deadline.seconds, end, self._stop_at_first
             try:
                 with leaving_interrupts_to_the_parent():
-                    self._begun.append((rung, workers.pool.submit(_run_there, *arguments)))
+                    self._begun.append((rung, workers.pool.submit(_run_on_worker, *arguments)))
             except BrokenExecutor:
                 raise WorkerLost(LOSS) from None
 
 
-def _run_there(
+def _run_on_worker(
     subject: Subject[Any],
     rung: Rung,
     known: frozenset[str],
@@ -229,9 +249,9 @@ def _run_there(
     end: float | None,
     stop_at_first: bool,
 ) -> bytes | None:
-    """Run a rung on a worker, with a budget of ``seconds`` that ends at the time of day ``end``.
+    """Run a rung with a budget of ``seconds`` that ends at the wall-clock time ``end``.
 
-    Returns None if the result cannot be sent, since it has values of classes in a user's file.
+    Returns the pickled result, or None if it holds classes of a user's file that cannot be pickled.
     """
     started = None if seconds is None or end is None else end - seconds
     deadline = Deadline(seconds, started=started, clock=time.time)

@@ -1,7 +1,9 @@
-"""The rungs that explore: small exhaustive searches, for one kind of bug each.
+"""The table of the small exhaustive searches in the default check, each aimed at one kind of bug.
 
-All rules are checked in each. A rule is broken long before a property is violated, so that two
-servers are often enough.
+Each `Rung` is one search of the fixed plan: its name, what it looks for, its engine (plain Python
+or compiled), and the bounds within which it visits every state. There are three servers unless the
+bounds say otherwise. Every step is checked against Raft's rules for a single server. A rule is
+broken long before a safety property is violated, so two servers are often enough.
 """
 
 from __future__ import annotations
@@ -16,9 +18,15 @@ from model_check.ladder.rungs import Rung
 from model_check.raft.bounds import Bounds, following
 
 _within = partial(Bounds, values=1)
+"""Bounds in which all clients send the same command, which keeps the state space small."""
 
 
 _scripted = partial(following, max_log=2)
+"""Bounds that fix the order of local events, while all message deliveries are explored.
+
+For example, ``timeout 1, request 1, heartbeats`` lets server 1 time out and then get a command. A
+plural without a server allows that event at any time.
+"""
 
 
 EXPLORATIONS = (
@@ -105,6 +113,7 @@ EXPLORATIONS = (
         _within(max_term=4, heartbeats=False, max_election_timeouts=4, only_timeout=(1, 2)),
     ),
 )
+"""The searches of basic Raft: elections, replication and restarts."""
 
 
 OF_FEATURES = (
@@ -223,11 +232,13 @@ OF_FEATURES = (
         ),
     ),
 )
+"""The searches that need snapshots, reads or leadership transfer."""
 
 
 OF_MEMBERSHIP = tuple(
     Rung(name, looks_for, "compiled", bounds) for name, (looks_for, bounds) in SEARCHES.items()
 )
+"""The searches with membership changes."""
 
 
 OF_THE_CORE = (
@@ -277,17 +288,23 @@ OF_THE_CORE = (
         _within(disk="async", max_writes=2, restarts=True, only_timeout=(1,)),
     ),
 )
+"""The searches that need settings of the Python core, and do not run on other implementations."""
 
 
-def _of(features: frozenset[str]) -> Rung:
-    names = sorted(each.replace("_", "-") for each in features)
+def _rung_for_features(features: frozenset[str]) -> Rung:
+    names = sorted(feature.replace("_", "-") for feature in features)
     return Rung(f"with-{'+'.join(names)}", " with ".join(names), "compiled", bounds_for(features))
 
 
 def covering(rungs: Sequence[Rung]) -> Iterator[Rung]:
-    """A rung for each feature that `standard` lacks, and for each pair that no rung has."""
-    usual = [features_in(each.bounds) for each in rungs if each.depth != "deep"]
+    """Yield generated searches that fill the gaps of ``rungs``: for each feature that no search
+    below ``--depth deep`` has, and for each pair of features that no search combines."""
+    usual = [features_in(rung.bounds) for rung in rungs if rung.depth != "deep"]
     for name in sorted(ALL_FEATURES.difference(*usual)):
-        yield replace(_of(frozenset({name})), depth="standard")
-    covered = [features_in(each.bounds) for each in rungs]
-    yield from (_of(pair) for pair in pairs() if not any(pair <= each for each in covered))
+        yield replace(_rung_for_features(frozenset({name})), depth="standard")
+    covered = [features_in(rung.bounds) for rung in rungs]
+    yield from (
+        _rung_for_features(pair)
+        for pair in pairs()
+        if not any(pair <= features for features in covered)
+    )

@@ -1,4 +1,8 @@
-"""Exhaustive searches for any choice of features, derived from the events that these add."""
+"""Derives the bounds of a small exhaustive search for any set of optional Raft features.
+
+With this, the default check covers each feature and each pair of features, such as snapshots with
+lease reads, even if no search was written for them.
+"""
 
 from __future__ import annotations
 
@@ -10,22 +14,29 @@ from model_check.raft.bounds import ASYNC_DISK, Bounds, following
 from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of, supported
 
 ALL_FEATURES = frozenset({*FEATURES, ASYNC_DISK})
-"""The features of the reference core."""
+"""All optional features of the reference Raft. Asynchronous disk writes count as a feature."""
 
 
 def features_in(bounds: Bounds) -> frozenset[str]:
-    """The features that are on within ``bounds``, with `ASYNC_DISK`."""
+    """Return the features that ``bounds`` turn on, including `ASYNC_DISK`."""
     return bounds.features.union([ASYNC_DISK] if bounds.disk == "async" else [])
 
 
 def pairs() -> list[frozenset[str]]:
     """All pairs of features that can be on together."""
     every = map(frozenset, combinations(sorted(ALL_FEATURES), 2))
-    return [each for each in every if each not in map(frozenset, EXCLUSIVE)]
+    return [pair for pair in every if pair not in map(frozenset, EXCLUSIVE)]
 
 
 def bounds_for(features: frozenset[str]) -> Bounds:
-    """Two leaders in turn, the first of which uses these features, and those that they need."""
+    """Return bounds that exercise ``features``, with the features that they depend on.
+
+    Their script fixes the order of local events, each with its server: server 1 is elected and uses
+    the features, and then server 2 starts an election. All message deliveries are explored.
+
+    >>> bounds_for(frozenset({"snapshots"})).script
+    ('timeout 1', 'request 1', 'compact 1', 'heartbeat 1', 'timeout 2')
+    """
     on = features.union(NEEDS[name][0] for name in features - supported(features))
     events = all_events_of(on)
     changes, is_async = "change" in events, ASYNC_DISK in on

@@ -1,4 +1,14 @@
-"""Rungs on the implementation behind an adapter."""
+"""Runs the searches of ``raft-ref conform`` on an external Raft implementation.
+
+The implementation is driven step by step through an *adapter* process. `ForeignSubject` makes it
+the system under test of the fixed plan of searches. Each search, or *rung*, is of one of three
+kinds: it takes guided random runs, *plays* prepared schedules, or explores all states within small
+bounds. A violation that it finds is a `RungFault`, which is confirmed on a new process.
+
+Two kinds of violations are not reported: the harmless deviations from the paper's rules that the
+*profile* allows, and the known bugs in the user's *baseline*. The baseline matches a violation by
+its *signature*: its name, with the conditions of its run.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +29,7 @@ from model_check.findings.signature import Signature, covering
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
+from model_check.kernel.stop_reason import limit_of
 from model_check.ladder.foreign_results import played_result, rung_fault, rung_result
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.large import smaller
@@ -55,15 +66,18 @@ from spec.properties import PROPERTY_NAMES
 
 @dataclass
 class ForeignSubject(Subject[Finding]):
-    """An implementation; see `foreign_subject`."""
+    """An external implementation as the system under test; `foreign_subject` creates it."""
 
     given: ForeignSetup
     init: InitOk
+    """The adapter's first reply, which declares its features and what it provides."""
     tested: SelfTest
+    """The result of the adapter's self-test, with the state fields that the adapter hides."""
     tables: Path
-    """The directory of the learnt steps, which a worker's rungs with the same members share."""
+    """The directory in which explorations cache the implementation's steps. The rungs of one worker
+    share a file if they have the same members."""
     failure: AdapterFailed | None
-    """The first fault of the adapter. After it, runs are still played, but nothing is explored."""
+    """The first error of the adapter itself. After it, runs go on, but explorations are skipped."""
     seed: int = 0
     kind = "adapter"
 
@@ -80,30 +94,33 @@ class ForeignSubject(Subject[Finding]):
 
     @property
     def milestones(self) -> Sequence[RaftMilestone]:
-        """Those of its features."""
+        """The notable events, such as a commit, that runs with the declared features can reach."""
         return reachable_milestones(self.features, has_disk=self._has_disk)
 
     @property
     def events(self) -> frozenset[type]:
-        """All that the adapter provides; but the protocol lets ``contact_lost`` do nothing."""
+        """The event types that must have an effect: all that the adapter provides, except
+        ``contact_lost``, which the protocol allows to do nothing."""
         return provided_events(self.init) - {ContactLost}
 
     @property
-    def promised(self) -> frozenset[str]:
-        """The declared features. A no-op shows only if the adapter reports applied entries."""
+    def features_to_exercise(self) -> frozenset[str]:
+        """The features that must have an effect: all declared features, except a no-op that cannot
+        be seen since the adapter does not report applied entries."""
         return self.features - {"noop"} if "applied" in self.tested.hidden else self.features
 
     def shortfalls(self) -> Iterator[str]:
-        """Those of the self-test."""
-        return (f"in the self-test, {each}" for each in self.tested.shortfalls)
+        """Yield the reasons to distrust a pass that the adapter's self-test has found."""
+        return (f"in the self-test, {shortfall}" for shortfall in self.tested.shortfalls)
 
     def learn_from(self, other: Self) -> None:
-        """Also a fault of the adapter."""
+        """Merge what a worker's copy has learnt, including an error of the adapter."""
         super().learn_from(other)
         self.failure = self.failure or other.failure
 
     def invisible(self) -> frozenset[str]:
-        """Also the bugs that need a field or an event that the adapter does not provide."""
+        """Return the catalogued bugs that the check could miss here, including those that need a
+        field or an event that the adapter does not provide."""
         return super().invisible().union(self._unobservable)
 
     @cached_property
@@ -111,11 +128,16 @@ class ForeignSubject(Subject[Finding]):
         return visibility(self.init.provided, self.features).invisible
 
     def obeys(self, finding: Finding, profile: Profile) -> bool:
-        """Not if the adapter hides something that a condition of ``profile`` reads."""
+        """Whether ``profile`` allows the run of ``finding``. It does not if the adapter hides a
+        field that a side condition of the profile reads."""
         return is_cleared(finding, self.given, self.tested.hidden, profile)
 
     def uncleared(self, fault: RungFault[Finding]) -> RungFault[Finding] | None:
-        """A run may violate a property long after a harmless departure, which is no diagnosis."""
+        """Allow the harmless deviations in the run of ``fault``, and return what remains, or None.
+
+        A run may violate a property long after such a deviation. The fault then stays, and names
+        the first broken rule that is not allowed.
+        """
         finding = fault.finding
         while (first := first_breach(finding)) and self.clears(rung_fault(first)):
             checker = self.setup.checker(self.tested.hidden)
@@ -137,21 +159,20 @@ class ForeignSubject(Subject[Finding]):
         except AdapterFailed as failed:
             self.failure = self.failure or failed
         # The runs before the adapter's fault may have had findings.
-        first = (
-            self.search(rung, ignored, deadline) if goes_on and not rung.is_exploration else None
-        )
-        if first is not None and first.faults:
-            return first
+        if goes_on and not rung.is_exploration:
+            first = self.search(rung, ignored, deadline)
+            if first.faults:
+                return first
         return RungResult(rung=rung, incomplete="the adapter has failed")
 
     def _search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool
     ) -> RungResult[Finding]:
         if rung.steps:
-            guided = partial(self._guided, rung, ignored, deadline, goes_on=goes_on)
+            guided = partial(self._take_guided_runs, rung, ignored, deadline, goes_on=goes_on)
             is_exact = self.tested.failure is not None or repeats_whole_runs(rung)
             return guided(shortcuts=False) if is_exact else with_shortcuts(guided)
-        setup = self._setup_for(rung.bounds if rung.plan else self._adapted(rung), ignored)
+        setup = self._setup_for(rung.bounds if rung.plan else self._adapted_bounds(rung), ignored)
         if not self._starts(setup):
             why = f"the adapter does not start with {setup.adapter.servers} servers"
             why += f", {voters} of them voters" if (voters := setup.adapter.voters) else ""
@@ -161,15 +182,20 @@ class ForeignSubject(Subject[Finding]):
         return self._explore(rung, setup, deadline)
 
     def observed(self, finding: Finding) -> ObservedRun:
-        """As far as the adapter shows it."""
+        """Return the run of ``finding`` with its steps, and a checker of the observable rules."""
         steps = [*monitored_steps(finding.run)]
         return ObservedRun(finding.run, steps, self.setup.checker(self.tested.hidden))
 
-    def signed(self, fault: RungFault[Finding]) -> RungFault[Finding]:
-        """Its diagnosis becomes the first breach that the baseline does not accept."""
+    def with_signatures(self, fault: RungFault[Finding]) -> RungFault[Finding]:
+        """Return ``fault`` with its signatures. The broken rule that it names as its explanation
+        becomes the first that the baseline does not accept."""
         signatures = signatures_of(fault.finding, self.setup.checker(self.tested.hidden))
         if self.baseline and fault.finding.breach is not None:
-            new = (it for it, own in signatures.breaches if not covering(self.baseline, own))
+            new = (
+                breach
+                for breach, signature in signatures.breaches
+                if not covering(self.baseline, signature)
+            )
             finding = replace(fault.finding, breach=next(new, None))
             fault = rung_fault(finding, is_shortened=fault.is_shortened)
         return replace(fault, signatures=signatures)
@@ -177,38 +203,44 @@ class ForeignSubject(Subject[Finding]):
     def fault_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
     ) -> RungFault[Finding] | None:
-        """None also if a departure tolerates it."""
-        setup = self._setup_of(shape_of(variant.initial), variant.initial)
+        """Replay, shorten and confirm ``variant``, another run to a reported violation. Return its
+        fault, or None if it does not recur, is ``known``, or is an allowed deviation."""
+        setup = self._setup_like(shape_of(variant.initial), variant.initial)
         setup = replace(setup, baseline=(*self.baseline, *known))
         try:
             with closing(AdapterServers(setup)) as servers:
                 if (run := variant.taken_on(servers)) is None:
                     return None
                 shortest, is_minimal = shortened_within(run, deadline)
-            fault = self.signed(rung_fault(confirmed(setup, shortest), is_shortened=is_minimal))
+            fault = self.with_signatures(
+                rung_fault(confirmed(setup, shortest), is_shortened=is_minimal)
+            )
         except AdapterFailed as failed:
             self.failure = self.failure or failed
             return None
-        is_known = all(covering(setup.baseline, each) for each in fault.signatures.own)
+        is_known = all(covering(setup.baseline, signature) for signature in fault.signatures.own)
         return None if is_known or self.clears(fault) else fault
 
     def servers_like(self, finding: Finding, shape: ClusterShape) -> AdapterServers | None:
-        """Those of a new process, at the age of the finding."""
+        """Start a cluster of the size ``shape`` at the initial term and index of ``finding``.
+        Return None if the adapter does not support that size."""
         try:
-            return AdapterServers(self._setup_of(shape, finding.run.initial))
+            return AdapterServers(self._setup_like(shape, finding.run.initial))
         except AdapterFailed:
             if shape.servers == len(finding.run.initial):
                 raise
             return None
 
     def confirmed(self, run: Run[ForeignMessage]) -> RungFault[Finding]:
-        """On new processes."""
+        """Return the fault of ``run``, after repeating it on new processes."""
         initial = run.servers.initial
-        return rung_fault(confirmed(self._setup_of(shape_of(initial), initial), run))
+        return rung_fault(confirmed(self._setup_like(shape_of(initial), initial), run))
 
-    def _setup_of(self, shape: ClusterShape, like: Sequence[NodeState]) -> ForeignSetup:
-        """With the age and the limits of the initial states ``like``; and with the property of
-        redirections, for which the rungs have only a rule."""
+    def _setup_like(self, shape: ClusterShape, like: Sequence[NodeState]) -> ForeignSetup:
+        """Return a setup with the initial term, index and size limits of the states ``like``.
+
+        It checks all properties, even client redirection, for which the rungs check only a rule.
+        """
         voters = shape.voters if shape.voters < shape.servers else None
         setup = self._setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
         setup = setup.widened(cast(ObservedState, like[0]).has_wide_limits).aged(age_of(like))
@@ -222,6 +254,7 @@ class ForeignSubject(Subject[Finding]):
         return replace(self.setup, adapter=adapter, space=space, escalates=False, confirmed_walks=2)
 
     def _starts(self, setup: ForeignSetup) -> bool:
+        """Whether the adapter starts with the cluster of ``setup``."""
         if setup.adapter != self.setup.adapter:
             try:
                 setup.adapter.start().close()
@@ -229,7 +262,7 @@ class ForeignSubject(Subject[Finding]):
                 return False
         return True
 
-    def _guided(
+    def _take_guided_runs(
         self,
         rung: Rung,
         ignored: frozenset[str],
@@ -238,13 +271,15 @@ class ForeignSubject(Subject[Finding]):
         goes_on: bool,
         shortcuts: bool,
     ) -> RungResult[Finding]:
-        """With the servers of the self-test, if the adapter cannot have those of ``rung``."""
+        """Take the guided random runs of ``rung``; on the self-test's cluster, if the adapter
+        cannot start the rung's. With ``shortcuts``, states are restored by the shortest known
+        path."""
         voters = rung.bounds.voters if self.features & MEMBERSHIP else None
         setup = self._setup_for(replace(rung.bounds, voters=voters), ignored)
         usual, remark = self._setup_for(self.given.space.bounds, ignored), None
         is_wide = bool(rung.strata) and WIDE_LIMITS in self.init.provided
         setup, usual = setup.widened(is_wide), usual.widened(is_wide)
-        own = rung if WIDE_LIMITS in self.init.provided else smaller(rung)
+        sized_rung = rung if WIDE_LIMITS in self.init.provided else smaller(rung)
         needs_two = self._has_disk and SOLE_VOTER_WAITS not in self.init.provided
         if needs_two and len(setup.adapter.initial_voters) == 1:
             setup = usual  # one voter alone may commit in memory
@@ -258,7 +293,9 @@ class ForeignSubject(Subject[Finding]):
             return rung_fault(confirmed(setup, run))
 
         with closing(servers):
-            result = GuidedRung(self, own, servers, fault_of, deadline).result(goes_on=goes_on)
+            result = GuidedRung(self, sized_rung, servers, fault_of, deadline).result(
+                goes_on=goes_on
+            )
         result = replace(result, rung=rung, doubt=result.doubt or servers.process.failed_start)
         unobserved = unjudged(setup.space, self.tested.hidden)
         return replace(result, remark=remark, unjudged={**result.unjudged, **unobserved})
@@ -272,27 +309,30 @@ class ForeignSubject(Subject[Finding]):
         *,
         goes_on: bool,
     ) -> RungResult[Finding]:
+        """Play the schedules of ``rung``: up to the first violation, or all if it ``goes_on``."""
         plan = Plan(kinds=runs.kinds, walks=runs.walks, workers=1, seed=runs.seed + self.seed)
         if not goes_on:
             return played_result(rung, run_campaign(setup, plan, deadline=deadline))
-        survey = partial(self._surveyed, rung, plan, setup, deadline)
-        recalls = plan.kinds == ("mutants",) and self.tested.failure is None
-        return with_shortcuts(survey) if recalls else survey(shortcuts=False)
+        search = partial(self._play_past_violations, rung, plan, setup, deadline)
+        may_cache = plan.kinds == ("mutants",) and self.tested.failure is None
+        return with_shortcuts(search) if may_cache else search(shortcuts=False)
 
-    def _surveyed(
+    def _play_past_violations(
         self, rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, shortcuts: bool
     ) -> RungResult[Finding]:
+        """Play all schedules and collect all faults. With ``shortcuts``, steps are cached."""
+
         def fault_of(run: Run[ForeignMessage]) -> RungFault[Finding]:
             return rung_fault(confirmed(setup, run))
 
         with closing(player_for(setup, CachingServers if shortcuts else AdapterServers)) as player:
-            if player.initial_violation:  # a survey checks only steps
+            if player.initial_violation:  # a PlayedSearch checks only steps
                 return played_result(rung, run_campaign(setup, plan, deadline=deadline))
             runs = GuidedRung(self, rung, player.servers, fault_of, deadline)
-            survey = PlayedSearch(player, plan, deadline, runs.before_each)
-            found = runs.surveyed(survey, goes_on=True)
-        result = played_result(rung, survey.campaign())
-        if survey.witnesses or found.incomplete:  # then no shortfall counts
+            search = PlayedSearch(player, plan, deadline, runs.before_each)
+            found = runs.result_of(search, goes_on=True)
+        result = played_result(rung, search.campaign())
+        if search.witnesses or found.incomplete:  # then missing coverage is no reason to skip
             result = replace(result, incomplete=found.incomplete, is_skipped=False)
         return replace(
             result,
@@ -303,6 +343,8 @@ class ForeignSubject(Subject[Finding]):
         )
 
     def _explore(self, rung: Rung, setup: ForeignSetup, deadline: Deadline) -> RungResult[Finding]:
+        """Explore the states within the bounds of ``rung``. Reaching the rung's own limit on states
+        counts as completing it, with a remark."""
         if hidden := sorted(self.tested.hidden.intersection(NEEDED)):
             return RungResult.skipped(rung, f"the adapter does not give {', '.join(hidden)}")
         means = Means(workers=1, eager=setup.space.network == "replayable")
@@ -311,18 +353,18 @@ class ForeignSubject(Subject[Finding]):
         budget = Budget(max_states=rung.max_states, deadline=deadline)
         explored = conform(setup, budget, means, table)
         found = explored.exploration
-        is_cut = found.stopped_by == f"the budget of {rung.max_states} states"
+        is_cut = limit_of(found.stopped_by) == "states"
         result = rung_result(rung, explored, deadline.ended if is_cut else found.stopped_by)
         if is_cut:
             result = replace(result, remark=f"only the first {rung.max_states:,} states")
-        open_rules = [each.potential_violation.rule.id for each in explored.unresolved]
+        open_rules = [unresolved.potential_violation.rule.id for unresolved in explored.unresolved]
         if names := ", ".join((*open_rules, *explored.suspected)):
-            doubt = f"{names} may be broken, and the search for such a run was not completed"
+            why = f"{names} may be broken, and the search for such a run was not completed"
             is_planned = deadline.ended is None and not explored.suspected
-            result = replace(result, remark=doubt) if is_planned else replace(result, doubt=doubt)
+            result = replace(result, remark=why) if is_planned else replace(result, doubt=why)
         return replace(result, size=found.states, reached=found.reached)
 
-    def _adapted(self, rung: Rung) -> Bounds:
+    def _adapted_bounds(self, rung: Rung) -> Bounds:
         """The rung's bounds, counted from the term and the log with which the servers start."""
         bounds = rung.bounds
         # Compactions, reads and changes multiply the states, and have explorations of their own.
@@ -345,7 +387,7 @@ class ForeignSubject(Subject[Finding]):
 def _has_no_op(step: RecordedStep) -> bool:
     """Whether a leader has an entry of its term that no client has asked for."""
     state = step.result.state
-    was_asked = any(isinstance(each, ClientRequest) for each in step.history)
+    was_asked = any(isinstance(event, ClientRequest) for event in step.history)
     has_entry = isinstance(state.role, Leader) and state.log.last_term == state.current_term
     return has_entry and not was_asked
 
@@ -354,7 +396,7 @@ def _has_no_op(step: RecordedStep) -> bool:
 def foreign_subject(
     setup: ForeignSetup, deadline: Deadline, seed: int = 0
 ) -> Iterator[ForeignSubject]:
-    """The implementation of ``setup``, after a self-test of its adapter.
+    """Self-test the adapter of ``setup``, and give its implementation as a system under test.
 
     Raises:
         AdapterFailed: if not even runs can be played on it.

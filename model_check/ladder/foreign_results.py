@@ -1,4 +1,9 @@
-"""The results and findings of an implementation, as those of a rung."""
+"""Converts the results of checking an external Raft implementation to the plan's common types.
+
+A check is a fixed plan of searches, called *rungs*. On an external implementation, a rung gives a
+`Campaign` (a batch of replayed schedules) or a `Conformance` (an exhaustive exploration). Both
+become a `RungResult`, and each of their findings a `RungFault`.
+"""
 
 from __future__ import annotations
 
@@ -13,37 +18,42 @@ from model_check.raft.vacuity import NO_COMMIT
 
 
 def played_result(rung: Rung, played: Campaign) -> RungResult[Finding]:
-    """`rung_result`, with the coverage of the runs."""
+    """Return the `rung_result` of a batch of runs, with its steps, coverage and known bugs met."""
     result, progress = rung_result(rung, played, played.stopped_by), played.progress
     result = replace(result, size=progress.steps, reached=progress.reached, source=played)
     return replace(result, known=frozenset(progress.known))
 
 
 def rung_result(
-    rung: Rung, judged: Campaign | Conformance, stopped_by: str | None
+    rung: Rung, checked: Campaign | Conformance, stopped_by: str | None
 ) -> RungResult[Finding]:
-    """A rung with a shortfall counts as skipped."""
-    seen = judged.unconfirmed
+    """Return the result of ``rung``. If it ended by itself but has a *shortfall*, such as that no
+    leader was ever elected, it has tested too little and counts as skipped."""
+    unconfirmed = checked.unconfirmed
     # In the known runs of five servers, only a server with the bug commits anything.
     needs_commit = rung.plan is None or rung.plan.kinds != ("mutants",) or rung.bounds.servers == 3
     lacking = "; ".join(
-        str(each) for each in judged.shortfalls if needs_commit or each.lack != NO_COMMIT
+        str(shortfall)
+        for shortfall in checked.shortfalls
+        if needs_commit or shortfall.lack != NO_COMMIT
     )
     skipped = f"skipped: {lacking}" if lacking else None
     return RungResult(
         rung=rung,
-        faults=tuple(rung_fault(each, is_shortened=not stopped_by) for each in judged.findings),
+        faults=tuple(
+            rung_fault(finding, is_shortened=not stopped_by) for finding in checked.findings
+        ),
         incomplete=f"stopped by {stopped_by}" if stopped_by else skipped,
         is_skipped=bool(lacking) and not stopped_by,
         doubt=None
-        if seen is None
-        else f"no time to confirm a violation of {seen.violation.property}",
-        unjudged=judged.unjudged,
+        if unconfirmed is None
+        else f"no time to confirm a violation of {unconfirmed.violation.property}",
+        unjudged=checked.unjudged,
     )
 
 
 def rung_fault(finding: Finding, *, is_shortened: bool = True) -> RungFault[Finding]:
-    """The fault, under the names of its violation and of its first broken rule."""
+    """Return ``finding`` as a fault, named after its final violation and its first broken rule."""
     label, *rules = finding.labels
     names, failure = (finding.violation.property, *rules), label if finding.is_failure else None
     return RungFault(names, len(finding.run.moments), finding, is_shortened, failure=failure)

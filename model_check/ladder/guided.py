@@ -1,4 +1,9 @@
-"""A rung of guided runs: the search, and the shortening and confirmation of its findings."""
+"""Runs one coverage-guided random search, and turns its violations into reportable findings.
+
+The search is one *rung* of the fixed plan that checks a system under test, the *subject*. For each
+*label* (the name of a violation), the search keeps its simplest run as the *witness*. Each witness
+is then shortened, and confirmed by an independent replay, which gives a `RungFault`.
+"""
 
 from __future__ import annotations
 
@@ -20,11 +25,12 @@ from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
 from spec.rules import RULES_BY_ID
 
-RESERVE, RESERVED_SHARE = 5.0, 0.1
-"""Guided runs end so many seconds before the budget does, but by at most this share of it, so that
-a late finding can still be shortened."""
-HURRY = 0.6
-"""In this last share of a budget, a finding does not wait for a better witness."""
+RESERVED_SECONDS, RESERVED_SHARE = 5.0, 0.1
+"""The time at the end of the budget that is reserved for shortening a late finding: this many
+seconds, but at most this share of the budget."""
+SHORTEN_AT_ONCE_SHARE = 0.6
+"""The last share of the time budget, in which a witness is shortened as soon as it is found. Before
+that, it waits for the end of the search, since a simpler witness may turn up."""
 
 
 class GuidedRung(Generic[F, M]):
@@ -43,21 +49,22 @@ class GuidedRung(Generic[F, M]):
         self._servers: Servers[M] = servers
         self._confirmed: Callable[[Run[M]], RungFault[F]] = confirmed
         self._seed = f"{subject.seed} {rung.name}"
-        reserve = min(RESERVE, RESERVED_SHARE * (deadline.seconds or 0))
+        reserve = min(RESERVED_SECONDS, RESERVED_SHARE * (deadline.seconds or 0))
         self.before_each = partial(deadline.check, reserve)
         self._faults: dict[str, RungFault[F]] = {}
         self._deferred: set[str] = set()
+        """The labels that are left to an earlier rung, which runs in parallel and claims them."""
 
     def result(self, *, goes_on: bool) -> RungResult[F]:
-        """All faults if it ``goes_on``, and otherwise the first."""
+        """Run the search, and return all faults if it ``goes_on``, or else the first fault."""
         given = self._servers, self._seed, self.before_each
         if self._rung.is_aged:
-            return self.surveyed(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
-        if goes_on or self._subject.baseline:  # only a survey goes on after a known finding
-            return self.surveyed(ContinuingSearch(*given), goes_on=goes_on)
-        return self._first()
+            return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
+        if goes_on or self._subject.baseline:  # known bugs must not end the search
+            return self.result_of(ContinuingSearch(*given), goes_on=goes_on)
+        return self._result_of_first_violation()
 
-    def _first(self) -> RungResult[F]:
+    def _result_of_first_violation(self) -> RungResult[F]:
         search = GuidedSearch(self._servers, self._seed, self.before_each, heals=True)
         try:
             run = search.violating_run(self._rung.steps, self._rung.strata)
@@ -65,28 +72,31 @@ class GuidedRung(Generic[F, M]):
             return self._result(search.reach, f"stopped by {self._deadline.interrupted(interrupt)}")
         if run is not None and is_known(run.label, self._servers.setup.ignored):
             return self._result(search.reach, "a server failed on a step")
-        self._add([run] if run else [])
+        self._add_faults([run] if run else [])
         return self._result(search.reach, None)
 
-    def surveyed(self, survey: ContinuingSearch[M], *, goes_on: bool) -> RungResult[F]:
-        """The `result` of the runs of ``survey``."""
+    def result_of(self, search: ContinuingSearch[M], *, goes_on: bool) -> RungResult[F]:
+        """Run ``search`` and return its faults. The result is empty if the search enables an
+        allowed deviation; the subject then repeats the rung under the new rules."""
         try:
-            if self._finds_a_departure(survey, goes_on=goes_on):
+            if self._search_until_deviation(search, goes_on=goes_on):
                 return RungResult(rung=self._rung)
-            why = TOO_MANY if survey.is_given_up else None
+            why = TOO_MANY if search.is_given_up else None
         except KeyboardInterrupt as interrupt:
             why = self._deadline.interrupted(interrupt)
-        self._add_witnesses(survey)
-        result = self._result(survey.reach, why and f"stopped by {why}")
+        self._add_witnesses(search)
+        result = self._result(search.reach, why and f"stopped by {why}")
         return replace(result, has_gone_on=goes_on or not result.faults)
 
     @without_garbage_collection()
-    def _finds_a_departure(self, survey: ContinuingSearch[M], *, goes_on: bool) -> bool:
-        """Take the runs, unless one needs a fallback: that changes the rules for all of them."""
+    def _search_until_deviation(self, search: ContinuingSearch[M], *, goes_on: bool) -> bool:
+        """Take the runs of ``search``. Stop and return True if a violation proves to be a harmless
+        deviation that the subject allows from now on, since that changes the rules for all runs."""
         subject, deadline = self._subject, self._deadline
-        for labels in survey.discoveries(self._rung.steps, self._rung.strata):
-            for run in (survey.witnesses[each] for each in labels if subject.may_clear(each)):
-                # A departure may be for fewer features than a run of a core has drawn.
+        for labels in search.discoveries(self._rung.steps, self._rung.strata):
+            for run in (search.witnesses[label] for label in labels if subject.may_clear(label)):
+                # A deviation may be allowed only without some features. On a Python core,
+                # shortening turns off the features that the run does not need.
                 fault = self._fault(run, shortens=subject.kind == "core")
                 if subject.takes_fallback(fault):
                     return True
@@ -94,23 +104,30 @@ class GuidedRung(Generic[F, M]):
                 break
             if subject.claims:
                 subject.claims.add(labels)
-            if deadline.seconds and (deadline.left or 0) < HURRY * deadline.seconds:
-                self._add_witnesses(survey)
+            if deadline.seconds and (deadline.left or 0) < SHORTEN_AT_ONCE_SHARE * deadline.seconds:
+                self._add_witnesses(search)
         return False
 
-    def _add_witnesses(self, survey: ContinuingSearch[M]) -> None:
-        """Rules come first, since the finding of a property also stands for a rule in its run."""
-        self._add(sorted(survey.witnesses.values(), key=lambda run: run.label not in RULES_BY_ID))
+    def _add_witnesses(self, search: ContinuingSearch[M]) -> None:
+        """Add a fault for each witness. Broken rules come first, since the fault of a violated
+        property also names a rule in its run, and would make that rule's fault a duplicate."""
+        self._add_faults(
+            sorted(search.witnesses.values(), key=lambda run: run.label not in RULES_BY_ID)
+        )
 
-    def _add(self, runs: Iterable[Run[M]]) -> None:
+    def _add_faults(self, runs: Iterable[Run[M]]) -> None:
+        """Add a fault for each run with a new label, unless an earlier rung will report it."""
         claims = self._subject.claims
-        for run in (each for each in runs if each.label not in self._faults):
+        for run in runs:
+            if run.label in self._faults:
+                continue
             if claims and claims.is_taken(run.label):
                 self._deferred.add(run.label)
             else:
                 self._faults[run.label] = self._fault(run)
 
     def _fault(self, run: Run[M], *, shortens: bool = True) -> RungFault[F]:
+        """Return the shortened and confirmed fault of ``run``. Confirming ignores the deadline."""
         shortest, is_minimal = shortened_within(run, self._deadline) if shortens else (run, False)
         with self._deadline.finishing():
             return replace(self._confirmed(shortest), is_shortened=is_minimal)

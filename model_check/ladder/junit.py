@@ -1,4 +1,10 @@
-"""The result of a ladder as JUnit XML: a test case for each rung, and one for the verdict."""
+"""Writes the result of a check as JUnit XML, which CI systems display.
+
+Each search of the fixed plan (each *rung*) is a test case. It fails if the consequence (`Cost`) of
+one of its findings is severe enough for ``--fail-on``, and is skipped if it was not completed.
+Further test cases list the user's known bugs (the *baseline*) and, if nothing fails, give the
+verdict: an error if the check is inconclusive.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +20,14 @@ from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.summary import as_rows
 
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
-"""An adapter may print characters that XML cannot hold."""
+"""Matches the characters that XML cannot hold, which the tested implementation may print."""
 
 
 def as_junit(
     result: PlanResult[F], describe: Callable[[F, Cost | None], str], error: str | None = None
 ) -> str:
-    """The XML text; ``error`` is a fault of the adapter."""
+    """Return the XML for ``result``. ``describe`` gives the text of a finding, and ``error`` is a
+    failure of the adapter that drives the implementation."""
     suite = Element("testsuite", name="raft-ref")
     SubElement(
         SubElement(suite, "properties"), "property", name="detection", value=str(result.detection)
@@ -29,22 +36,21 @@ def as_junit(
     def case(name: str, seconds: float = 0) -> Element:
         return SubElement(suite, "testcase", classname="raft-ref", name=name, time=f"{seconds:.3f}")
 
-    for each in result.results:
-        element = case(each.rung.name, each.seconds)
-        if each.faults:
-            faults = _with_consequences(result, each.faults)
+    for rung_result in result.results:
+        element = case(rung_result.rung.name, rung_result.seconds)
+        if rung_result.faults:
+            faults = _with_consequences(result, rung_result.faults)
             text = "\n".join(describe(fault.finding, fault.cost) for fault in faults)
             if any(fault.cost is None or fault.cost.fails for fault in faults):
                 _add_outcome(element, "failure", text)
             else:
                 SubElement(element, "system-out").text = text
-        elif each.incomplete is not None:
-            _add_outcome(element, "skipped", each.incomplete)
+        elif rung_result.incomplete is not None:
+            _add_outcome(element, "skipped", rung_result.incomplete)
     for rung in result.planned[len(result.results) :]:
         _add_outcome(case(rung.name), "skipped", "not begun")
-    if rows := [
-        *as_rows(baseline_rows(result.subject.baseline, result.known, is_complete=not result.left))
-    ]:
+    known = baseline_rows(result.subject.baseline, result.known, is_complete=not result.left)
+    if rows := [*as_rows(known)]:
         SubElement(case("baseline"), "system-out").text = "\n".join(rows)
     if not result.faults or result.is_tolerated:
         verdict = case("verdict")
@@ -53,24 +59,31 @@ def as_junit(
         SubElement(verdict, "system-out").text = "\n".join(
             [str(result.detection), *notes_on_profile(result)]
         )
-    return _text(suite)
+    return _serialized(suite)
 
 
 def _with_consequences(result: PlanResult[F], faults: Sequence[RungFault[F]]) -> list[RungFault[F]]:
-    """``faults`` with their costs, and the runs that searches for their consequences have found."""
-    own = [each for each in result.findings if any(each.finding is it.finding for it in faults)]
-    costs = [each.cost for each in own]
-    more = [each for each in result.findings if each.cost in costs and not result.is_of_rung(each)]
+    """Return the runs that show the consequences of ``faults``, and then ``faults`` with costs."""
+    own = [
+        reported
+        for reported in result.findings
+        if any(reported.finding is fault.finding for fault in faults)
+    ]
+    costs = [fault.cost for fault in own]
+    more = [
+        fault for fault in result.findings if fault.cost in costs and not result.is_of_rung(fault)
+    ]
     return [*more, *own]
 
 
 def error_as_junit(error: str) -> str:
-    """The XML text for a ladder that could not begin."""
+    """Return the XML for a check that could not begin."""
     return causes_as_junit((), error)
 
 
 def causes_as_junit(causes: Sequence[str], error: str | None) -> str:
-    """The XML text for a check without rungs: a failure for each cause, or else the verdict."""
+    """Return the XML for a check without rungs: a failure for each bug described in ``causes``, or
+    else a single test case for the verdict."""
     suite = Element("testsuite", name="raft-ref")
     for number, text in enumerate(causes, start=1):
         case = SubElement(suite, "testcase", classname="raft-ref", name=f"cause {number}")
@@ -79,15 +92,17 @@ def causes_as_junit(causes: Sequence[str], error: str | None) -> str:
         verdict = SubElement(suite, "testcase", classname="raft-ref", name="verdict")
         if error is not None:
             _add_outcome(verdict, "error", error)
-    return _text(suite)
+    return _serialized(suite)
 
 
 def _add_outcome(case: Element, tag: str, text: str) -> None:
-    """GitLab shows only the content of the element; other tools show the message as its title."""
+    """Mark ``case`` as a failure, an error or skipped. The text goes into both the content, which
+    is all that GitLab shows, and the message, which other tools show as the title."""
     SubElement(case, tag, message=text.partition("\n")[0]).text = text
 
 
-def _text(suite: Element) -> str:
+def _serialized(suite: Element) -> str:
+    """Return ``suite`` as valid XML text, with its totals filled in."""
     counted = {"tests": "testcase", "failures": "failure", "errors": "error", "skipped": "skipped"}
     suite.attrib |= {name: str(len(list(suite.iter(tag)))) for name, tag in counted.items()}
     indent(suite)

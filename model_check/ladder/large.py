@@ -1,4 +1,11 @@
-"""The rungs of large runs. Each size is a little above a round one."""
+"""The table of the searches that look for bugs at size limits, such as a batch of over 1,024
+entries.
+
+Each search is one *rung* of the check's fixed plan, with a cluster and a list of strata. A
+`Stratum` is a load, a size and a budget of steps: ``(loads.ENTRIES, 2_100, 5_900)`` appends 2,100
+entries and then makes the servers use them, in 5,900 steps. Most sizes are a little above a power
+of two, since limits in code tend to be round numbers.
+"""
 
 from __future__ import annotations
 
@@ -13,112 +20,141 @@ from model_check.ladder.rungs import Depth, Rung, SubjectKind
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 
 _COSTLY = frozenset({ASYNC_DISK, "max_size_per_append"})
-"""These multiply the time of a burst, and so are left to the smaller ones."""
+"""The features that make a large run many times slower, and so are left to smaller runs."""
 _VARIANTS = frozenset({"lease_reads", "members_on_apply"})
+"""The features that are alternatives to the usual reads and membership changes."""
 _MOST = ALL_FEATURES - _COSTLY - _VARIANTS
 
-_full = partial(Stratum, on=_MOST, off=_COSTLY | _VARIANTS)
-_plain = partial(Stratum, off=ALL_FEATURES)
-_few = partial(_plain, on=frozenset({"snapshots", "conflict_hints"}))
-"""Without hints, a leader would take thousands of steps to find where two logs match."""
-_other = partial(Stratum, on=ALL_FEATURES - {"read_index", "single_server_changes", "noop"})
-_drawn = partial(Stratum, is_unlimited=False)
+_most_features = partial(Stratum, on=_MOST, off=_COSTLY | _VARIANTS)
+_no_features = partial(Stratum, off=ALL_FEATURES)
+_few_features = partial(_no_features, on=frozenset({"snapshots", "conflict_hints"}))
+"""A stratum with snapshots and conflict hints only. Without hints, a leader would take thousands of
+steps to find where two logs match."""
+_other_variants = partial(
+    Stratum, on=ALL_FEATURES - {"read_index", "single_server_changes", "noop"}
+)
+_drawn_settings = partial(Stratum, is_unlimited=False)
 
 _Batch = tuple[Bounds, Sequence[Stratum]]
+"""The cluster and the strata of one rung."""
 _THREE = Bounds()
 
 _STANDARD: Sequence[_Batch] = (
-    (Bounds(servers=7), [_plain(loads.QUORUMS, 2, 400), _full(loads.QUORUMS, 2, 900)]),
-    (Bounds(servers=8), [_full(loads.QUORUMS, 2, 900)]),
-    (Bounds(servers=9), [_full(loads.QUORUMS, 2, 1_100), _other(loads.QUORUMS, 2, 700)]),
-    (Bounds(servers=5), [_full(loads.ENTRIES, 70, 1_500, is_unlimited=False)]),
-    (Bounds(servers=4, voters=3), [_other(loads.ENTRIES, 270, 2_000)]),
+    (
+        Bounds(servers=7),
+        [_no_features(loads.QUORUMS, 2, 400), _most_features(loads.QUORUMS, 2, 900)],
+    ),
+    (Bounds(servers=8), [_most_features(loads.QUORUMS, 2, 900)]),
+    (
+        Bounds(servers=9),
+        [_most_features(loads.QUORUMS, 2, 1_100), _other_variants(loads.QUORUMS, 2, 700)],
+    ),
+    (Bounds(servers=5), [_most_features(loads.ENTRIES, 70, 1_500, is_unlimited=False)]),
+    (Bounds(servers=4, voters=3), [_other_variants(loads.ENTRIES, 270, 2_000)]),
     (
         _THREE,
         [
-            _full(loads.TERMS, 70, 1_500),
-            _full(loads.CHANGES, 35, 500),
-            _full(loads.SNAPSHOTS, 70, 500),
-            _full(loads.ROUNDS, 270, 1_000),
-            _full(loads.COMMITS, 270, 1_200),
-            _full(loads.WRITES, 70, 500),
-            _full(loads.OWN_WRITES, 270, 500),
-            _full(loads.ENTRIES, 530, 1_500, is_unlimited=False),
+            _most_features(loads.TERMS, 70, 1_500),
+            _most_features(loads.CHANGES, 35, 500),
+            _most_features(loads.SNAPSHOTS, 70, 500),
+            _most_features(loads.ROUNDS, 270, 1_000),
+            _most_features(loads.COMMITS, 270, 1_200),
+            _most_features(loads.WRITES, 70, 500),
+            _most_features(loads.OWN_WRITES, 270, 500),
+            _most_features(loads.ENTRIES, 530, 1_500, is_unlimited=False),
         ],
     ),
     (
         _THREE,
         [
-            _full(loads.RESTARTS, 270, 400),
-            _full(loads.TIMEOUTS, 130, 250),
-            _plain(loads.TIMEOUTS, 1_050, 1_300),
-            _full(loads.HEARTBEATS, 1_050, 1_300),
-            _full(loads.EARLY_READS, 270, 450),
-            _full(loads.FORWARDED_READS, 270, 1_000),
-            _full(loads.READS, 2_100, 2_550),
+            _most_features(loads.RESTARTS, 270, 400),
+            _most_features(loads.TIMEOUTS, 130, 250),
+            _no_features(loads.TIMEOUTS, 1_050, 1_300),
+            _most_features(loads.HEARTBEATS, 1_050, 1_300),
+            _most_features(loads.EARLY_READS, 270, 450),
+            _most_features(loads.FORWARDED_READS, 270, 1_000),
+            _most_features(loads.READS, 2_100, 2_550),
         ],
     ),
-    (_THREE, [_full(loads.ENTRIES, 2_100, 5_900)]),
+    (_THREE, [_most_features(loads.ENTRIES, 2_100, 5_900)]),
     (
         _THREE,
         [
-            _plain(loads.ENTRIES, 135, 2_200),
-            _full(loads.ENTRIES_AFTER_CHANGE, 1_050, 1_300),
-            _few(loads.ENTRIES, 1_050, 1_800),
+            _no_features(loads.ENTRIES, 135, 2_200),
+            _most_features(loads.ENTRIES_AFTER_CHANGE, 1_050, 1_300),
+            _few_features(loads.ENTRIES, 1_050, 1_800),
         ],
     ),
 )
 
-_LOADS = dict.fromkeys(each.load for _, strata in _STANDARD for each in strata)
+_LOADS = dict.fromkeys(stratum.load for _, strata in _STANDARD for stratum in strata)
 _BATCHES: Mapping[Depth, Sequence[_Batch]] = {
-    "quick": [(_THREE, [_full(loads.ENTRIES, 135, 1_200), _full(loads.READS, 135, 300)])],
+    "quick": [
+        (_THREE, [_most_features(loads.ENTRIES, 135, 1_200), _most_features(loads.READS, 135, 300)])
+    ],
     "standard": _STANDARD,
     "deep": [
-        *((_THREE, [_full(each, 2_100, 10_000), _drawn(each, 270, 5_000)]) for each in _LOADS),
-        *((Bounds(servers=it), [_drawn(loads.ENTRIES, 270, 5_000)] * 4) for it in range(2, 10)),
-        (_THREE, [_full(loads.ENTRIES, 4_200, 40_000)]),
+        *(
+            (_THREE, [_most_features(load, 2_100, 10_000), _drawn_settings(load, 270, 5_000)])
+            for load in _LOADS
+        ),
+        *(
+            (Bounds(servers=servers), [_drawn_settings(loads.ENTRIES, 270, 5_000)] * 4)
+            for servers in range(2, 10)
+        ),
+        (_THREE, [_most_features(loads.ENTRIES, 4_200, 40_000)]),
     ],
 }
-"""The servers and the strata of the rungs that each depth adds. Small sizes come first, since their
-findings are faster to shorten."""
+"""The rungs that each ``--depth`` adds. Small sizes come first, since their findings are faster to
+shorten."""
 
 
-MOST_ADDED = 400
+MOST_ADDED_STEPS = 400
+"""The most steps that `_for_adapters` adds to a stratum."""
 SMALLER_SIZE, FEWER_STEPS = 270, 1_200
+"""The limits on the size and the steps of a stratum in a `smaller` rung."""
 
 
 def smaller(rung: Rung) -> Rung:
-    """``rung`` for an adapter that sends a whole log with each reply."""
+    """Return ``rung`` with capped sizes and steps, for an external implementation whose adapter
+    sends the whole log with each reply."""
     strata = (
-        it._replace(size=min(it.size, SMALLER_SIZE), steps=min(it.steps, FEWER_STEPS))
-        for it in rung.strata
+        stratum._replace(
+            size=min(stratum.size, SMALLER_SIZE), steps=min(stratum.steps, FEWER_STEPS)
+        )
+        for stratum in rung.strata
     )
     return replace(rung, strata=tuple(strata))
 
 
 def _for_adapters(strata: Sequence[Stratum]) -> list[Stratum]:
-    """Their features cannot be turned off, and each exchange takes more steps. The large strata
-    have steps to spare."""
+    """Return ``strata`` adjusted to an external implementation.
+
+    Its features cannot be turned off, so strata that turn off all features are dropped. It needs
+    more steps for each exchange, so small strata get more; the large strata have steps to spare.
+    """
     return [
-        each._replace(steps=each.steps + min(MOST_ADDED, (each.steps - each.size) // 2))
-        if each.size <= SMALLER_SIZE and each.load not in (loads.ENTRIES, loads.QUORUMS)
-        else each
-        for each in strata
-        if each.off != ALL_FEATURES
+        stratum._replace(
+            steps=stratum.steps + min(MOST_ADDED_STEPS, (stratum.steps - stratum.size) // 2)
+        )
+        if stratum.size <= SMALLER_SIZE and stratum.load not in (loads.ENTRIES, loads.QUORUMS)
+        else stratum
+        for stratum in strata
+        if stratum.off != ALL_FEATURES
     ]
 
 
 def large(kind: SubjectKind) -> Iterator[Rung]:
-    """The rungs of all depths."""
-    batches = ((depth, *each) for depth, own in _BATCHES.items() for each in own)
-    for number, (depth, bounds, own) in enumerate(batches, start=1):
-        strata = own if kind == "core" or depth == "quick" else _for_adapters(own)
+    """Yield the rungs of all depths, for a Python core or for an external implementation."""
+    batches = ((depth, *batch) for depth, listed in _BATCHES.items() for batch in listed)
+    for number, (depth, bounds, listed) in enumerate(batches, start=1):
+        strata = listed if kind == "core" or depth == "quick" else _for_adapters(listed)
         yield Rung(
             f"large-{number}",
             "limits on sizes and counts, in large runs",
             "guided",
             bounds,
-            steps=sum(each.steps for each in strata),
+            steps=sum(stratum.steps for stratum in strata),
             depth=depth,
             strata=tuple(strata),
         )

@@ -1,4 +1,10 @@
-"""Measuring which rung is the first to find each known bug, and how long the rungs take."""
+"""Measures which search of the fixed plan is the first to find each known bug, and how long it
+takes.
+
+A search is a *rung*, and the known bugs are mutants of the reference Raft. A *cell* is the result
+of one rung on one mutant. ``raft-ref mutants detection`` stores the cells. Later checks use them to
+say how many known bugs they would have found, and to estimate their remaining time.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +37,7 @@ from raft_ref.features import WAYS_TO_SEND
 CellKey: TypeAlias = tuple[Rung, str | None]
 MeasureCell: TypeAlias = Callable[[Rung, str | None], MatrixCell]
 
-LIMIT = 120.0
+SECONDS_PER_CELL = 120.0
 """Seconds after which a rung is taken not to find a bug."""
 
 
@@ -42,7 +48,7 @@ def measure_cell(kind: SubjectKind, rung: Rung, mutant: str | None) -> MatrixCel
         KeyboardInterrupt: on an interrupt.
     """
     with _subject(kind, rung, mutant) as subject:
-        started, deadline = _processor_time(), Deadline(LIMIT)
+        started, deadline = _processor_time(), Deadline(SECONDS_PER_CELL)
         faults = subject.run(rung, frozenset(), deadline).faults
         seconds = round(_processor_time() - started, 2)
     if deadline.ended == INTERRUPT:
@@ -56,7 +62,8 @@ def measure_cell(kind: SubjectKind, rung: Rung, mutant: str | None) -> MatrixCel
 
 
 def _last_situation(finding: CheckResult | Finding) -> Situation | None:
-    """The situation of the step that shows a finding. Whether reads were pending is left open."""
+    """Return the class of the step that shows ``finding``: the server's role, the event, and so on.
+    Whether reads were pending is left open."""
     if isinstance(finding, Finding):
         *_, step = monitored_steps(finding.run)
     else:
@@ -74,6 +81,7 @@ def _processor_time() -> float:
 
 @contextmanager
 def _subject(kind: SubjectKind, rung: Rung, mutant: str | None) -> Iterator[Subject[Any]]:
+    """Give the mutant as a system under test: called directly, or behind the adapter protocol."""
     if kind == "core":
         yield CoreSubject(mutant=mutant)
         return
@@ -86,7 +94,8 @@ def _subject(kind: SubjectKind, rung: Rung, mutant: str | None) -> Iterator[Subj
 
 
 def is_worth_trying(rung: Rung, bug: str) -> bool:
-    """Whether ``rung`` uses the features that ``bug`` needs. Runs use all declared ones."""
+    """Whether the features of ``rung`` fit ``bug``. An exhaustive search must need the same
+    features as the bug; random and replayed runs use whatever features the mutant declares."""
     bounds = MUTANTS[bug].bounds
     if rung.is_exploration and rung.bounds.needed_features != bounds.needed_features:
         return False
@@ -99,16 +108,18 @@ def measure_matrix(
     measure: MeasureCell,
     prefetch: Callable[[Sequence[CellKey]], None] = ignore,
 ) -> Iterator[MatrixCell]:
-    """The cells of each rung: on the unchanged core, and on the bugs that no earlier one finds.
+    """Yield the cells of each rung: on the unchanged core, and on the bugs not yet found.
 
-    Before each cell, ``prefetch`` gets that cell, and those that follow in its rung.
+    Before each cell, ``prefetch`` gets its key and the later keys of its rung, so that workers can
+    begin to measure them.
     """
     for rung in rungs:
         tried = (bug for bug in bugs if is_worth_trying(rung, bug))
-        # The time of guided runs follows from their steps.
-        keys: list[CellKey] = [(rung, bug) for bug in (*([] if rung.steps else [None]), *tried)]
-        for place, key in enumerate(keys):
-            prefetch(keys[place:])
+        # The unchanged core is run only for its time, which for guided runs follows from the steps.
+        keys: list[CellKey] = [] if rung.steps else [(rung, None)]
+        keys += [(rung, bug) for bug in tried]
+        for position, key in enumerate(keys):
+            prefetch(keys[position:])
             cell = measure(*key)
             bugs = [bug for bug in bugs if bug != cell.mutant or not cell.found_by]
             yield cell

@@ -1,4 +1,10 @@
-"""The searches of the rungs in which the members change."""
+"""The table of the small exhaustive searches that look for bugs in membership changes.
+
+Each search has a script that fixes the order of local events, while all message deliveries are
+explored. In ``timeout 1, change 1, timeout 2``, server 1 starts an election and is asked for a
+change, and then server 2 starts an election. A plural, such as ``reads``, allows that event at any
+time. ``configurations`` lists the voters that a change may ask for: ``1+2`` is servers 1 and 2.
+"""
 
 from __future__ import annotations
 
@@ -8,8 +14,11 @@ from functools import partial
 from model_check.raft.bounds import Bounds, following
 
 _single = partial(following, membership="single", configurations=("1+2", "1"))
+"""Bounds with single-server changes, which take effect when they are appended."""
 _joint = partial(following, membership="joint", configurations=("1", "2"))
+"""Bounds with joint consensus."""
 _on_apply = partial(_single, effective="apply")
+"""Bounds with single-server changes that take effect only when they are applied, as in etcd."""
 
 _TWO_CHANGES = "timeout 1, change 1, change 1, timeout 2"
 _SNAPSHOT = "timeout 1, change 1, compact 1, heartbeat 1, timeout 3"
@@ -114,4 +123,4 @@ SEARCHES: dict[str, tuple[str, Bounds]] = {
         ),
     ),
 }
-"""By the name of the rung: what it looks for, and its bounds."""
+"""By the name of the search: the bugs that it looks for, and its bounds."""

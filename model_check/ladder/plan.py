@@ -1,4 +1,9 @@
-"""The plan of each depth: which rungs are run, in which order. It does not depend on the clock."""
+"""The fixed plan of a default check: which searches run at each ``--depth``, and in which order.
+
+The plan is called the *ladder*, and each search in it a *rung*. There is one plan for a *core*
+(Raft as a Python step function), and one for an external implementation behind an *adapter*. A plan
+does not depend on the clock, so a pass means the same on every machine.
+"""
 
 from __future__ import annotations
 
@@ -20,18 +25,21 @@ from model_check.ladder.rungs import DEPTHS, Depth, Rung, Stage, SubjectKind
 from model_check.ladder.runs import AGED, PLAYS, guided
 
 
-def _at(depths: Mapping[Depth, str], rungs: Iterable[Rung]) -> list[Rung]:
-    """``rungs``, those that ``depths`` name with that depth."""
+def _with_depths(depths: Mapping[Depth, str], rungs: Iterable[Rung]) -> list[Rung]:
+    """Return ``rungs``, each with the depth under which ``depths`` lists its name, or its own."""
     by_name = {name: depth for depth, names in depths.items() for name in names.split()}
-    return [replace(each, depth=by_name.get(each.name, each.depth)) for each in rungs]
+    return [replace(rung, depth=by_name.get(rung.name, rung.depth)) for rung in rungs]
 
 
 def _ordered(*rungs: Rung) -> tuple[Rung, ...]:
+    """Return ``rungs`` sorted by depth, and then by the kind of search."""
     stages = get_args(Stage)
-    return tuple(sorted(rungs, key=lambda it: (DEPTHS.index(it.depth), stages.index(it.stage))))
+    return tuple(
+        sorted(rungs, key=lambda rung: (DEPTHS.index(rung.depth), stages.index(rung.stage)))
+    )
 
 
-_FOR_CORES = _at(
+_FOR_CORES = _with_depths(
     {
         "quick": "restarts terms votes one-server",
         "standard": "batches order extensions conflicts four-servers five-servers elections "
@@ -42,14 +50,14 @@ _FOR_CORES = _at(
 )
 
 
-_FOR_ADAPTERS = _at(
+_FOR_ADAPTERS = _with_depths(
     {
         "quick": "known-runs known-runs-of-five known-changes-of-four",
         "standard": "terms votes restarts order",
     },
     (
         *PLAYS,
-        *(replace(each, stage="compiled") for each in EXPLORATIONS),
+        *(replace(rung, stage="compiled") for rung in EXPLORATIONS),
         *OF_FEATURES,
         *OF_MEMBERSHIP,
     ),
@@ -57,44 +65,49 @@ _FOR_ADAPTERS = _at(
 
 
 _MOST_STATES: Mapping[Depth, int] = {"standard": 5_000, "deep": 200_000}
-"""Another implementation may have far more states than the core, even infinitely many."""
+"""The limit on the states of one exhaustive search behind an adapter. An external implementation
+may have far more states than the core, even infinitely many."""
 
 
 RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
     "core": _ordered(*_FOR_CORES, *AGED, *guided("core"), *large("core"), *covering(_FOR_CORES)),
     "adapter": _ordered(
         *(
-            replace(each, max_states=_MOST_STATES[each.depth]) if each.is_exploration else each
-            for each in _FOR_ADAPTERS
+            replace(rung, max_states=_MOST_STATES[rung.depth]) if rung.is_exploration else rung
+            for rung in _FOR_ADAPTERS
         ),
         *AGED,
         *guided("adapter"),
         *large("adapter"),
     ),
 }
-"""In the order in which they are run."""
+"""All rungs of both plans, in the order in which they are run."""
 
 
 STEPS_A_SECOND = {"core": 5000, "adapter": 2500}
-UNMEASURED = 3.0
-"""The guided steps a second, and the seconds of other rungs, where there is no measurement."""
+"""The assumed speed of guided random runs."""
+UNMEASURED_SECONDS = 3.0
+"""The assumed time of any other rung that has no stored measurement."""
 
 
 def ladder(kind: SubjectKind, depth: Depth, features: frozenset[str]) -> tuple[Rung, ...]:
-    """The rungs of ``depth`` for a Raft with ``features``. A greater depth has all of them, too."""
+    """Return the rungs up to ``depth`` that apply to a Raft with these ``features``."""
     included = DEPTHS[: DEPTHS.index(depth) + 1]
-    return tuple(each for each in RUNGS[kind] if each.depth in included and each.is_for(features))
+    return tuple(rung for rung in RUNGS[kind] if rung.depth in included and rung.is_for(features))
 
 
-def cost(kind: SubjectKind, rungs: Iterable[Rung]) -> float:
-    """The processor seconds of ``rungs`` on the machine and the core that were measured."""
-    measured = _measured(kind)
+def estimated_seconds(kind: SubjectKind, rungs: Iterable[Rung]) -> float:
+    """Return the processor time that ``rungs`` take on the reference Raft, on the machine of the
+    stored measurements."""
+    measured = _measured_seconds(kind)
     return sum(
-        each.steps / STEPS_A_SECOND[kind] if each.steps else measured.get(each.name, UNMEASURED)
-        for each in rungs
+        rung.steps / STEPS_A_SECOND[kind]
+        if rung.steps
+        else measured.get(rung.name, UNMEASURED_SECONDS)
+        for rung in rungs
     )
 
 
 @cache
-def _measured(kind: SubjectKind) -> dict[str, float]:
+def _measured_seconds(kind: SubjectKind) -> dict[str, float]:
     return {cell.rung: cell.seconds for cell in matrix(kind) if cell.mutant is None}

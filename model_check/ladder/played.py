@@ -1,4 +1,10 @@
-"""The survey of a rung whose runs are played, and not guided."""
+"""Plays prepared schedules on an external Raft implementation, and collects all their violations.
+
+The schedules are the recorded runs of known bugs (``mutants``), or generated runs such as random
+walks and partitions. `PlayedSearch` puts them in the place of the random runs of a
+`ContinuingSearch`, which checks each step, continues after a violation, and keeps the simplest run
+for each violation.
+"""
 
 from __future__ import annotations
 
@@ -21,9 +27,10 @@ from model_check.oracle.wire.messages import ForeignMessage
 
 
 class PlayedSearch(ContinuingSearch[ForeignMessage]):
-    """A survey of all runs of ``plan``."""
+    """A search whose runs are the schedules of ``plan``, which ``player`` adapts to its servers."""
 
     monitor = MemoizedMonitor
+    """The class that checks the rules. It caches verdicts, since the schedules share many steps."""
 
     def __init__(
         self, player: Player, plan: Plan, deadline: Deadline, before_each: Callable[[], None]
@@ -35,10 +42,11 @@ class PlayedSearch(ContinuingSearch[ForeignMessage]):
         self._start = self._begin(player.servers)
 
     def campaign(self) -> Campaign:
-        """The coverage of the runs so far, without the findings."""
+        """Return the statistics and the coverage of the runs so far, without the findings."""
         return campaign_of(self._player.setup, self._plan, self._player.reader, self._progress)
 
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[ForeignMessage]]:
+        """Play each distinct schedule, and yield its runs. ``steps`` and ``strata`` are unused."""
         played = set[PlannedRun]()
         for job in jobs(self._plan, len(self._servers.initial), self._deadline):
             for run in job.runs:
@@ -47,9 +55,10 @@ class PlayedSearch(ContinuingSearch[ForeignMessage]):
                     continue
                 played.add(run)
                 scripts = self._player.scripts(run, is_known=job.kind == "mutants")
-                yield from map(self._taken, scripts)
+                yield from map(self._play, scripts)
 
-    def _taken(self, script: Script) -> Run[ForeignMessage]:
+    def _play(self, script: Script) -> Run[ForeignMessage]:
+        """Play ``script`` from the initial state, count its coverage, and return the run."""
         started, run = time.monotonic(), self._start.resume()
         driver = RecordingDriver(
             run, self._before_each, self._goes_on_after, self._player.reached_by

@@ -1,4 +1,9 @@
-"""The situations that the reference core reaches, to compare another subject's with."""
+"""Finds gaps in the coverage of a check, by comparing it with a short search on the reference Raft.
+
+Coverage is counted in *situations*: classes of steps, such as "a leader gets a vote request of a
+later term". If the reference reaches a situation easily, and the system under test (the *subject*)
+never did, the report lists that situation as untested.
+"""
 
 from __future__ import annotations
 
@@ -12,15 +17,16 @@ from model_check.raft.check import Setup
 from model_check.raft.situations import Situation
 from spec.rules import RULES_BY_ID
 
-SHARE = 0.04
-"""The core takes this share of the subject's steps."""
-OFTEN = 3
-"""It must reach a situation so often, so that the subject is unlikely to miss it by chance."""
+STEP_SHARE = 0.04
+"""The length of the search on the reference, as a share of the steps taken on the subject."""
+MIN_OCCURRENCES = 3
+"""How often the reference must reach a situation, so that the subject hardly misses it by
+chance."""
 
 
 def missed_situations(result: PlanResult[F], deadline: Deadline) -> tuple[Situation, ...]:
-    """The situations that the core often reaches with the subject's features, and the subject has
-    not reached; the most frequent first.
+    """Return the situations that the reference often reaches with the subject's features, and the
+    subject has not reached; the most frequent first.
 
     Raises:
         OutOfTime: at the deadline.
@@ -34,8 +40,10 @@ def missed_situations(result: PlanResult[F], deadline: Deadline) -> tuple[Situat
     required = subject.features if subject.kind == "adapter" else frozenset()
     servers = CoreServers(setup, Swarm(features=subject.features, required=required))
     search = GuidedSearch(servers, str(subject.seed), deadline.check)
-    search.violating_run(int(SHARE * result.steps))
+    search.violating_run(int(STEP_SHARE * result.steps))
     counted = search.reach.situations.most_common()
     return tuple(
-        each for each, count in counted if count >= OFTEN and each not in result.situations
+        situation
+        for situation, count in counted
+        if count >= MIN_OCCURRENCES and situation not in result.situations
     )

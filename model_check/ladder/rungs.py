@@ -1,4 +1,9 @@
-"""A rung: one search of a ladder. `explorations` and `runs` list them, and `plan` orders them."""
+"""Defines a `Rung`: the description of one search in the fixed plan of a default check.
+
+A rung plays prepared schedules (if it has a ``plan``), takes coverage-guided random runs (if it has
+``steps``), or else explores every state within its bounds. The modules `explorations`, `runs` and
+`large` list the rungs, and the module `plan` orders them.
+"""
 
 from __future__ import annotations
 
@@ -13,17 +18,21 @@ if TYPE_CHECKING:
     from model_check.oracle.play.plan import ScheduleKind
 
 SubjectKind: TypeAlias = Literal["core", "adapter"]
+"""The kind of system under test: a Python step function, or an external implementation that is
+driven through an adapter."""
 Stage: TypeAlias = Literal["play", "plain", "guided", "compiled"]
-"""In this order: runs of the core that are played; spaces small enough for the engine in plain
-Python; guided random runs; and spaces for the compiled engine, which is compiled meanwhile."""
+"""The kind of a search, in the order in which the kinds run: played schedules; explorations small
+enough for plain Python; guided random runs; and explorations by the compiled engine, which is
+compiled meanwhile."""
 Depth: TypeAlias = Literal["quick", "standard", "deep"]
+"""The amount of work that the user chooses. Each depth includes the rungs of the lesser depths."""
 
 DEPTHS: tuple[Depth, ...] = get_args(Depth)
 
 
 @dataclass(frozen=True, kw_only=True)
 class PlayedRuns:
-    """The runs that a rung plays on an adapter."""
+    """The schedules that a rung plays on an external implementation."""
 
     kinds: tuple[ScheduleKind, ...]
     walks: int = 1
@@ -33,10 +42,11 @@ class PlayedRuns:
 
 @dataclass(frozen=True)
 class Rung:
-    """One search of a ladder."""
+    """One search of the plan."""
 
     name: str
     looks_for: str
+    """The bugs that it aims at, in words for the user."""
     stage: Stage
     bounds: Bounds
     plan: PlayedRuns | None = None
@@ -44,17 +54,17 @@ class Rung:
     steps: int = 0
     """The steps of guided runs to take, with the servers and initial voters of ``bounds``."""
     depth: Depth = "deep"
-    """The least depth that has it."""
+    """The least depth whose plan includes the rung."""
     max_states: int | None = None
-    """An exploration is done after so many states, even if there are more."""
+    """The number of states after which an exploration counts as done, even if there are more."""
     strata: tuple[Stratum, ...] = ()
-    """With these, its guided runs are large ones."""
+    """The loads and sizes, if the runs are to grow some quantity, such as the log, very large."""
     is_aged: bool = False
-    """Whether its steps follow the runs of known bugs, in old clusters."""
+    """Whether it follows the runs of known bugs at terms and indexes that are about to overflow."""
 
     @property
     def is_exploration(self) -> bool:
-        """Whether it explores all within its bounds."""
+        """Whether it is an exhaustive search of the states within its bounds."""
         return self.plan is None and not self.steps
 
     def is_for(self, features: frozenset[str]) -> bool:

@@ -1,4 +1,9 @@
-"""The rungs that take single runs: those of the core that are played, and guided random ones."""
+"""The table of the searches in the default check that take single runs, and are not exhaustive.
+
+Each search is one `Rung` of the fixed plan, with a name, the bugs that it looks for, its kind and
+its cluster. There are three servers unless the bounds say otherwise. The *catalogue* is the list of
+known bugs, which are mutants of the reference Raft with a recorded run each.
+"""
 
 from __future__ import annotations
 
@@ -55,6 +60,7 @@ PLAYS = (
         PlayedRuns(kinds=("cover", "random", "partitions"), walks=5000, seed=1),
     ),
 )
+"""The rungs that play recorded or generated schedules on an external implementation."""
 
 AGED = tuple(
     Rung(
@@ -68,26 +74,29 @@ AGED = tuple(
     )
     for name, servers, steps in (("old-known-runs", 3, 5_000), ("old-known-runs-of-five", 5, 1_000))
 )
+"""The rungs that follow the runs of known bugs at terms and indexes that are about to overflow."""
 
 _SHAPES = (
     *((3, None), (5, 3), (2, None), (4, None), (1, None), (3, 2), (5, None), (3, None)),
     *((4, 3), (7, 5), (3, None), (3, 1), (5, None), (4, 2), (3, None), (6, None)),
 )
-"""Servers and initial voters. If the members cannot change, all servers vote."""
+"""The clusters of the random searches, as (servers, initial voters). All servers vote if the second
+number is None, or if the members cannot change."""
 
 
 _BATCHES: Mapping[Depth, int] = {"quick": 6, "standard": 10, "deep": 96}
-"""The batches of guided runs that each depth adds."""
+"""The number of random searches that each ``--depth`` adds."""
 
 _STEPS: Mapping[SubjectKind, Mapping[Depth, int]] = {
     "core": {"quick": 10_000, "standard": 8_000, "deep": 40_000},
     "adapter": {"quick": 10_000, "standard": 15_000, "deep": 40_000},
 }
-"""The steps of a batch. The plain check of a core spends more of its time on explorations."""
+"""The steps of one random search. At ``standard``, a Python core gets fewer than an external
+implementation, since its plan spends more time on exhaustive searches."""
 
 
 def guided(kind: SubjectKind) -> Iterator[Rung]:
-    """The batches of guided runs, each with the next of `_SHAPES`."""
+    """Yield the rungs of coverage-guided random runs, which cycle through `_SHAPES`."""
     batches = (
         (depth, _STEPS[kind][depth]) for depth, count in _BATCHES.items() for _ in range(count)
     )

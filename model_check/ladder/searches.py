@@ -1,7 +1,11 @@
-"""The searches for consequences, and workers that try the later ones ahead of their turn.
+"""Describes the searches for the consequences of bugs, and runs later searches early on idle
+workers.
 
-A search that finds nothing takes longest, and changes nothing for the next. So a worker only tells
-whether a search is fruitless. Any other is made in its turn, and no result depends on the workers.
+After a check has found broken rules, one search for each bug tries to turn them into a violated
+safety property. The main process runs these searches in order, since a finding changes the later
+searches. But a search that finds nothing takes longest, and changes nothing. So workers run later
+searches speculatively, and report only if they were fruitless. The main process skips those and
+runs all others itself, so no result depends on the workers.
 """
 
 from __future__ import annotations
@@ -26,25 +30,34 @@ from model_check.ladder.subject import F, Subject
 
 @dataclass(frozen=True)
 class PlannedSearch(Generic[F]):
-    """All that a `ConsequenceSearch` on one subject depends on. It runs on servers like those of
-    the ``finding``, and the known runs of the ``withheld`` bugs do not guide it."""
+    """All parameters of a `ConsequenceSearch`. Equal parameters give the same runs on one system
+    under test (the *subject*), so they are the key of a worker's result."""
 
     own: frozenset[str]
+    """The rules that the bug breaks."""
     forbidden: frozenset[str]
+    """The rules of other bugs, which the runs must not break."""
     unwanted: frozenset[str]
+    """The violations that are no worse than the bug's known consequences."""
     takes_any_damage: bool
+    """Whether damage to data is reported even if its run breaks no `own` rule."""
     avoided: Baseline
+    """The signatures of other bugs, at which a run ends."""
     steps: int
     withheld: frozenset[str]
+    """The catalogued bugs whose recorded runs must not guide the search."""
     guides: tuple[Guide, ...]
+    """The runs of the bug's findings, which the search follows first."""
     shape: ClusterShape
     finding: F = field(hash=False)
+    """The finding whose settings the servers get."""
 
     @contextmanager
     def started(
         self, subject: Subject[F], before_each: Callable[[], None]
     ) -> Iterator[ConsequenceSearch[Any]]:
-        """The search, on new servers. ``before_each`` is called before each move."""
+        """Give the search, with servers that start on demand and are closed afterwards.
+        ``before_each`` is called before each move."""
         started: dict[ClusterShape, Servers[Any] | None] = {}
         with ExitStack() as stack:
 
@@ -70,8 +83,8 @@ class PlannedSearch(Generic[F]):
             yield search
 
 
-class Scouts(Generic[F]):
-    """The ``workers``, if any, while this process searches for consequences."""
+class SpeculativeSearches(Generic[F]):
+    """Runs upcoming searches on the ``workers``, if there are any."""
 
     def __init__(self, subject: Subject[F], workers: Workers | None, deadline: Deadline) -> None:
         self._subject, self._workers, self._deadline = subject, workers, deadline
@@ -79,13 +92,16 @@ class Scouts(Generic[F]):
         self._begun: dict[PlannedSearch[F], Future[int | None]] = {}
 
     def expect(self, searches: Sequence[PlannedSearch[F]]) -> None:
-        """Try these next. The last is begun first, since this process comes from the other end."""
-        self._waiting = [each for each in searches if each not in self._begun]
+        """Set the upcoming searches. Workers begin at the last, and this process at the first."""
+        self._waiting = [search for search in searches if search not in self._begun]
 
     def keep_busy(self, reserved: int = 1) -> None:
-        """Give a search to each idle worker, but for so many whose processors are ``reserved``."""
+        """Give a search to each idle worker, but leave ``reserved`` processors for this process."""
         while self._waiting and (workers := self._workers):
-            if sum(not each.done() for each in self._begun.values()) >= workers.count - reserved:
+            if (
+                sum(not future.done() for future in self._begun.values())
+                >= workers.count - reserved
+            ):
                 return
             search = self._waiting.pop()
             end = None if self._deadline.left is None else time.time() + self._deadline.left
@@ -97,7 +113,8 @@ class Scouts(Generic[F]):
                 self._workers = None  # lost, or the values have classes of a user's file
 
     def steps_if_fruitless(self, search: PlannedSearch[F]) -> int | None:
-        """The steps in which a worker has found nothing. None if the search must be made here."""
+        """Wait for the worker that runs ``search``, and return its steps if it found nothing. None
+        means that this process must run the search."""
         if (future := self._begun.get(search)) is None:
             return None
         while not future.done():
@@ -109,7 +126,8 @@ class Scouts(Generic[F]):
 
 
 def _steps_if_fruitless(work: bytes, end: float | None) -> int | None:
-    """Make a search on a worker, until its first run or the time of day ``end``."""
+    """Run a pickled search on a worker. Return its steps if it ends without a finding before the
+    wall-clock time ``end``, and otherwise None."""
     subject, planned = pickle.loads(work)  # noqa: S301 - from our parent
     deadline = Deadline(None if end is None else max(0, end - time.time()))
     with (

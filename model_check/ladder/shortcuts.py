@@ -1,4 +1,10 @@
-"""When a guided rung on an adapter takes `model_check.oracle.guided.shortcuts`."""
+"""Decides when a search on an external Raft implementation may restore states by shortcuts.
+
+A process cannot be put into an earlier state; it must be reset and given events again. A *shortcut*
+is the shortest known sequence of events to a state with the same fingerprint, in place of the whole
+run (`model_check.oracle.guided.shortcuts`). That is faster, but wrong if the fingerprint omits part
+of the state, and the adapter that drives the implementation then seems to fail.
+"""
 
 from __future__ import annotations
 
@@ -11,31 +17,38 @@ from model_check.oracle.foreign.finding import Finding
 
 
 def repeats_whole_runs(rung: Rung) -> bool:
-    """Shortcuts undo whatever fingerprints omit, such as a count of stale messages. So some rungs
-    take none."""
+    """Whether ``rung``, one search of the fixed plan, must take no shortcuts.
+
+    Shortcuts lose whatever fingerprints omit, such as a count of stale messages. To find bugs in
+    such state, large runs take none, nor do searches on three servers beyond ``--depth quick``.
+    """
     return bool(rung.strata) or (rung.depth != "quick" and rung.bounds.servers == 3)
 
 
-def with_shortcuts(guided: Callable[..., RungResult[Finding]]) -> RungResult[Finding]:
-    """The result of ``guided`` with shortcuts; without them, if they cause a failure.
+def with_shortcuts(search: Callable[..., RungResult[Finding]]) -> RungResult[Finding]:
+    """Return the result of ``search`` with shortcuts, or without them if they make the adapter
+    fail.
+
+    If the search without shortcuts finds nothing, a third search takes them again. A failure at the
+    same request shows that the shortcuts were to blame, since they mislead a search the same way
+    each time.
 
     Raises:
-        AdapterFailed: also if the failure does not recur. Fingerprints that omit something mislead
-            the same search at the same request each time, so they do not explain it.
+        AdapterFailed: if the adapter fails without shortcuts, too, or fails unrepeatably.
     """
     try:
-        return guided(shortcuts=True)
+        return search(shortcuts=True)
     except AdapterFailed as failed:
-        first = failed
-    exact = guided(shortcuts=False)
+        first_failure = failed
+    exact = search(shortcuts=False)
     if exact.faults or exact.incomplete or not exact.size:
         return exact
     try:
-        again = guided(shortcuts=True)
+        again = search(shortcuts=True)
     except AdapterFailed as failed:
-        if failed.request == first.request:
+        if failed.request == first_failure.request:
             return exact
     else:
         if again.faults or again.incomplete or not again.size:
             return again
-    raise first
+    raise first_failure

@@ -1,4 +1,16 @@
-"""A subject, on which rungs are run, and the result of one rung."""
+"""The interface between the fixed plan of searches and the system under test, the *subject*.
+
+Each search of the plan is a *rung*. `Subject.complete` runs a rung and returns a `RungResult`, with
+a `RungFault` for each violation. Subclasses supply the search itself, for Raft as a Python step
+function (a *core*) or for an external implementation. This module repeats searches so that one
+fault hides no other, and filters out two kinds of faults:
+
+- Harmless deviations from the paper's rules. The *profile* is the set of deviations that are
+  allowed now. The *fallbacks* are deviations that are added to it automatically when a run shows
+  them, which *clears* the fault.
+- Known bugs, which the user lists in a *baseline*. They are matched by *signature*: the name of the
+  violation, with the conditions of its run.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +49,7 @@ if TYPE_CHECKING:
     from model_check.oracle.play.campaign import Campaign
 
 F = TypeVar("F")
-"""A finding, with its run."""
+"""The type of a finding with its run, which depends on the kind of subject."""
 
 
 @dataclass(frozen=True)
@@ -45,20 +57,21 @@ class RungFault(Generic[F]):
     """A violated property, a broken rule, or a failed step."""
 
     names: tuple[str, ...]
-    """That which the last action violates; then the rule broken first, if it is another."""
+    """The name of what the last action violates; then the rule broken first, if that differs."""
     actions: int
+    """The length of the run."""
     finding: F
     is_shortened: bool = True
     cost: Cost | None = None
-    """Known once the ladder has ended; see `model_check.ladder.costs`."""
+    """The consequences of the bug behind it, which are searched for after the last rung."""
     failure: str | None = None
     """The label of a failed step, if its kind is known."""
     signatures: RunSignatures = field(default_factory=RunSignatures)
-    """See `Subject.signed`."""
+    """The signatures of the violations in its run, which `Subject.with_signatures` adds."""
 
     @property
     def labels(self) -> tuple[str, ...]:
-        """Its `names`, with the kind of a failure."""
+        """The keys by which duplicates are recognized: `names`, with the kind of a failed step."""
         return self.failure or self.names[0], *self.names[1:]
 
     @property
@@ -68,7 +81,7 @@ class RungFault(Generic[F]):
 
     def is_new(self, known: Collection[str]) -> bool:
         """Whether it adds something to the findings with the ``known`` labels."""
-        return not all(is_known(each, known) for each in self.labels)
+        return not all(is_known(label, known) for label in self.labels)
 
 
 class ObservedRun(NamedTuple):
@@ -98,16 +111,18 @@ class RungResult(Generic[F]):
     size: int = 0
     """The states explored, or the steps taken."""
     reached: Mapping[str, int] = field(default_factory=dict)
+    """The notable events reached, such as a commit, each with the length of a run to it."""
     reach: SearchCoverage | None = None
     """The coverage of its guided runs."""
     unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The rules and properties that could not be checked, each with what was not observable."""
     known: frozenset[int] = frozenset()
-    """The entries of the baseline that have accepted a violation."""
+    """The positions of the baseline entries that matched a violation."""
     deferred: frozenset[str] = frozenset()
     """The labels of the violations that it has left to an earlier rung; see `FindingClaims`."""
     seconds: float = 0.0
     source: CheckResult | Campaign | None = None
-    """The exploration of a core, or the campaign, that these figures are from."""
+    """The exploration of a core, or the batch of played runs, that these figures are from."""
 
     @classmethod
     def skipped(cls, rung: Rung, why: str) -> Self:
@@ -117,16 +132,16 @@ class RungResult(Generic[F]):
     @property
     def violated(self) -> list[str]:
         """The names of its faults."""
-        return [*dict.fromkeys(name for each in self.faults for name in each.names)]
+        return [*dict.fromkeys(name for fault in self.faults for name in fault.names)]
 
     @property
     def is_done(self) -> bool:
-        """Whether nothing is left to do of it."""
+        """Whether the rung was completed, or does not apply."""
         return self.incomplete is None or self.is_skipped
 
 
 class Subject(ABC, Generic[F]):
-    """A core or an implementation. Workers get copies of it; see `learn_from`."""
+    """A system under test. Workers get copies of it, which `learn_from` merges back."""
 
     kind: SubjectKind
     profile: Profile = PAPER
@@ -137,42 +152,48 @@ class Subject(ABC, Generic[F]):
     fallbacks: Fallbacks = FALLBACKS
     baseline: Baseline = ()
     claims: FindingClaims | None = None
-    """Only a worker's copy has them."""
+    """The violations that parallel rungs are about to report; set only in a worker's copy."""
     tolerated: tuple[RungFault[F], ...] = ()
-    """The faults because of which `profile` has some of the fallbacks."""
+    """The faults that caused fallbacks to be added to `profile`."""
     uncombined: tuple[tuple[str, Profile], ...] = ()
-    """Each rule or property that a profile would clear, but not beside the fallbacks in force."""
-    _start: Profile | None = None
-    """The profile without those, once it has some."""
+    """The violations that a profile would allow alone, but that are not known to be safe together
+    with the fallbacks in force; each with that profile."""
+    _initial_profile: Profile | None = None
+    """The profile before the first fallback was added; None until then."""
 
     @abstractmethod
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[F]:
-        """Run ``rung`` without the ``ignored`` labels: up to a fault, or if it ``goes_on`` and the
-        kind of rung allows that, to its end or to a new fallback."""
+        """Run ``rung`` once, without reporting the ``ignored`` labels.
+
+        The search ends at the first fault. If it ``goes_on`` and its kind allows that, it runs to
+        its end, or until a fallback is added.
+        """
 
     @abstractmethod
     def obeys(self, finding: F, profile: Profile) -> bool:
         """Whether ``profile`` fits the subject, and tolerates what ``finding`` violates."""
 
     def shortest(self, fault: RungFault[F], deadline: Deadline) -> RungFault[F]:
-        """``fault`` of an exploration, with the shortest run that a small search finds."""
+        """Return an exploration's ``fault`` with the shortest run that a small search finds."""
         return fault
 
-    def signed(self, fault: RungFault[F]) -> RungFault[F]:
-        """``fault`` with its signatures. The faults of a core have none."""
+    def with_signatures(self, fault: RungFault[F]) -> RungFault[F]:
+        """Return ``fault`` with its signatures. The faults of a core have none."""
         return fault
 
-    def accepting(self, fault: RungFault[F]) -> frozenset[int]:
-        """The entries of the baseline that together accept a `signed` fault; none if it is new."""
-        entries = [covering(self.baseline, each) for each in fault.signatures.own]
+    def accepting_entries(self, fault: RungFault[F]) -> frozenset[int]:
+        """Return the positions of the baseline entries that together cover all signatures of
+        ``fault``. The set is empty if the fault is new."""
+        entries = [covering(self.baseline, signature) for signature in fault.signatures.own]
         return frozenset[int]().union(*entries) if all(entries) else frozenset()
 
     def fault_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
     ) -> RungFault[F] | None:
-        """The shortened, confirmed and `signed` fault of a variant, unless it is ``known``."""
+        """Return the shortened and confirmed fault of ``variant``, another run to a reported
+        violation; None if ``known`` covers it, or the subject has no signatures."""
         return None
 
     def learn_from(self, other: Self) -> None:
@@ -182,10 +203,12 @@ class Subject(ABC, Generic[F]):
         self.uncombined = tuple(dict((*self.uncombined, *other.uncombined)).items())
 
     def adopted(self, result: RungResult[F], other: Self) -> RungResult[F]:
-        """The ``result`` of a copy, after `learn_from`. A fault that the copy has cleared counts
-        after all if its fallback was not explored together with those in force here."""
+        """Merge the worker's copy ``other``, and return its ``result``. A fault that the copy has
+        cleared is put back if its fallback is not known to be safe with those in force here."""
         self.learn_from(other)
-        faults = (self.signed(each) for each in other.tolerated if not self.clears(each))
+        faults = (
+            self.with_signatures(fault) for fault in other.tolerated if not self.clears(fault)
+        )
         return replace(result, faults=(*faults, *result.faults))
 
     # --- what a verdict needs ------------------------------------------------------------------
@@ -197,28 +220,28 @@ class Subject(ABC, Generic[F]):
 
     @property
     def milestones(self) -> Sequence[RaftMilestone]:
-        """The milestones that it can reach."""
+        """The notable events, such as a commit, that runs of the subject can reach."""
         return ()
 
     @property
     def events(self) -> frozenset[type]:
-        """The classes of the events that must have an effect on it."""
+        """The event types that must have an effect in some run, or a pass is inconclusive."""
         return frozenset()
 
     @property
-    def promised(self) -> frozenset[str]:
-        """The features that must have an effect."""
+    def features_to_exercise(self) -> frozenset[str]:
+        """The features that must have an effect in some run, or a pass is inconclusive."""
         return frozenset()
 
     def shortfalls(self) -> Iterator[str]:
-        """Reasons of its own why finding no fault means nothing."""
+        """Yield any further reasons why a check without faults is inconclusive."""
         return iter(())
 
     def invisible(self) -> frozenset[str]:
-        """The known bugs that the rungs may not show in this subject: a departure may excuse the
-        step by which they were found."""
+        """Return the catalogued bugs that the rungs could miss in this subject, since its profile
+        weakens the rule by which they are found."""
         weakened = self.profile.weakened
-        return frozenset(each.id for each in MUTANTS.values() if each.breaks in weakened)
+        return frozenset(bug.id for bug in MUTANTS.values() if bug.breaks in weakened)
 
     # --- what a search for consequences needs ---------------------------------------------------
 
@@ -231,28 +254,28 @@ class Subject(ABC, Generic[F]):
         run, steps, checker = self.observed(fault.finding)
         reported = [*rule_violations(run.initial, steps, checker)]
         strict = rule_violations(run.initial, steps, replace(checker, profile=PAPER))
-        names = {each.rule.id for each in strict if each not in reported}
-        # The rule allows such a leader until its next heartbeat, which a shortened run lacks.
-        if any(LEADER_WITHOUT_VOTE in each.needs for each in fault.signatures.own):
+        names = {breach.rule.id for breach in strict if breach not in reported}
+        # The rule lets a removed leader stay until its next heartbeat, which a shortened run lacks.
+        if any(LEADER_WITHOUT_VOTE in signature.needs for signature in fault.signatures.own):
             names.add(removed_leader.id)
         return tuple(sorted(names & self.profile.weakened))
 
     def servers_like(self, finding: F, shape: ClusterShape) -> Servers[Any] | None:
-        """The servers of ``finding`` in another number, with all checks; None if they do not
-        start."""
+        """Return a cluster of the size ``shape`` with the settings of ``finding`` and all checks;
+        None if it does not start."""
         return None
 
     @abstractmethod
     def confirmed(self, run: Run[Any]) -> RungFault[F]:
-        """The violation of a run on such servers, repeated by independent means."""
+        """Return the fault of a run on `servers_like`, after an independent replay."""
 
     # --- running a rung ------------------------------------------------------------------------
 
     def run(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[F]:
-        """`search`, without the faults that fallbacks clear. These are in force from now on, and if
-        there are no other faults, the search is repeated."""
+        """Return the result of `search` without the faults that fallbacks clear. Those fallbacks
+        stay in force, and if no other fault is left, the search is repeated under them."""
         ignored = ignored if ignored.isdisjoint(SPOILS_ANSWERS) else ignored | {ANSWERS}
         while True:
             profile, result = self.profile, self.search(rung, ignored, deadline, goes_on=goes_on)
@@ -267,36 +290,43 @@ class Subject(ABC, Generic[F]):
         return name in Profile("", (*self.fallbacks,)).weakened
 
     def takes_fallback(self, fault: RungFault[F]) -> bool:
-        """Whether ``fault`` needs a further fallback, which is then in force."""
+        """Add the fallbacks that ``fault`` needs, and return whether the profile has changed."""
         profile = self.profile
         self.uncleared(fault)
         return self.profile != profile
 
     def uncleared(self, fault: RungFault[F]) -> RungFault[F] | None:
-        """The remainder of ``fault`` once the fallbacks that it needs are in force."""
+        """Add the fallbacks that ``fault`` needs. Return None if they clear it, else the fault."""
         return None if self.clears(fault) else fault
 
     def clears(self, fault: RungFault[F]) -> bool:
-        """Put a profile in force that tolerates ``fault`` as well, if the fallbacks give one."""
+        """Try to switch to a profile that allows ``fault`` and all faults cleared before, and
+        return whether there is such a profile. If only the combination fails, note it in
+        `uncombined`."""
         if not (self.may_clear(fault.names[0]) or fault.names[0] in self.profile.weakened):
             return False  # or else all choices for the earlier faults would be tried
-        start, faults = self._start or self.profile, (*self.tolerated, fault)
-        accusations = [Accusation(it.names[0], partial(self.obeys, it.finding)) for it in faults]
-        found = clearing(start, self.fallbacks, accusations)
+        start, faults = self._initial_profile or self.profile, (*self.tolerated, fault)
+        violations = [
+            Accusation(shown.names[0], partial(self.obeys, shown.finding)) for shown in faults
+        ]
+        found = clearing(start, self.fallbacks, violations)
         if found is not None and found != self.profile:
-            self._start, self.profile, self.tolerated = start, found, faults
+            self._initial_profile, self.profile, self.tolerated = start, found, faults
         name = fault.names[0]
         is_unexplained = found is None and self.tolerated and name not in dict(self.uncombined)
-        alone = clearing(start, self.fallbacks, accusations[-1:]) if is_unexplained else None
-        if alone is not None and alone != start:  # or else it breaks only a fallback's promise
+        alone = clearing(start, self.fallbacks, violations[-1:]) if is_unexplained else None
+        if alone is not None and alone != start:  # or else it breaks only a side condition
             self.uncombined += ((name, alone),)
         return found is not None
 
     def complete(
         self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
     ) -> RungResult[F]:
-        """All faults of ``rung``. A search that cannot go on after a fault is `run` again without
-        it, so that it hides no other."""
+        """Run ``rung``, and return all its faults that are neither ``known`` nor in the baseline.
+
+        A search that ends at a fault is `run` again with that fault ignored, so that it hides no
+        other. An interrupt or the deadline gives an incomplete result.
+        """
         started = time.monotonic()
         last: RungResult[F] = RungResult(rung=rung)
         faults: list[RungFault[F]] = []
@@ -304,16 +334,18 @@ class Subject(ABC, Generic[F]):
             with enforced(deadline):
                 while True:
                     last = self.run(rung, known, deadline, goes_on=not stop_at_first)
-                    new = [self.signed(each) for each in last.faults if each.is_new(known)]
+                    new = [
+                        self.with_signatures(fault) for fault in last.faults if fault.is_new(known)
+                    ]
                     faults += new
-                    known = known.union(*(each.labels for each in last.faults))
-                    unsafe = (each for each in new if not each.is_safe)
-                    is_found = stop_at_first and not all(map(self.accepting, unsafe))
+                    known = known.union(*(fault.labels for fault in last.faults))
+                    unsafe = (fault for fault in new if not fault.is_safe)
+                    is_found = stop_at_first and not all(map(self.accepting_entries, unsafe))
                     if is_found or last.has_gone_on or not new:
                         break
                     deadline.check()
                 if not rung.steps:
-                    faults = [self.shortest(each, deadline) for each in faults]
+                    faults = [self.shortest(fault, deadline) for fault in faults]
         except KeyboardInterrupt as interrupt:
             last = replace(last, incomplete=f"stopped by {deadline.interrupted(interrupt)}")
         if last.faults and not last.has_gone_on and deadline.ended is None:
@@ -323,7 +355,7 @@ class Subject(ABC, Generic[F]):
         # Explorations cannot pass over a known finding as runs do.
         return replace(
             last,
-            faults=tuple(each for each in faults if not self.accepting(each)),
-            known=last.known.union(*map(self.accepting, faults)),
+            faults=tuple(fault for fault in faults if not self.accepting_entries(fault)),
+            known=last.known.union(*map(self.accepting_entries, faults)),
             seconds=time.monotonic() - started,
         )

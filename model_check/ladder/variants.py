@@ -1,9 +1,12 @@
-"""Further causes of the violations that the rungs have found.
+"""Looks for further bugs behind a rule that a check has already found broken.
 
-A rung reports each rule once. Its guided runs also keep *variants*: runs that break the rule under
-other conditions. A variant that lacks a condition of each finding is shortened here.
+The searches of the fixed plan (the *rungs*) report each rule once, but two bugs may break the same
+rule. So random searches also keep *variants*: runs that break it under other conditions. A
+*signature* is the rule together with such conditions.
 
-Up to `MOST_CAUSES` variants of a rule are tried.
+For example, if the reported run needs a restart and a variant has none, the finding does not
+*cover* the variant. The system under test (the *subject*) then replays and shortens the variant,
+and it becomes a finding with its own *cause*, or presumed bug.
 """
 
 from __future__ import annotations
@@ -22,65 +25,87 @@ from model_check.ladder.subject import F, RungFault
 from model_check.ladder.verdict import PlanResult
 
 MOST_CAUSES, MOST_ENTRIES = 3, 8
-"""The variants of one rule that are shortened for a report, and for a baseline."""
+"""The most variants of one rule that are shortened for a report, and for a list of known bugs."""
 
 
 def with_further_causes(result: PlanResult[F], deadline: Deadline) -> PlanResult[F]:
-    """``result`` with a finding for each further cause. A variant that needs fewer conditions than
-    a finding replaces it."""
+    """Return ``result`` with a finding for each further cause. A variant that needs fewer
+    conditions than an existing finding replaces that finding."""
     subject, tried = result.subject, Counter[str]()
+    if subject.kind != "adapter":  # only the findings of an adapter have signatures
+        return result
     try:
-        for place, variant in _variants(result) if subject.kind == "adapter" else ():
+        for position, variant in _sorted_variants(result):
             name = variant.signature.violates
             if not _may_have_own_cause(variant):
                 continue
-            causes = [it.of_cause for each in result.faults for it in each.signatures.own]
+            causes = [
+                signature.of_cause for found in result.faults for signature in found.signatures.own
+            ]
             if tried[name] == MOST_CAUSES or covering(causes, variant.signature):
                 continue
             tried[name] += 1
             with enforced(deadline), deadline.phase("looking for further causes"):
                 fault = subject.fault_of(variant, causes, deadline)
-            result = result if fault is None else _with_fault(result, place, fault)
+            result = result if fault is None else _with_fault(result, position, fault)
     except KeyboardInterrupt as interrupt:
         return replace(result, stopped_by=result.stopped_by or deadline.interrupted(interrupt))
     return result
 
 
 def other_variants(result: PlanResult[F], deadline: Deadline) -> Iterator[RungFault[F]]:
-    """Faults whose signatures, together with those of the findings, cover the variants."""
-    known = [it.at_any_step for each in result.findings for it in each.signatures.own]
+    """Yield a fault for each variant that no finding or earlier variant covers. A list of known
+    bugs needs them, or the next check would report these variants as new."""
+    known = [
+        signature.at_any_step for found in result.findings for signature in found.signatures.own
+    ]
     tried = Counter[str]()
-    for _, variant in _variants(result):
+    for _, variant in _sorted_variants(result):
         name = variant.signature.violates
         if deadline.ended or tried[name] == MOST_ENTRIES or covering(known, variant.signature):
             continue
         tried[name] += 1
         if (fault := result.subject.fault_of(variant, known, deadline)) is not None:
-            known += (each.at_any_step for each in fault.signatures.own)
+            known += (signature.at_any_step for signature in fault.signatures.own)
             yield fault
 
 
 def _may_have_own_cause(variant: VariantRun) -> bool:
-    """The text of a failure tells its cause already. An earlier breach probably explains a later
-    one, unless the run has an unusual condition."""
+    """Whether ``variant`` may show a separate bug.
+
+    A crash does not, since crashes are already told apart by their text. Nor does a run that broke
+    a safety rule earlier, which probably explains it, unless the run has an unusual condition.
+    """
     signature = variant.signature
     is_unexplained = serve_liveness(variant.earlier) or bool(unusual(signature.needs))
     return is_unexplained and signature.violates != TOTALITY
 
 
-def _variants(result: PlanResult[F]) -> list[tuple[int, VariantRun]]:
-    """All variants with the places of their rungs, the simplest first."""
-    reaches = enumerate(each.reach for each in result.results)
-    found = [(place, each) for place, reach in reaches if reach for each in reach.variants.runs]
-    return sorted(found, key=lambda each: each[1].order)
+def _sorted_variants(result: PlanResult[F]) -> list[tuple[int, VariantRun]]:
+    """Return all variants, each after the position of its rung, the simplest first."""
+    coverages = enumerate(rung_result.reach for rung_result in result.results)
+    found = [
+        (position, variant)
+        for position, coverage in coverages
+        if coverage
+        for variant in coverage.variants.runs
+    ]
+    return sorted(found, key=lambda pair: pair[1].order)
 
 
-def _with_fault(result: PlanResult[F], place: int, new: RungFault[F]) -> PlanResult[F]:
-    causes = [each.of_cause for each in new.signatures.own]
+def _with_fault(result: PlanResult[F], position: int, new: RungFault[F]) -> PlanResult[F]:
+    """Return ``result`` with ``new`` in the rung at ``position``, minus the faults that it
+    covers."""
+    causes = [signature.of_cause for signature in new.signatures.own]
 
     def stays(old: RungFault[F]) -> bool:
-        return old.names != new.names or not all(covering(causes, it) for it in old.signatures.own)
+        return old.names != new.names or not all(
+            covering(causes, signature) for signature in old.signatures.own
+        )
 
-    results = [replace(each, faults=(*filter(stays, each.faults),)) for each in result.results]
-    results[place] = replace(results[place], faults=(*results[place].faults, new))
+    results = [
+        replace(rung_result, faults=(*filter(stays, rung_result.faults),))
+        for rung_result in result.results
+    ]
+    results[position] = replace(results[position], faults=(*results[position].faults, new))
     return replace(result, results=tuple(results))

@@ -1,4 +1,12 @@
-"""The result of a ladder, and what it takes for that to mean that nothing is wrong."""
+"""The combined result of the fixed plan of searches, and the verdict that follows from it.
+
+Each search is a *rung*, and the system under test is the *subject*. The check has *failed* if a
+rung found a violation (a *fault*). It has *passed* only if all rungs are done, and the runs
+exercised the subject: a leader was elected, an entry was committed, and every event and feature had
+an effect. Otherwise it is *inconclusive*, and the result says why.
+
+A *milestone* is a notable event that shows such an effect, such as a compaction.
+"""
 
 from __future__ import annotations
 
@@ -11,8 +19,9 @@ from typing import Generic, Literal
 from model_check.drive.guided.extent import RunExtent, greatest
 from model_check.drive.healing.healed import Healed
 from model_check.findings.cost import Cost
+from model_check.kernel.stop_reason import limit_of
 from model_check.ladder.detection import Detection, detection
-from model_check.ladder.plan import cost, ladder
+from model_check.ladder.plan import estimated_seconds, ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung
 from model_check.ladder.subject import F, RungFault, RungResult, Subject
 from model_check.raft.bounds import ASYNC_DISK
@@ -24,7 +33,7 @@ from raft_ref.features import FEATURES
 from spec.milestones import DESCRIPTIONS
 
 EFFECTS: Mapping[str, str] = {
-    **{name: each.milestone for name, each in FEATURES.items() if each.milestone},
+    **{name: feature.milestone for name, feature in FEATURES.items() if feature.milestone},
     ASYNC_DISK: "outstanding_write",
 }
 """For each feature that has rules, the milestone which shows that it has had an effect."""
@@ -32,57 +41,59 @@ EFFECTS: Mapping[str, str] = {
 
 @dataclass(frozen=True, kw_only=True)
 class PlanResult(Generic[F]):
-    """The result of a ladder, so far."""
+    """The results of the rungs so far, with their coverage, the work left and the verdict."""
 
     subject: Subject[F]
     planned: Sequence[Rung]
     depth: Depth = "standard"
     workers: int = 1
     budget: float | None = None
+    """The time limit of the check, in seconds."""
     results: tuple[RungResult[F], ...] = ()
-    """Those of the first of the ``planned`` rungs, in their order."""
+    """The results of the rungs that were begun, in the order of ``planned``."""
     stopped_by: str | None = None
     missed_situations: Sequence[Situation] = ()
-    """Those that the core often reaches with the same features, and the subject did not."""
+    """The classes of steps that the reference Raft often reaches, and the subject did not."""
     costed: tuple[RungFault[F], ...] = ()
-    """The faults and the runs to their consequences; see `model_check.ladder.costs`."""
+    """The faults, and further runs that show their consequences, each with its `Cost`. Empty until
+    `model_check.ladder.costs` has searched for the consequences."""
 
     @property
     def findings(self) -> tuple[RungFault[F], ...]:
-        """All that is reported, the worst first once the costs are known."""
+        """All findings to report, the worst first once their consequences are known."""
         return self.costed or self.faults
 
     def is_of_rung(self, fault: RungFault[F]) -> bool:
-        """Whether a rung has found one of the `findings`, and not a search for consequences."""
-        return any(each.finding is fault.finding for each in self.faults)
+        """Whether a rung has found ``fault``, rather than a search for consequences."""
+        return any(found.finding is fault.finding for found in self.faults)
 
     @property
     def costs(self) -> list[Cost]:
-        """One for each cause, the worst first."""
-        return [*dict.fromkeys(each.cost for each in self.costed if each.cost)]
+        """The consequences of each presumed bug, the worst first."""
+        return [*dict.fromkeys(fault.cost for fault in self.costed if fault.cost)]
 
     @property
     def faults(self) -> tuple[RungFault[F], ...]:
         """All faults, in the order of the rungs."""
-        return tuple(fault for each in self.results for fault in each.faults)
+        return tuple(fault for result in self.results for fault in result.faults)
 
     @property
     def known(self) -> frozenset[int]:
-        """The entries of the baseline that have accepted a violation."""
-        return frozenset[int]().union(*(each.known for each in self.results))
+        """The positions of the entries in the user's list of known bugs that were met."""
+        return frozenset[int]().union(*(result.known for result in self.results))
 
     @property
     def completed(self) -> tuple[RungResult[F], ...]:
         """The rungs that were run to their end."""
-        return tuple(each for each in self.results if each.incomplete is None)
+        return tuple(result for result in self.results if result.incomplete is None)
 
     @property
     def unjudged(self) -> dict[str, tuple[str, ...]]:
         """The properties and rules that some rung could not check, with what it did not observe,
         unless they were found violated."""
-        violated = {name for each in self.findings for name in each.names}
-        violated.update(name for each in self.costs for name in each.rules)
-        found = (item for each in self.results for item in each.unjudged.items())
+        violated = {name for fault in self.findings for name in fault.names}
+        violated.update(name for cost in self.costs for name in cost.rules)
+        found = (item for result in self.results for item in result.unjudged.items())
         return {name: why for name, why in found if name not in violated}
 
     # --- what was reached, also by rungs that were cut short -----------------------------------
@@ -90,41 +101,44 @@ class PlanResult(Generic[F]):
     @cached_property
     def reached(self) -> dict[str, int]:
         """The milestones, each with the fewest actions that a rung took to it."""
-        found = (item for each in self.results for item in each.reached.items())
+        found = (item for result in self.results for item in result.reached.items())
         return dict(sorted(found, key=lambda item: -item[1]))
 
     @cached_property
     def situations(self) -> Counter[Situation]:
-        """How often the guided runs were in each situation."""
+        """How often the guided random runs took each class of step."""
         total = Counter[Situation]()
-        for each in self.results:
-            total.update(each.reach.situations if each.reach else ())
+        for result in self.results:
+            total.update(result.reach.situations if result.reach else ())
         return total
 
     @property
     def steps(self) -> int:
         """The steps of the guided runs."""
-        return sum(each.reach.steps for each in self.results if each.reach)
+        return sum(result.reach.steps for result in self.results if result.reach)
 
     @property
     def extent(self) -> RunExtent:
         """How large the guided runs have become."""
-        return greatest(each.reach.extent for each in self.results if each.reach)
+        return greatest(result.reach.extent for result in self.results if result.reach)
 
     @property
     def healed(self) -> Healed:
-        """The healing phases of the guided runs."""
-        parts = [each.reach.healed for each in self.results if each.reach]
+        """The totals of the fault-free phases, which check that a cluster recovers after a run."""
+        parts = [result.reach.healed for result in self.results if result.reach]
         return Healed(
-            phases=sum(each.phases for each in parts),
-            steps=sum(each.steps for each in parts),
-            undecided=sum((each.undecided for each in parts), Counter[str]()),
+            phases=sum(part.phases for part in parts),
+            steps=sum(part.steps for part in parts),
+            undecided=sum((part.undecided for part in parts), Counter[str]()),
         )
 
     @property
     def detection(self) -> Detection:
-        """The known bugs that the completed rungs find, and whose situations have occurred."""
-        rungs, subject = {each.rung.name: each.unjudged for each in self.completed}, self.subject
+        """The catalogued bugs that a check with these completed rungs and this coverage finds."""
+        rungs, subject = (
+            {result.rung.name: result.unjudged for result in self.completed},
+            self.subject,
+        )
         return detection(
             subject.kind, rungs, subject.invisible(), subject.features, self.situations
         )
@@ -134,32 +148,36 @@ class PlanResult(Generic[F]):
     @property
     def left(self) -> tuple[Rung, ...]:
         """The rungs that are not done."""
-        begun = (each.rung for each in self.results if not each.is_done)
+        begun = (result.rung for result in self.results if not result.is_done)
         return (*begun, *self.planned[len(self.results) :])
 
     def _seconds_for(self, work: float) -> float:
-        """How long ``work``, in the unit of `cost`, takes at the speed so far."""
-        timed = [each for each in self.results if self._work_in(each)]
+        """Convert ``work``, in `estimated_seconds`, to wall-clock time at the speed seen so far."""
+        timed = [result for result in self.results if self._work_in(result)]
         done = sum(map(self._work_in, timed))
-        return work * (sum(each.seconds for each in timed) / done if done else 1) / self.workers
+        return work * (sum(result.seconds for result in timed) / done if done else 1) / self.workers
 
     def _work_in(self, result: RungResult[F]) -> float:
-        share = result.size / result.rung.steps if result.rung.steps else result.incomplete is None
-        return share * cost(self.subject.kind, [result.rung])
+        """Return the work that a rung has done, in `estimated_seconds`."""
+        if result.rung.steps:
+            share = result.size / result.rung.steps
+        else:
+            share = 1 if result.incomplete is None else 0
+        return share * estimated_seconds(self.subject.kind, [result.rung])
 
     @property
     def seconds_left(self) -> float:
         """An estimate of the time that the rest of the plan takes."""
-        done = sum(self._work_in(each) for each in self.results if not each.is_done)
-        return self._seconds_for(cost(self.subject.kind, self.left) - done)
+        done = sum(self._work_in(result) for result in self.results if not result.is_done)
+        return self._seconds_for(estimated_seconds(self.subject.kind, self.left) - done)
 
     @property
     def fitting_depth(self) -> Depth | None:
         """The greatest of the lesser depths that is estimated to fit into the budget."""
         kind, features = self.subject.kind, self.subject.features
         for depth in reversed(DEPTHS[: DEPTHS.index(self.depth)]):
-            needed = self._seconds_for(cost(kind, ladder(kind, depth, features)))
-            if self.budget is not None and MARGIN * needed + START < self.budget:
+            needed = self._seconds_for(estimated_seconds(kind, ladder(kind, depth, features)))
+            if self.budget is not None and ESTIMATE_MARGIN * needed + STARTUP_SECONDS < self.budget:
                 return depth
         return None
 
@@ -167,46 +185,50 @@ class PlanResult(Generic[F]):
 
     @property
     def doubt(self) -> str | None:
-        """Why finding no fault means nothing; None if it means something."""
+        """The reason why a check without faults is inconclusive; None if it would pass."""
         if self.left or self.stopped_by:
-            return self._unfinished()
-        for each in self.results:
-            if each.doubt is not None:
-                return f"rung {each.rung.name}: {each.doubt}"
+            return self._describe_unfinished()
+        for result in self.results:
+            if result.doubt is not None:
+                return f"rung {result.rung.name}: {result.doubt}"
         return "; ".join([*self._without_effect(), *self.subject.shortfalls()]) or None
 
-    def _unfinished(self) -> str:
-        reasons = (each.incomplete for each in self.results if not each.is_done)
+    def _describe_unfinished(self) -> str:
+        """Say why the plan was not finished, what is left, and which depth would fit the budget."""
+        reasons = (result.incomplete for result in self.results if not result.is_done)
         why = f"stopped by {self.stopped_by}" if self.stopped_by else next(reasons, "not finished")
         text = (
             f"{why}: {len(self.left)} of the {len(self.planned)} rungs of the depth {self.depth} "
             f"are left, which would take about {duration_text(self.seconds_left)} more"
         )
-        if self.budget is None or not (self.stopped_by or "").startswith("the budget"):
+        if self.budget is None or limit_of(self.stopped_by) != "time":
             return text
         depth = self.fitting_depth
         return f"{text}; " + (f"--depth {depth} would fit" if depth else "no depth would fit")
 
     def _without_effect(self) -> Iterator[str]:
+        """Yield a message for each part of the subject that no run has exercised."""
         if "election" not in self.reached:
             yield NO_LEADER
             return
         if "commit" not in self.reached:
             yield NO_COMMIT
             return
-        effective = {kind for each in self.results if each.reach for kind in each.reach.effective}
+        effective = {
+            kind for result in self.results if result.reach for kind in result.reach.effective
+        }
         if "compaction" in self.reached:  # a server that compacts unasked may leave nothing to do
             effective.add(Compact)
         for name, kind in EVENT_KINDS.items():
             if kind.type in self.subject.events - effective:
                 yield f"no {name} had any effect"
         for name, milestone in EFFECTS.items():
-            if name in self.subject.promised and milestone not in self.reached:
+            if name in self.subject.features_to_exercise and milestone not in self.reached:
                 yield f"the feature {name} had no effect: in no run {DESCRIPTIONS[milestone]}"
 
     @property
     def outcome(self) -> Literal["passed", "failed", "inconclusive"]:
-        """The verdict, whatever the subject."""
+        """The verdict of the check."""
         if self.faults:
             return "failed"
         return "passed" if self.doubt is None else "inconclusive"
@@ -214,16 +236,16 @@ class PlanResult(Generic[F]):
     @property
     def is_tolerated(self) -> bool:
         """Whether there are findings, and none is bad enough for ``--fail-on``."""
-        return bool(self.costs) and not any(each.fails for each in self.costs)
+        return bool(self.costs) and not any(cost.fails for cost in self.costs)
 
     @property
     def doubt_of_tolerance(self) -> str | None:
-        """Why a worse finding may have been missed."""
-        return self.doubt or next(filter(None, (each.stopped_by for each in self.costs)), None)
+        """The reason why a finding bad enough for ``--fail-on`` may have been missed, or None."""
+        return self.doubt or next(filter(None, (cost.stopped_by for cost in self.costs)), None)
 
 
-MARGIN, START = 1.2, 4.0
-"""A depth fits if the budget covers its estimate times the margin, and the seconds to start."""
+ESTIMATE_MARGIN, STARTUP_SECONDS = 1.2, 4.0
+"""The safety factor on an estimated time, and the seconds added for starting the command."""
 
 
 def duration_text(seconds: float) -> str:

@@ -1,4 +1,9 @@
-"""A watchdog for a user's core: a step with an endless loop would take all time and all memory."""
+"""Interrupts an endless loop in a user's Raft step function (a *core*), and says where the loop is.
+
+Such a step would take all time and all memory. A timer samples the call stack, so that steps need
+no timing of their own. If the same call is on the stack in two samples that are `STEP_SECONDS`
+apart, the step is stuck.
+"""
 
 from __future__ import annotations
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from model_check.cli.main import run
-from model_check.drive.consequences.culprits import Culprits
+from model_check.drive.consequences.cause_names import CauseNames
 from model_check.findings.baseline_file import NewEntry, extend_baseline, read_baseline
 from model_check.findings.conditions import COUNTING
 from model_check.findings.signature import MIN_SAMPLES, Signature
@@ -184,27 +184,29 @@ def test_causes_go_by_conditions_and_not_by_rules():
     removed = signature("READ-CONFIRMED", "leader without a vote", "snapshot")
     repeated = signature("READ-CONFIRMED", "duplicate ReadIndex")
     reply = signature("READ-REPLY", "leader without a vote", "learner")
-    culprits = Culprits([removed, repeated, reply])
-    assert {*culprits.of(removed)} == {*culprits.of(reply)} == {"READ-CONFIRMED", "READ-REPLY"}
-    assert {*culprits.of(repeated)}.isdisjoint(culprits.of(removed))
-    assert culprits.rivals(culprits.of(removed))[0] == repeated
+    cause_names = CauseNames([removed, repeated, reply])
+    assert (
+        {*cause_names.of(removed)} == {*cause_names.of(reply)} == {"READ-CONFIRMED", "READ-REPLY"}
+    )
+    assert {*cause_names.of(repeated)}.isdisjoint(cause_names.of(removed))
+    assert cause_names.rivals(cause_names.of(removed))[0] == repeated
 
 
 def test_a_search_for_consequences_may_meet_another_cause():
     removed = signature("READ-CONFIRMED", "leader without a vote")
     repeated = signature("READ-CONFIRMED", "duplicate ReadIndex", "read")
-    culprits = Culprits([removed, signature("VOTE-ONCE", "restart")])
+    cause_names = CauseNames([removed, signature("VOTE-ONCE", "restart")])
     for each in (repeated, other_way := signature("VOTE-ONCE", "transfer")):
-        culprits.add(each)
-    assert {*culprits.of(removed)} == {"READ-CONFIRMED"} != {*culprits.of(repeated)}
-    assert culprits.of(other_way) == ("VOTE-ONCE",)
+        cause_names.add(each)
+    assert {*cause_names.of(removed)} == {"READ-CONFIRMED"} != {*cause_names.of(repeated)}
+    assert cause_names.of(other_way) == ("VOTE-ONCE",)
 
 
 def test_a_run_with_the_conditions_of_two_causes_joins_only_one():
     needs = "duplicate ReadIndex", "leader without a vote"
     both = signature("READ-LEADER", *needs)
-    culprits = Culprits([both, *(signature("READ-CONFIRMED", each) for each in needs)])
-    assert {*culprits.of(both)} == {"READ-LEADER", "READ-CONFIRMED"}
+    cause_names = CauseNames([both, *(signature("READ-CONFIRMED", each) for each in needs)])
+    assert {*cause_names.of(both)} == {"READ-LEADER", "READ-CONFIRMED"}
 
 
 def test_a_candidate_that_forgets_its_vote_hides_no_follower_that_does(conform, known):

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.drive.consequences.causes import blamed, grouped, precursors
+from model_check.drive.consequences.causes import blamed, earlier_liveness_rules, grouped
 from model_check.drive.consequences.guides import known_guides
 from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.core import CoreServers, Swarm
@@ -63,7 +63,7 @@ def violated_by(rule, features=(), *, network="replayable", steps=3000, cut=None
         servers = AdapterServers(setup.declaring(cluster.init.features))
     search = ConsequenceSearch(
         lambda shape: servers if shape == guide.shape else None,
-        [replace(guide, cues=guide.cues[:cut])],
+        [replace(guide, steps=guide.steps[:cut])],
         [],
         own=frozenset({rule}),
         forbidden=frozenset(),
@@ -102,16 +102,16 @@ def test_a_deposed_leader_is_led_to_a_stale_read():
 
 def test_a_run_that_breaks_a_rule_of_liveness_is_healed_until_it_stalls():
     guide = known_guides({"COMMIT-QUORUM"}, frozenset())[0]
-    elected = next(place for place, cue in enumerate(guide.cues) if cue.elects)
-    last = guide.cues[elected]._replace(elects=False)
+    elected = next(place for place, step in enumerate(guide.steps) if step.elects)
+    last = guide.steps[elected]._replace(elects=False)
     events = TransferRequest(last.node % 3 + 1), TransferTimeout(), ClientRequest("v1")
-    cues = (*guide.cues[: elected + 1], *(last._replace(event=each) for each in events))
+    guide_steps = (*guide.steps[: elected + 1], *(last._replace(event=each) for each in events))
     setup = Setup(bounds=Bounds(), mutant="transfer-blocks-forever")
     features = frozenset({"transfer"})
     servers = CoreServers(setup, Swarm(features=features, required=features))
     search = ConsequenceSearch(
         lambda _: servers,
-        [replace(guide, cues=cues)],
+        [replace(guide, steps=guide_steps)],
         [],
         own=frozenset({"TRANSFER-TARGET"}),
         forbidden=frozenset(),
@@ -144,8 +144,12 @@ def test_a_rule_that_every_run_breaks_is_blamed_only_if_no_other_is():
 
 def test_a_rule_of_liveness_is_blamed_for_damage_only_if_its_server_goes_on_to_do_it():
     run = breaches((1, 1, "MEMBERS-APPLIED"), (2, 2, "REJOIN"), (3, 1, "COMMIT-QUORUM"))
-    assert precursors(run, ()) == ("MEMBERS-APPLIED",)
-    assert precursors(run, {"MEMBERS-APPLIED"}) == precursors(run[:2], ()) == ()
+    assert earlier_liveness_rules(run, ()) == ("MEMBERS-APPLIED",)
+    assert (
+        earlier_liveness_rules(run, {"MEMBERS-APPLIED"})
+        == earlier_liveness_rules(run[:2], ())
+        == ()
+    )
 
 
 def test_rules_have_one_cause_if_one_server_breaks_them_in_one_run():

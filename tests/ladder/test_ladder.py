@@ -59,7 +59,7 @@ class Prepared(Subject[str]):
 
     kind = "core"
     is_reference = True
-    events = promised = frozenset()
+    events = features_to_exercise = frozenset()
 
     def __init__(self, *results: dict[str, Any] | BaseException) -> None:
         self._results = iter(results)
@@ -134,7 +134,10 @@ def test_a_rung_that_does_not_apply_is_not_left_to_do() -> None:
 def test_each_declared_event_and_feature_must_have_an_effect() -> None:
     def doubt(**fields) -> str | None:
         subject = Prepared(fields)
-        subject.events, subject.promised = frozenset({Restart}), frozenset({"snapshots"})
+        subject.events, subject.features_to_exercise = (
+            frozenset({Restart}),
+            frozenset({"snapshots"}),
+        )
         return run_plan(subject, PLAIN, Deadline()).doubt
 
     assert doubt() == (

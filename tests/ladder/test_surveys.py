@@ -12,7 +12,7 @@ from model_check.drive.consequences.causes import (
     Blame,
     all_causes,
     blamed,
-    effective,
+    effective_breaches,
     single_causes,
 )
 from model_check.drive.failures import TOO_MANY, is_known
@@ -81,7 +81,10 @@ def test_bugs_that_are_planted_together_stay_apart(other, monkeypatch):
 def test_a_message_ahead_of_its_write_is_blamed_only_after_a_crash(crashing, count):
     rules = RULES_BY_ID["VOTE-REQUEST-DURABLE"], RULES_BY_ID["VOTE-ONCE"]
     broken = [RuleViolation(1, 1, each, None) for each in rules]
-    assert effective(broken, [None, Step(crashing, None, Restart(), None, ())]) == broken[-count:]
+    assert (
+        effective_breaches(broken, [None, Step(crashing, None, Restart(), None, ())])
+        == broken[-count:]
+    )
 
 
 def test_a_later_rung_leaves_a_finding_to_an_earlier_rung():
@@ -114,8 +117,8 @@ def test_a_rung_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
 
 
 def test_the_witnesses_so_far_are_reported_after_an_interrupt(monkeypatch):
-    def interrupted(survey, *plan):
-        next(filter(None, discoveries(survey, *plan)))
+    def interrupted(search, *plan):
+        next(filter(None, discoveries(search, *plan)))
         raise OutOfTime("the budget")
 
     discoveries = ContinuingSearch.discoveries

@@ -1,19 +1,22 @@
-"""From a broken rule to its consequence: a run of the same servers that violates a property.
+"""Finds out what harm a bug can do: from a broken rule to a run that violates a safety property.
 
-The shortest run that breaks a rule rarely does harm. Mostly something must be at stake before the
-step, and the right server must be elected after it. The `search` looks for such a run, on any
-`model_check.drive.servers.Servers`:
+A *rule* is a condition on one step of one server, such as "vote only for an up-to-date log". A
+*property* is a condition on the cluster, such as Leader Completeness. The shortest run that breaks
+a rule rarely violates a property: mostly an entry must be committed before the faulty step, and the
+right server must be elected after it. `search` looks for such a run on the same servers:
 
-- It pursues `model_check.drive.goals`, such as "S2 is elected" or "this entry is committed", with
-  whatever messages the servers send, and with as few of them as the servers are content with.
-- It follows `guides`: the run of the finding, and the known runs in which breaking the same rule
-  violates a property. A guide is kept as the goals that its actions achieve.
-- From there it goes on by `tactics`, which repeat the misbehaviour or raise the stakes, and by
-  `attacks`, which try to violate a property at once.
-- The `hazards` of a state say how near it is to a violation: for example, how many votes a server
-  still needs that lacks a committed entry. The search returns to the states that are nearest.
+- It works with goals (`model_check.drive.goals`), such as "S2 is elected" or "this entry is
+  committed". It reaches them with as few as possible of the messages that the servers send.
+- It first follows `guides`: the run that broke the rule, and recorded runs in which breaking the
+  same rule violates a property.
+- It continues with random strategies. Some set up a state or trigger the bug again
+  (`model_check.drive.consequences.tactics`), and others try to violate a property at once
+  (`model_check.drive.consequences.attacks`).
+- It returns to the states that are closest to a violation, such as a state in which a server that
+  lacks a committed entry could win an election (`model_check.drive.consequences.hazards`).
 
-The `monitor` lets a run go on after a broken rule. `causes` decides which findings belong together.
+`monitor` checks a run that continues after a broken rule. `causes` and `cause_names` decide which
+findings have the same *cause*, that is, probably come from one bug.
 
 The search uses up to five servers. It avoids the rules of other causes, so that a harmless fault is
 not blamed for another bug. A cause gets 10,000 steps at the depth ``quick``, 30,000 at ``standard``

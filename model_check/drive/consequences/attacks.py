@@ -1,11 +1,19 @@
-"""The tactics that aim at a violated property. Each brings about what it needs for that."""
+"""Strategies that try to make a buggy Raft cluster violate a safety property.
+
+A *strategy* is a short, randomized sequence of timeouts, deliveries and restarts. The strategies
+here try to lose a committed entry, to elect two leaders in one term, or to get a stale read. They
+use only faults that Raft must tolerate, so they fail on correct servers. The search for the
+consequences of a bug plays them to show what harm the bug can do.
+
+They act through a `GoalDriver`, which silently gives up a goal that is out of reach.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
 from model_check.drive.consequences.hazards import durable
-from model_check.drive.consequences.tactics import Tactics
+from model_check.drive.consequences.tactics import Strategies
 from model_check.drive.goals import OF_ELECTIONS, content
 from model_check.drive.run import NEW_COMMAND
 from model_check.drive.servers import M
@@ -24,141 +32,165 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.messages import ReadIndex
 
 
-class Attacks(Tactics[M]):
-    """All tactics. The nearer a state is to a violation, the likelier is an attempt at it."""
+class ViolationStrategies(Strategies[M]):
+    """Adds the attempts at a violation to the strategies that only set up a state."""
 
-    def any(self) -> None:
-        """One tactic, by the weights that the state gives them."""
-        weights, tactics = zip(*self._preparations(), *self._attacks(), strict=True)
-        self._chance.choices(tactics, weights)[0]()
+    def play_any(self) -> None:
+        """Play one strategy of either kind, drawn by weight."""
+        weights, strategies = zip(*self._preparations(), *self._violation_attempts(), strict=True)
+        self._chance.choices(strategies, weights)[0]()
 
-    def attack(self) -> None:
-        """One tactic that aims at a violation."""
-        weights, tactics = zip(*self._attacks(), strict=True)
-        self._chance.choices(tactics, weights)[0]()
+    def attempt_violation(self) -> None:
+        """Play one strategy that aims at a violation, drawn by weight."""
+        weights, strategies = zip(*self._violation_attempts(), strict=True)
+        self._chance.choices(strategies, weights)[0]()
 
-    def _attacks(self) -> Iterator[tuple[float, Callable[[], None]]]:
-        outlook = self._outlook
-        missing = min(outlook.usurpers().values(), default=None)
-        terms = [self._state(each).current_term for each in outlook.leaders()]
-        rivals = 3 if "ElectionSafety" in self._stressed else 0.5
-        yield 40 if missing == 0 else 2, self._usurp
-        yield 2, self._commit_and_usurp
-        yield 3 * self._weight(Restart) * self._weight(WriteCompleted), self._usurp_by_a_crash
-        yield 4 * self._weight(ChangeRequest), self._usurp_by_other_members
-        yield 6 if outlook.loose_votes(after_crash=True) else rivals, self._stand_in_a_led_term
-        yield rivals, self._duel
+    def _violation_attempts(self) -> Iterator[tuple[float, Callable[[], None]]]:
+        """Yield each strategy that aims at a violation, after its weight in the current state.
+
+        A strategy that is about to succeed gets most of the weight. For example, if a server that
+        lacks a committed entry could get all the votes it needs, electing it weighs 40, not 2.
+        """
+        estimator = self._estimator
+        missing_votes = min(estimator.votes_needed_to_lose_commit().values(), default=None)
+        terms = [self._state(leader).current_term for leader in estimator.leaders()]
+        election_weight = 3 if "ElectionSafety" in self._stressed else 0.5
+        yield 40 if missing_votes == 0 else 2, self._elect_incomplete_log
+        yield 2, self._commit_then_lose
+        yield 3 * self._weight(Restart) * self._weight(WriteCompleted), self._lose_commit_by_crash
+        yield 4 * self._weight(ChangeRequest), self._lose_commit_by_disjoint_quorums
+        yield (
+            6 if estimator.forgotten_votes(after_crash=True) else election_weight,
+            self._elect_again_in_term,
+        )
+        yield election_weight, self._elect_two_candidates
         yield 40 if len({*terms}) < len(terms) else max(1, len(terms)), self._commit_everywhere
         yield 6 * self._weight(ReadRequest), self._read_when_deposed
 
-    def _usurp(self) -> None:
-        """Elect the server that lacks a committed entry and needs the fewest votes."""
-        outlook, driver = self._outlook, self._driver
-        if not (missing := outlook.usurpers()):
+    def _elect_incomplete_log(self) -> None:
+        """Try to elect a server that lacks a committed entry, preferably the server that is fewest
+        votes short. Servers that hold the entry only in memory are restarted first."""
+        estimator, driver = self._estimator, self._driver
+        if not (missing_votes := estimator.votes_needed_to_lose_commit()):
             self._commit()
             return
-        node = min(missing, key=lambda each: missing[each] + 1.5 * self._chance.random())
-        if not outlook.lacks(self._state(node).log) and missing[node] and self._happens(0.7):
-            # It asks with a log that it is about to lose.
-            self._elect(node, self._next_term(), is_counted=False)
-        if node in outlook.candidates() and outlook.lacks(self._state(node).log):
-            driver.ask(node, self.order(node), is_patient=self._is_patient())
+        node = min(
+            missing_votes, key=lambda server: missing_votes[server] + 1.5 * self._chance.random()
+        )
+        if (
+            not estimator.lacks_commit(self._state(node).log)
+            and missing_votes[node]
+            and self._happens(0.7)
+        ):
+            # It requests votes with a log that the restart below will shorten.
+            self._elect(node, self._next_term(), delivers_votes=False)
+        if node in estimator.candidates() and estimator.lacks_commit(self._state(node).log):
+            driver.ask(node, self.order(node), is_patient=self._voters_time_out())
         term = self._next_term()
-        for each in self._run.nodes:
-            state = self._state(each)
-            forgets = outlook.lacks(durable(state).log) and not outlook.lacks(state.log)
+        for server in self._run.nodes:
+            state = self._state(server)
+            forgets = estimator.lacks_commit(durable(state).log) and not estimator.lacks_commit(
+                state.log
+            )
             if forgets or self._happens(0.3 * self._weight(Restart)):
-                if each == node and state.voted_for == node:
+                if server == node and state.voted_for == node:
                     term = state.current_term
-                driver.occur(each, Restart())
+                driver.occur(server, Restart())
         if self._happens(0.3 * self._weight(TransferRequest)):
             self._transfer(node)
         else:
             self._elect(node, term)
 
-    def _commit_and_usurp(self) -> None:
-        if not self._outlook.leaders():
+    def _commit_then_lose(self) -> None:
+        """Commit an entry, perhaps trigger the bug, and try to elect a server without the entry."""
+        if not self._estimator.leaders():
             self._change_leader()
         if self._happens(0.3):  # pre-votes would be refused later
-            self._stand()
+            self._start_election()
         self._commit()
         if self._happens(0.5):
-            self._provoke()
-        self._usurp()
+            self._trigger_bug()
+        self._elect_incomplete_log()
 
-    def _usurp_by_a_crash(self) -> None:
-        """Let a follower hold a committed entry only in memory."""
+    def _lose_commit_by_crash(self) -> None:
+        """Commit an entry that a follower with a slow disk holds only in memory. Then restart that
+        follower, and try to elect a server without the entry."""
         driver = self._driver
-        if not self._outlook.leaders():
+        if not self._estimator.leaders():
             self._change_leader()
-        if (leader := self._leader()) is None or not (followers := self.order(leader)):
+        if (leader := self._draw_leader()) is None or not (followers := self.order(leader)):
             return
-        victim = self._chance.choice(followers)
+        slow_follower = self._chance.choice(followers)
         if self._happens(0.6):
-            driver.talk(leader, victim, lambda: False)
-            driver.flush(victim)
-        driver.slow = {*driver.slow, victim}
-        self._cause(leader, ClientRequest)
-        self._commit(leader, without=victim if self._happens(0.5) else None)
-        driver.replicate(leader, victim, self._state(leader).commit_index)
-        self._usurp()
+            driver.talk(leader, slow_follower, lambda: False)
+            driver.flush(slow_follower)
+        driver.slow = {*driver.slow, slow_follower}
+        self._cause_event(leader, ClientRequest)
+        self._commit(leader, without=slow_follower if self._happens(0.5) else None)
+        driver.replicate(leader, slow_follower, self._state(leader).commit_index)
+        self._elect_incomplete_log()
 
-    def _usurp_by_other_members(self) -> None:
-        """Let two leaders in turn change the members, each unknown to the other."""
+    def _lose_commit_by_disjoint_quorums(self) -> None:
+        """Let two successive leaders remove each other, neither knowing of the other's change. The
+        second leader commits; then try to elect a server that lacks this commit."""
         driver = self._driver
-        if not self._outlook.leaders():
+        if not self._estimator.leaders():
             self._change_leader()
-        if (first := self._leader()) is None or not (others := self.order(first)):
+        if (first := self._draw_leader()) is None or not (others := self.order(first)):
             return
         second = self._chance.choice(others)
-        self._change(first, removed=second)
+        self._change_members(first, removed=second)
         self._elect(second, self._next_term(), without=first)
         if driver.leads(second):
-            self._change(second, removed=first)
+            self._change_members(second, removed=first)
             self._commit(second, without=first)
-        self._usurp()
+        self._elect_incomplete_log()
 
-    def _stand_in_a_led_term(self) -> None:
-        """Elect a second server in a term that has had a leader, or a vote that is forgotten."""
-        driver, outlook = self._driver, self._outlook
-        if not (outlook.judge.leaders or outlook.judge.votes):
+    def _elect_again_in_term(self) -> None:
+        """Try to elect a second server in a term in which votes were already granted, preferably a
+        term with a vote that its voter has forgotten or would forget in a crash."""
+        driver, estimator = self._driver, self._estimator
+        if not (estimator.history.leaders or estimator.history.votes):
             self._change_leader()
-        votes = outlook.loose_votes(after_crash=True) or sorted(outlook.judge.votes)[-3:]
+        votes = estimator.forgotten_votes(after_crash=True) or sorted(estimator.history.votes)[-3:]
         if not votes:
             return
         term, _, first = self._chance.choice(votes)
-        if first in outlook.candidates():
+        if first in estimator.candidates():
             driver.ask(first, self.order(first))
-        self._disturb(term)
+        self._make_voters_forget(term)
         others = driver.others(first)
-        standing = [it for it in outlook.candidates() if self._state(it).current_term == term]
-        behind = [each for each in others if self._state(each).current_term < term]
-        second = self._chance.choice(standing or behind or others or [first])
-        if second not in standing:
+        candidates = [
+            node for node in estimator.candidates() if self._state(node).current_term == term
+        ]
+        behind = [node for node in others if self._state(node).current_term < term]
+        second = self._chance.choice(candidates or behind or others or [first])
+        if second not in candidates:
             driver.stand(second, self.order(second), term)
         driver.ask(second, self.order(second))
 
-    def _duel(self) -> None:
-        """Let two servers stand in one term, and then ask for votes, one after the other."""
+    def _elect_two_candidates(self) -> None:
+        """Start two elections in one term. The candidates collect votes one after the other, and in
+        between the voters get a chance to forget their votes."""
         driver, term = self._driver, self._next_term()
         pair = self._chance.sample(self._run.nodes, min(2, len(self._run.nodes)))
         for node in pair:
             if driver.leads(node):
                 self._depose(node)
-            driver.stand(node, [each for each in self.order(node) if each not in pair], term)
+            driver.stand(node, [voter for voter in self.order(node) if voter not in pair], term)
         driver.ask(pair[0], sorted(self.order(pair[0]), key=pair.count))
-        self._disturb(term)
+        self._make_voters_forget(term)
         driver.ask(pair[-1], self.order(pair[-1]))
 
-    def _disturb(self, term: Term) -> None:
-        """Give the voters of a term an occasion to forget their votes."""
-        driver, outlook = self._driver, self._outlook
+    def _make_voters_forget(self, term: Term) -> None:
+        """Try to make the voters of ``term`` forget their votes, by the bug or by restarts."""
+        driver, estimator = self._driver, self._estimator
         if self._happens(0.3):
-            self._provoke()
-        for vote in sorted(outlook.judge.votes):
-            if vote.term != term or vote in outlook.loose_votes(after_crash=False):
+            self._trigger_bug()
+        for vote in sorted(estimator.history.votes):
+            if vote.term != term or vote in estimator.forgotten_votes(after_crash=False):
                 continue
-            if vote not in outlook.loose_votes(after_crash=True):
+            if vote not in estimator.forgotten_votes(after_crash=True):
                 share = 0.2 if driver.leads(vote.voter) else 0.8
                 if not self._happens(share * self._weight(Restart)):
                     continue
@@ -171,55 +203,65 @@ class Attacks(Tactics[M]):
             driver.occur(vote.voter, Restart())
 
     def _commit_everywhere(self) -> None:
-        """Let each leader commit a command of its own, and tell some followers."""
-        driver, leaders = self._driver, self._outlook.leaders()
-        for leader in leaders if self._happens(0.7) else ():
-            driver.occur(leader, NEW_COMMAND)
+        """Let every server that believes it leads commit its log, and tell up to two followers. Two
+        leaders may then have committed different commands at one index."""
+        driver, leaders = self._driver, self._estimator.leaders()
+        if self._happens(0.7):
+            for leader in leaders:
+                driver.occur(leader, NEW_COMMAND)
         for leader in leaders:
             driver.commit(leader, self.order(leader), self._state(leader).log.last_index)
         for leader in leaders:
-            for follower in self.order(leader)[:: -1 if self._happens(0.5) else 1][:2]:
+            followers = self.order(leader)
+            if self._happens(0.5):
+                followers.reverse()
+            for follower in followers[:2]:
                 driver.inform(leader, follower, self._state(leader).commit_index)
 
     def _read_when_deposed(self) -> None:
-        """A read at a server that has missed a commit, with all answers that may confirm it."""
-        outlook, driver = self._outlook, self._driver
-        if not outlook.leaders():
+        """Try to get a stale read from a leader that has missed a newer leader's commit. Old
+        replies are delivered to it, since it may take them as proof that it still leads."""
+        estimator, driver = self._estimator, self._driver
+        if not estimator.leaders():
             self._change_leader()
-        leader = (outlook.leaders() or [self._victim()])[0]
-        if self._state(leader).commit_index >= outlook.judge.committed.last:
-            self._outdate(leader)
+        leader = (estimator.leaders() or [self._draw_server()])[0]
+        if self._state(leader).commit_index >= estimator.history.committed.last:
+            self._commit_behind_leader(leader)
         term, start = self._state(leader).current_term, driver.now
-        behind = [it for it in driver.others(leader) if self._state(it).current_term <= term]
-        reader = leader if self._happens(0.85) else self._victim()
+        behind = [node for node in driver.others(leader) if self._state(node).current_term <= term]
+        reader = leader if self._happens(0.85) else self._draw_server()
         if "follower_reads" in self._features and behind and self._happens(0.5):
             reader = self._chance.choice(behind)
         driver.occur(reader, ReadRequest(0))
         if reader != leader:
             driver.exchange(reader, leader, start, without=OF_ELECTIONS)
-        old = [each for each in self._recent() if each.link[1] == leader]
+        old_messages = [sent for sent in self._recent_messages() if sent.link[1] == leader]
         # An old request may start a round again, which its old answers then confirm.
         for kind in (ReadIndex, AppendEntriesReply) if self._happens(0.7) else ():
-            for each in old:
-                if isinstance(message := content(each), kind) and message.term <= term:
-                    driver.deliver(each)
+            for sent in old_messages:
+                if isinstance(message := content(sent), kind) and message.term <= term:
+                    driver.deliver(sent)
         driver.occur(reader, ReadRequest(0))
         for other in dict.fromkeys([leader, *self.order(reader)]):
             driver.exchange(reader, other, start, without=OF_ELECTIONS)
 
-    def _outdate(self, leader: NodeId) -> None:
-        """Let another leader commit, right after a round of ``leader`` that it has not seen."""
+    def _commit_behind_leader(self, leader: NodeId) -> None:
+        """Let a newer leader commit an entry without ``leader`` noticing.
+
+        If the newer leader must be elected first, ``leader`` mostly begins a read just before, so
+        that there are replies to deliver late.
+        """
         driver, others = self._driver, self._driver.others(leader)
         if not others:
             return
-        later = self._outlook.leaders()[1:]
-        heir = later[-1] if later else self._chance.choice(others)
-        if not later:
+        newer_leaders = self._estimator.leaders()[1:]
+        successor = newer_leaders[-1] if newer_leaders else self._chance.choice(others)
+        if not newer_leaders:
             if self._happens(0.8):
                 self._commit(leader)
-            driver.replicate(leader, heir, self._state(leader).log.last_index)
+            driver.replicate(leader, successor, self._state(leader).log.last_index)
             if self._happens(0.8):
-                self._begin_read(leader, without=heir)
-            self._elect(heir, self._next_term(), without=leader)
-        if driver.leads(heir):
-            self._commit(heir, without=leader)
+                self._begin_read(leader, without=successor)
+            self._elect(successor, self._next_term(), without=leader)
+        if driver.leads(successor):
+            self._commit(successor, without=leader)

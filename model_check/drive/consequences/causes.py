@@ -1,7 +1,15 @@
-"""Which rules are to blame for a finding, and which findings have one cause.
+"""Heuristics that blame each finding on broken rules, and group the findings that one bug causes.
 
-A rule is about one server, so one bug breaks rules at the same server, often in the same step.
-A rule that is broken even in an undisturbed run is *routine*: that a run breaks it says little.
+A *finding* is a run that ends in a broken rule, a violated safety property, a crash or a stall. A
+*rule* is a condition on one step of one server, and a *breach* is a step that breaks it. A
+*liveness rule* is a rule that safety does not need.
+
+One bug often gives several findings: it breaks several rules at the same server, often in the same
+step, and later violates a property. `blamed` picks the rules that explain one finding. `all_causes`
+then groups findings with common rules into *causes*, so that a report lists each bug once.
+
+A rule that the servers break even in a fault-free run is called *routine*. Nearly every run breaks
+it, so it is blamed only as a last resort.
 """
 
 from __future__ import annotations
@@ -26,10 +34,11 @@ from spec.rules import RULES_BY_ID
 
 
 def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> frozenset[str]:
-    """The rules that are broken while a leader is elected, commits a command and answers a read."""
+    """Return the rules that ``servers`` break in a fault-free run, in which a leader is elected,
+    commits a command and answers a read. ``before_each`` is called before each move."""
     run = Run(servers).resume()
     checks = replace(servers.checks, baseline=())
-    judge = run.judge = ConsequenceChecker(checks, servers.initial, frozenset(RULES_BY_ID))
+    checker = run.judge = ConsequenceChecker(checks, servers.initial, frozenset(RULES_BY_ID))
 
     def take(move: RunMove[M]) -> None:
         before_each()
@@ -46,37 +55,45 @@ def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> froze
             driver.occur(1, event)
             for follower in driver.others(1):
                 driver.talk(1, follower, lambda: False)
-    return judge.broken
+    return checker.broken
 
 
 def earlier_harm(
     initial: tuple[NodeState, ...], steps: Sequence[MonitoredStep | None], checker: RuleChecker
 ) -> tuple[int, str] | None:
-    """The number of the action and the property, if a run does `HARM` before its last step. Even a
-    routine rule may be to blame for what follows."""
+    """Return the action number and the name of the first `HARM` property that a run violates before
+    its last step, or None. After such harm, as with two leaders, correct servers misbehave, too."""
     without_rules = replace(checker, ignored=frozenset(RULES_BY_ID))
-    properties = tuple(each for each in PROPERTIES if each.name in HARM)
-    judge = RunChecker(Checks(checker=without_rules, properties=properties, milestones=()), initial)
+    properties = tuple(prop for prop in PROPERTIES if prop.name in HARM)
+    run_checker = RunChecker(
+        Checks(checker=without_rules, properties=properties, milestones=()), initial
+    )
     states = [*initial]
     for number, step in enumerate(steps[:-1], start=1):
         if step is not None:
             states[step.node - 1] = step.after
-            if name := judge.violated(step, states):
+            if name := run_checker.violated(step, states):
                 return number, name
     return None
 
 
-def effective(
+def effective_breaches(
     breaches: Sequence[RuleViolation], steps: Sequence[MonitoredStep | None]
 ) -> list[RuleViolation]:
-    """The breaches that can explain the end of a run. A message that leaves ahead of its write
-    explains nothing unless its server crashes later."""
+    """Return the breaches that can have affected the end of a run.
+
+    That excludes breaches of durability rules without a later crash. For example, a vote that is
+    sent before it is on disk explains nothing unless the voter restarts afterwards.
+    """
     numbered = enumerate(steps, start=1)
-    crashes = {it.node: at for at, it in numbered if it and isinstance(it.event, Restart)}
+    last_restart = {
+        step.node: number for number, step in numbered if step and isinstance(step.event, Restart)
+    }
     return [
-        each
-        for each in breaches
-        if not each.rule.id.endswith("-DURABLE") or each.action <= crashes.get(each.node, 0)
+        breach
+        for breach in breaches
+        if not breach.rule.id.endswith("-DURABLE")
+        or breach.action <= last_restart.get(breach.node, 0)
     ]
 
 
@@ -88,121 +105,174 @@ def blamed(
     *,
     after_harm: bool = False,
 ) -> tuple[str, ...]:
-    """The rules that are to blame if a run with these ``breaches`` violates ``name`` at its end.
+    """Return the rules to blame when a run with these ``breaches`` ends by violating ``name``.
 
-    ``elsewhere`` has the rules that other runs had broken before they violated it. A rule that is
-    broken ``after_harm`` may follow from any earlier breach; a failure or a stall then has the
-    culprits of that harm.
+    - For a rule: itself, with one earlier rule that explains it or the other rules of its step.
+    - For a safety property: the safety rules that the run has broken.
+    - For a crash or a stall: the first broken rule, unless other runs get there without a breach.
+
+    ``elsewhere`` has the sets of rules that other runs had broken before they violated ``name``.
+    ``after_harm`` says that the run has violated a property earlier (`earlier_harm`). Then any
+    server's breach may be to blame, and a crash or a stall is blamed like that property.
     """
     routine = () if after_harm else routine
-    occurs_alone = any(all(_is_incidental(rule, routine) for rule in each) for each in elsewhere)
-    if own := [each for each in breaches if each.rule.id == name]:
-        last = own[-1]
-        earlier = [
-            each
-            for each in breaches
-            if each.action < own[0].action and each.rule.id not in routine
-            if after_harm or each.node == last.node
-        ]
-        always = frozenset.intersection(*elsewhere) if elsewhere else frozenset[str]()
-        sources = [each for each in earlier if each.rule.id in always]
-        if not sources and not occurs_alone:
-            sources = [each for each in earlier if not each.rule.serves_liveness]
-        # It follows from one rule at most, so that it joins no two causes.
-        found = (
-            [sources[0], last] if sources else [it for it in breaches if it.action == last.action]
+    occurs_alone = any(all(_is_incidental(rule, routine) for rule in rules) for rules in elsewhere)
+    if any(breach.rule.id == name for breach in breaches):
+        found = _breaches_behind_rule(
+            name, breaches, routine, elsewhere, after_harm=after_harm, occurs_alone=occurs_alone
         )
     elif name in SAFETY or (after_harm and not occurs_alone):
-        of_safety = [each for each in breaches if not each.rule.serves_liveness]
-        found = [each for each in of_safety if each.rule.id not in routine]
-        found = found if found or name == ANSWERS else of_safety
+        safety_breaches = [breach for breach in breaches if not breach.rule.serves_liveness]
+        found = [breach for breach in safety_breaches if breach.rule.id not in routine]
+        if not found and name != ANSWERS:  # the rules do not imply correct answers to clients
+            found = safety_breaches
         if name == "LinearizableReads":  # a broken rule on reads explains it alone
-            found = [each for each in found if each.rule.group == "read"] or found
-    else:  # a healing phase, or the way to a crash, may break the rules of other causes, too
-        found = [each for each in breaches if each.rule.id not in routine][:1]
-        found = [] if occurs_alone and not serve_liveness(it.rule.id for it in found) else found
-    return tuple(dict.fromkeys(each.rule.id for each in found))
+            found = [breach for breach in found if breach.rule.group == "read"] or found
+    else:  # the run to a stall or a crash may break the rules of other causes, too
+        found = [breach for breach in breaches if breach.rule.id not in routine][:1]
+        if occurs_alone and not serve_liveness(breach.rule.id for breach in found):
+            found = []
+    return tuple(dict.fromkeys(breach.rule.id for breach in found))
 
 
-def precursors(breaches: Sequence[RuleViolation], routine: Collection[str]) -> tuple[str, ...]:
-    """The rules of liveness that a server breaks before it breaks one of safety. A server that
-    counts by the wrong members shows that first in a way that does no harm."""
-    last = {each.node: each.action for each in breaches if not each.rule.serves_liveness}
-    early = (each.rule for each in breaches if each.action <= last.get(each.node, 0))
+def _breaches_behind_rule(
+    name: str,
+    breaches: Sequence[RuleViolation],
+    routine: Collection[str],
+    elsewhere: Sequence[frozenset[str]],
+    *,
+    after_harm: bool,
+    occurs_alone: bool,
+) -> list[RuleViolation]:
+    """Return the breaches to blame for the broken rule ``name``; see `blamed`.
+
+    For example, if every run that breaks rule B has broken rule A before, and here the same server
+    did so, A and B are blamed. If B ``occurs_alone`` in some run, only the rules of its own step
+    are.
+    """
+    same_rule = [breach for breach in breaches if breach.rule.id == name]
+    first, last = same_rule[0], same_rule[-1]
+    earlier = [
+        breach
+        for breach in breaches
+        if breach.action < first.action and breach.rule.id not in routine
+        if after_harm or breach.node == last.node
+    ]
+    always_earlier = frozenset.intersection(*elsewhere) if elsewhere else frozenset[str]()
+    sources = [breach for breach in earlier if breach.rule.id in always_earlier]
+    if not sources and not occurs_alone:
+        sources = [breach for breach in earlier if not breach.rule.serves_liveness]
+    if sources:  # only one is taken, so that this finding cannot merge two causes
+        return [sources[0], last]
+    return [breach for breach in breaches if breach.action == last.action]
+
+
+def earlier_liveness_rules(
+    breaches: Sequence[RuleViolation], routine: Collection[str]
+) -> tuple[str, ...]:
+    """Return the liveness rules that a server breaks no later than it breaks a safety rule.
+
+    They may be early signs of the same bug. For example, a server with the wrong members first only
+    reports them, which is harmless, and later counts a wrong quorum.
+    """
+    last_safety_breach = {
+        breach.node: breach.action for breach in breaches if not breach.rule.serves_liveness
+    }
+    early = (
+        breach.rule
+        for breach in breaches
+        if breach.action <= last_safety_breach.get(breach.node, 0)
+    )
     return tuple(
-        dict.fromkeys(it.id for it in early if it.serves_liveness and it.id not in routine)
+        dict.fromkeys(rule.id for rule in early if rule.serves_liveness and rule.id not in routine)
     )
 
 
 def _is_incidental(rule: str, routine: Collection[str]) -> bool:
-    """Whether breaking it explains no later breach."""
+    """Whether a breach of ``rule`` is too harmless or too common to explain a later breach."""
     return serve_liveness([rule]) or rule in routine
 
 
 def serve_liveness(names: Iterable[str]) -> bool:
-    """Whether all ``names`` are those of rules on which no property depends."""
-    return all(each in RULES_BY_ID and RULES_BY_ID[each].serves_liveness for each in names)
+    """Whether all ``names`` are liveness rules, on which no safety property depends."""
+    return all(name in RULES_BY_ID and RULES_BY_ID[name].serves_liveness for name in names)
 
 
 def grouped(blames: Iterable[Collection[str]]) -> list[list[int]]:
-    """The places of the findings of each cause: those whose ``blames`` share a name, also through
-    other findings. All are in the order of the findings."""
+    """Group the positions of the ``blames`` that share a name, directly or through other blames.
+
+    >>> grouped([{"A"}, {"B"}, {"C"}, {"A", "C"}])
+    [[0, 2, 3], [1]]
+    """
     groups: list[tuple[set[str], list[int]]] = []
-    for place, names in enumerate(blames):
-        joined = [each for each in groups if not each[0].isdisjoint(names)]
-        groups = [each for each in groups if each not in joined]
-        places = sorted([place, *(at for _, some in joined for at in some)])
-        groups.append((set(names).union(*(each for each, _ in joined)), places))
-    return sorted(places for _, places in groups)
+    for position, names in enumerate(blames):
+        merged_names, merged_positions, separate = set(names), [position], []
+        for group_names, group_positions in groups:
+            if group_names.isdisjoint(names):
+                separate.append((group_names, group_positions))
+            else:
+                merged_names |= group_names
+                merged_positions += group_positions
+        groups = [*separate, (merged_names, sorted(merged_positions))]
+    return sorted(positions for _, positions in groups)
 
 
 class Blame(NamedTuple):
-    """A finding: what it violates, and the rules to blame; without any, its label."""
+    """The name of what a finding violates, and the rules that it is blamed on. A finding that no
+    rule explains is blamed on its own label."""
 
     name: str
-    culprits: tuple[str, ...]
+    blamed_on: tuple[str, ...]
 
 
 class SharedCause(NamedTuple):
-    """The culprits of one cause, and the places of its findings."""
+    """One presumed bug: the names that are blamed, and the list positions of its findings."""
 
     names: tuple[str, ...]
-    places: list[int]
+    positions: list[int]
 
 
 def single_causes(blames: Sequence[Blame]) -> list[SharedCause]:
-    """The causes, each with the findings that need no other cause.
+    """Return the causes, each with the findings that it explains without another cause.
 
-    Only the findings of rules join rules. The run to a property may use several bugs.
+    Only the finding of a rule can merge causes, since a run that violates a property may use
+    several bugs. For example, if rules A and B each have a finding, a lost commit that is blamed on
+    both leaves them apart, and belongs to neither.
     """
-    links = [each.culprits for each in blames if each.name in RULES_BY_ID]
-    for _, culprits in blames:
-        placed = [each for each in culprits if any(each in link for link in links)]
-        links.append((*placed[:1], *(each for each in culprits if each not in placed)))
-    order = dict.fromkeys(name for each in blames for name in each.culprits)
+    links = [blame.blamed_on for blame in blames if blame.name in RULES_BY_ID]
+    for _, blamed_on in blames:
+        linked = [name for name in blamed_on if any(name in link for link in links)]
+        links.append((*linked[:1], *(name for name in blamed_on if name not in linked)))
+    order = dict.fromkeys(name for blame in blames for name in blame.blamed_on)
     causes = []
-    for places in grouped(links):
-        names = {name for place in places for name in links[place]}
-        own = [place for place, each in enumerate(blames) if names.issuperset(each.culprits)]
-        causes.append(SharedCause(tuple(filter(names.__contains__, order)), own))
+    for positions in grouped(links):
+        names = {name for position in positions for name in links[position]}
+        explained = [
+            position for position, blame in enumerate(blames) if names.issuperset(blame.blamed_on)
+        ]
+        causes.append(SharedCause(tuple(filter(names.__contains__, order)), explained))
     return causes
 
 
 def all_causes(blames: Sequence[Blame]) -> list[SharedCause]:
-    """`single_causes`, with the findings that use several. Such a finding goes to one that does as
-    much harm alone. If none does, they do it together, and become one cause."""
+    """Return `single_causes`, with the findings that involve several causes assigned, too.
 
-    def harm(places: Iterable[int]) -> int:
-        names = [blames[place].name for place in places] or [""]
+    Such a finding goes to a cause that does as much harm alone. If there is no such cause, the
+    causes do the harm together, and are merged.
+    """
+
+    def harm(positions: Iterable[int]) -> int:
+        """Return the rank of the worst of these findings; 0 is the worst."""
+        names = [blames[position].name for position in positions] or [""]
         return min(0 if name in DAMAGE else rank(name) for name in names)
 
     causes = single_causes(blames)
-    joint = {*range(len(blames))}.difference(*(each.places for each in causes))
-    for place in sorted(joint, key=lambda it: (harm([it]), it)):
-        used = [each for each in causes if {*each.names} & {*blames[place].culprits}]
-        worst = min(used, key=lambda each: harm(each.places))
-        used = [worst] if harm(worst.places) <= harm([place]) else used
-        names = tuple(name for each in used for name in each.names)
-        places = sorted([place, *(at for each in used for at in each.places)])
-        causes = [*(each for each in causes if each not in used), SharedCause(names, places)]
-    return sorted(causes, key=lambda each: each.places)
+    joint = {*range(len(blames))}.difference(*(cause.positions for cause in causes))
+    for position in sorted(joint, key=lambda position: (harm([position]), position)):
+        used = [cause for cause in causes if {*cause.names} & {*blames[position].blamed_on}]
+        worst = min(used, key=lambda cause: harm(cause.positions))
+        used = [worst] if harm(worst.positions) <= harm([position]) else used
+        names = tuple(name for cause in used for name in cause.names)
+        positions = sorted([position, *(member for cause in used for member in cause.positions)])
+        causes = [*(cause for cause in causes if cause not in used), SharedCause(names, positions)]
+    return sorted(causes, key=lambda cause: cause.positions)

@@ -1,8 +1,12 @@
-"""Guides: runs that are kept as the goals which their actions achieve.
+"""Guides: recorded runs in a form that can be followed on other Raft servers.
 
-Other servers may begin a term with a no-op, ask for pre-votes, batch entries, write to a disk, or
-be more. And a search inserts actions of its own. So a delivery names its message by the action that
-made it, and what it has achieved is pursued by other means if the message is not enough.
+A run that exposes a bug cannot simply be replayed elsewhere. Other servers may begin a term with a
+no-op, ask for pre-votes, batch entries, write to a disk, or be more numerous, and a search inserts
+actions of its own. So a `Guide` stores no message contents or log indexes. It stores which step
+sent each message, and what each step achieved.
+
+For example, a step may say "S1 receives the vote that S2 sent in step 1, and becomes leader". A
+`GuideFollower` delivers that vote. If S1 does not lead yet, it also lets S1 ask the other servers.
 """
 
 from __future__ import annotations
@@ -52,7 +56,7 @@ class ClusterShape(NamedTuple):
 
     servers: int
     voters: int
-    """At the start."""
+    """The number of servers that vote at the start."""
 
 
 def shape_of(initial: Sequence[NodeState]) -> ClusterShape:
@@ -60,52 +64,64 @@ def shape_of(initial: Sequence[NodeState]) -> ClusterShape:
     return ClusterShape(len(initial), voters_at_start(initial) or len(initial))
 
 
-class Cue(NamedTuple):
-    """An action of a guide. Other actions are named by their places, and an entry by the place of
-    the action that has appended it at a leader."""
+class GuideStep(NamedTuple):
+    """One action of a guide at the server ``node``, with its effects.
+
+    Other steps are identified by their position in the guide. A log entry is identified by the
+    position of the step in which a leader appended it.
+    """
 
     node: NodeId
     event: EnvironmentEvent | None
+    """The timeout, request or other local event; None for a delivery."""
     source: NodeId
-    """For a delivery: the sender, the kind of the message, and the action that has made it."""
+    """The sender of the delivered message."""
     kind: object
+    """The `_message_kind` of the delivered message."""
     origin: int
+    """The step that sent the delivered message."""
     raises_term: bool
     elects: bool
     appends: bool
     stores: int | None
-    """The last entry that a follower has after it, or that is compacted."""
+    """The last entry of a non-leader whose log the step changes, or the last entry compacted."""
     commits: int | None
+    """The entry to which the step advances the commit index."""
 
 
 @dataclass(frozen=True)
 class Guide:
-    """A run to follow."""
+    """A run to follow, with the size of its cluster and the name of what it violates."""
 
-    cues: tuple[Cue, ...]
+    steps: tuple[GuideStep, ...]
     shape: ClusterShape
     violates: str
     is_literal: bool = True
-    """Whether it has the timers after which a server listens to candidates, if there are any."""
+    """Whether the run includes the timeouts after which a server stops trusting its leader. If not,
+    they are inserted before each vote request, which the server might otherwise ignore."""
 
 
-def _kind(message: object) -> object:
-    """The class of a message, and whether it agrees; an unknown one as it arrives."""
+def _message_kind(message: object) -> object:
+    """Return the type of a message, and whether it is a positive reply. Anything that is no known
+    Raft message stands for itself."""
     if not hasattr(message, "term"):
         return message
     return type(message), getattr(message, "success", getattr(message, "vote_granted", None))
 
 
 def guide_of(run: Replay[Any, Any, Any, Any], steps: Iterable[MonitoredStep | None]) -> Guide:
-    """``run`` as a guide. It ends with a violation, and has these ``steps``."""
+    """Return the guide for ``run``, which has these ``steps`` and ends with a violation."""
     assert run.violation is not None
-    return Guide(tuple(_cues(run.moments, steps)), shape_of(run.initial), run.violation.property)
+    return Guide(
+        tuple(_guide_steps(run.moments, steps)), shape_of(run.initial), run.violation.property
+    )
 
 
-def _cues(
+def _guide_steps(
     moments: Iterable[Moment[Any, Any, Any, Any]], steps: Iterable[MonitoredStep | None]
-) -> list[Cue]:
-    cues: list[Cue] = []
+) -> list[GuideStep]:
+    """Convert the actions of a run to the steps of a guide. Message losses are left out."""
+    guide_steps: list[GuideStep] = []
     origins: dict[object, int] = {}
     entries: dict[tuple[Index, Term | None], int] = {}
 
@@ -115,23 +131,23 @@ def _cues(
     for moment, step in zip(moments, steps, strict=True):
         if step is None or moment.outcome is None:
             continue
-        before, after, action, place = step.before, step.after, moment.action, len(cues)
+        before, after, action, position = step.before, step.after, moment.action, len(guide_steps)
         leads, log = isinstance(after.role, Leader), after.log
         appends = leads and log.last_index > before.log.last_index
         if appends:
-            entries[log.last_index, log.last_term] = place
+            entries[log.last_index, log.last_term] = position
         stores = entry(log, log.last_index) if log != before.log and not leads else None
         if isinstance(step.event, Compact):
             stores = entry(before.log, step.event.index)
         message = step.event.message if isinstance(step.event, Receive) else step.event
         sent = action.message if isinstance(action, Deliver) else None
         has_committed = after.commit_index > before.commit_index
-        cues.append(
-            Cue(
+        guide_steps.append(
+            GuideStep(
                 node=step.node,
                 event=action.event if isinstance(action, Occur) else None,
                 source=step.node if sent is None else sent.source,
-                kind=_kind(message),
+                kind=_message_kind(message),
                 origin=origins.get(message, origins.get(sent, 0)),
                 raises_term=after.current_term > before.current_term,
                 elects=becomes_leader(before, after),
@@ -140,37 +156,47 @@ def _cues(
                 commits=entry(log, after.commit_index) if has_committed else None,
             )
         )
-        origins |= {each: place for each in moment.outcome.messages if each not in origins}
-        origins |= {each.message: place for each in step.outputs if isinstance(each, Send)}
-    return cues
+        origins |= {
+            outgoing: position for outgoing in moment.outcome.messages if outgoing not in origins
+        }
+        origins |= {output.message: position for output in step.outputs if isinstance(output, Send)}
+    return guide_steps
 
 
 def known_guides(
     rules: Collection[str], features: frozenset[str], withheld: Collection[str] = ()
 ) -> list[Guide]:
-    """The runs of the catalogue's bugs that break one of ``rules`` first, need no other
-    ``features``, and are not ``withheld``."""
+    """Return the guides for the catalogued bugs (mutants of the reference Raft) that first break
+    one of ``rules``, need no other ``features``, and are not ``withheld``."""
     # A smaller quorum may overlap all majorities but those after a change that its leader lacks.
     if "COMMIT-QUORUM" in rules:
         rules = {*rules, "MEMBERS-OWN-TERM"}
     bugs = (MUTANTS[name] for name in known_bugs(features) if name not in withheld)
-    return [_known_guide(each.id) for each in bugs if each.breaks in rules]
+    return [_known_guide(bug.id) for bug in bugs if bug.breaks in rules]
 
 
 @cache
 def guide_for(actions: tuple[RaftAction, ...]) -> Guide:
-    """The guide for one of the `recorded_runs`, without the cost of a checked replay."""
+    """Return the guide for one of the `recorded_runs`, by a fast replay that checks nothing."""
     bug = MUTANTS[_bugs_by_run()[actions]]
     core, moments = MutantNode(bug.bounds, bug), list[Moment[Any, Any, Any, Any]]()
     states = {node: core.initial(node) for node in range(1, core.count + 1)}
-    for it in (each for each in actions if not isinstance(each, Lose)):
-        node, event = (it.node, it.event) if isinstance(it, Occur) else core.arrival(it.message)
+    for action in actions:
+        if isinstance(action, Lose):
+            continue
+        node, event = (
+            (action.node, action.event)
+            if isinstance(action, Occur)
+            else core.arrival(action.message)
+        )
         (outcome,) = attempt(core, node, states[node], event)
-        moments.append(Moment(it, node, states[node], outcome))
+        moments.append(Moment(action, node, states[node], outcome))
         states[node] = outcome.state
     shape = ClusterShape(core.count, len(bug.bounds.initial_voters))
     is_literal = "contact_lost" in events_of(bug.bounds.features)
-    return Guide(tuple(_cues(moments, core_steps(moments))), shape, min(bug.expected), is_literal)
+    return Guide(
+        tuple(_guide_steps(moments, core_steps(moments))), shape, min(bug.expected), is_literal
+    )
 
 
 @cache
@@ -186,82 +212,88 @@ def _known_guide(bug: str) -> Guide:
     return replace(guide_of(run, core_steps(run.moments)), is_literal=is_literal)
 
 
-class Following(Generic[M]):
-    """Follows a guide once. Goals that need more servers get them in the ``order`` for a server."""
+class GuideFollower(Generic[M]):
+    """Follows a guide once, step by step. If a step needs more peers than in the recorded run,
+    ``order`` gives the peers of a server in the order in which to try them."""
 
     def __init__(
         self, driver: GoalDriver[M], order: Callable[[NodeId], list[NodeId]], *, is_literal: bool
     ) -> None:
         self._driver: GoalDriver[M] = driver
         self._order, self._is_literal = order, is_literal
-        self._spans: list[range] = []
-        """The moves of each cue so far."""
-        self._ends: list[Index] = []
-        """The last index of its server after each cue so far."""
+        self._move_ranges: list[range] = []
+        """For each step so far, the positions of the moves that it took in the new run."""
+        self._last_indexes: list[Index] = []
+        """For each step so far, the last log index of its server afterwards. This translates the
+        guide's entries to indexes in the new run."""
 
-    def take(self, cue: Cue) -> None:
-        """Do what the next cue does."""
+    def take(self, step: GuideStep) -> None:
+        """Take the next step of the guide, and any further moves that its effects need."""
         driver, start = self._driver, self._driver.now
-        if cue.event is None:
-            self._deliver(cue)
+        if step.event is None:
+            self._deliver(step)
         else:
-            self._cause(cue, cue.event)
-        self._achieve(cue)
-        self._spans.append(range(start, driver.now))
-        self._ends.append(driver.state(cue.node).log.last_index)
+            self._cause_event(step, step.event)
+        self._achieve(step)
+        self._move_ranges.append(range(start, driver.now))
+        self._last_indexes.append(driver.state(step.node).log.last_index)
 
-    def _cause(self, cue: Cue, event: EnvironmentEvent) -> None:
-        driver, node = self._driver, cue.node
+    def _cause_event(self, step: GuideStep, event: EnvironmentEvent) -> None:
+        """Cause a local event, with the pre-votes or the commit that these servers need for it."""
+        driver, node = self._driver, step.node
         before = driver.state(node)
-        if isinstance(event, Compact) and cue.stores is not None:
-            event = Compact(self._ends[cue.stores])
+        if isinstance(event, Compact) and step.stores is not None:
+            event = Compact(self._last_indexes[step.stores])
         driver.occur(node, event)
-        if isinstance(event, ElectionTimeout) and cue.raises_term:  # after pre-votes
+        if isinstance(event, ElectionTimeout) and step.raises_term:  # after pre-votes
             driver.gather(
                 node,
                 self._order(node),
                 lambda: driver.state(node).current_term > before.current_term,
             )
-        is_refused = cue.appends and driver.state(node).log == before.log
+        is_refused = step.appends and driver.state(node).log == before.log
         if isinstance(event, ChangeRequest) and is_refused:  # it waits for its no-op
             driver.commit(node, self._order(node), before.log.last_index)
             driver.occur(node, event)
 
-    def _deliver(self, cue: Cue) -> None:
-        driver, found = self._driver, self._message(cue)
-        while found is None and driver.write(cue.source):
-            found = self._message(cue)
-        if found is None and cue.kind == (AppendEntries, None):
-            driver.occur(cue.source, HeartbeatTimeout())
-            found = self._message(cue)
+    def _deliver(self, step: GuideStep) -> None:
+        """Deliver the step's message. If it is not sent yet, try disk writes and a heartbeat."""
+        driver, found = self._driver, self._matching_message(step)
+        while found is None and driver.write(step.source):
+            found = self._matching_message(step)
+        if found is None and step.kind == (AppendEntries, None):
+            driver.occur(step.source, HeartbeatTimeout())
+            found = self._matching_message(step)
         if found is not None:
             if isinstance(content(found), RequestVote) and not self._is_literal:
-                driver.end_contact(cue.node)
+                driver.end_contact(step.node)
             driver.deliver(found)
 
-    def _message(self, cue: Cue) -> SentMessage[M] | None:
-        """The last of its kind that the same action has made, or else the first after that."""
-        run, span = self._driver.run, self._spans[cue.origin]
+    def _matching_message(self, step: GuideStep) -> SentMessage[M] | None:
+        """Return the message to deliver: the last of the right kind and link that the step's origin
+        sent, or else the first that was sent later."""
+        run, span = self._driver.run, self._move_ranges[step.origin]
         possible = [
-            each
-            for each in (*run.delivered, *run.pending)
-            if each.link == (cue.source, cue.node)
-            and each.origin >= span.start
-            and _kind(content(each)) == cue.kind
+            sent
+            for sent in (*run.delivered, *run.pending)
+            if sent.link == (step.source, step.node)
+            and sent.origin >= span.start
+            and _message_kind(content(sent)) == step.kind
         ]
-        made = [each for each in possible if each.origin in span]
-        return made[-1] if made else min(possible, key=lambda each: each.origin, default=None)
+        made = [sent for sent in possible if sent.origin in span]
+        return made[-1] if made else min(possible, key=lambda sent: sent.origin, default=None)
 
-    def _achieve(self, cue: Cue) -> None:
-        driver, node, source = self._driver, cue.node, cue.source
-        helpers = [source] * (source != node)
-        helpers += [each for each in self._order(node) if each != source]
-        if cue.elects and not driver.leads(node):
+    def _achieve(self, step: GuideStep) -> None:
+        """Bring about the election, replication or commit of the step, if it is still missing."""
+        driver, node, source = self._driver, step.node, step.source
+        helpers = [] if source == node else [source]
+        helpers += [peer for peer in self._order(node) if peer != source]
+        if step.elects and not driver.leads(node):
             driver.ask(node, helpers)
-        if cue.stores is not None and cue.event is None:
-            driver.replicate(source, node, self._ends[cue.stores])
-        if cue.commits is not None and cue.commits < len(self._ends):
+        if step.stores is not None and step.event is None:
+            driver.replicate(source, node, self._last_indexes[step.stores])
+        if step.commits is not None and step.commits < len(self._last_indexes):
             if driver.leads(node):
-                driver.commit(node, helpers, self._ends[cue.commits])
+                driver.commit(node, helpers, self._last_indexes[step.commits])
             elif source != node:
-                driver.inform(source, node, self._ends[cue.commits])
+                driver.inform(source, node, self._last_indexes[step.commits])

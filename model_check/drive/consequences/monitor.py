@@ -1,4 +1,9 @@
-"""Checking a run that goes on after a rule is broken."""
+"""The step checker for runs that look for the consequences of a known bug.
+
+An ordinary run ends when a server breaks a *rule*, a condition on a single step. Here the rules
+that the bug breaks are only counted, so that the run can go on to violate a safety property. The
+checker also records commits, leaders and votes, by which the search chooses its next moves.
+"""
 
 from __future__ import annotations
 
@@ -42,8 +47,11 @@ class Vote(NamedTuple):
 
 
 class ConsequenceChecker(RunChecker):
-    """Counts the steps that violate the ``own`` rules or properties of a cause. It reports the
-    ``forbidden`` rules, and each property once."""
+    """Checks one run, and reports each violated property once.
+
+    ``own`` names the rules or properties that the bug under study violates. The ``forbidden`` rules
+    belong to other bugs. They are reported, so that the caller can abandon the run.
+    """
 
     def __init__(
         self,
@@ -52,22 +60,26 @@ class ConsequenceChecker(RunChecker):
         own: frozenset[str],
         forbidden: Set[str] = frozenset(),
     ) -> None:
-        checked = {*own, *forbidden, *(each.violates for each in checks.baseline)}
+        checked = {*own, *forbidden, *(entry.violates for entry in checks.baseline)}
         checker = replace(checks.checker, ignored=frozenset(RULES_BY_ID) - checked)
         super().__init__(replace(checks, checker=checker), initial)
         self._own = own
         self.broken = frozenset[str]()
+        """The checked rules that the run has broken."""
         self.breaches = 0
-        self.culprit: NodeId | None = None
-        """The server that has last broken an own rule."""
+        """The number of steps that have violated something in ``own``."""
+        self.last_violator: NodeId | None = None
+        """The server that took the last of those steps."""
         self.violations = 0
+        """The number of violated properties."""
         self.committed = Committed(0, Log(), 0)
         self.leaders: dict[Term, NodeId] = {}
-        """Replaced, never changed: copies of the judge share it."""
+        """The first leader of each term. Never changed in place, since copies share it."""
         self.votes: frozenset[Vote] = frozenset()
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
-        """A forbidden rule that the step breaks, or else the worst property that it violates."""
+        """Record ``step``. Return a rule of another bug if the step breaks only such rules, or else
+        the worst property that it violates, if any."""
         after, names = step.after, self._violated_properties(step, states)
         self.violations += len(names)
         if (last := min(after.commit_index, after.log.last_index)) > self.committed.last:
@@ -76,13 +88,13 @@ class ConsequenceChecker(RunChecker):
             self.leaders = {**self.leaders, after.current_term: step.node}
             self.votes |= {Vote(after.current_term, step.node, step.node)}
         if isinstance(step.event, Receive) and isinstance(step.event.message, RequestVote):
-            for reply in (each.message for each in step.outputs if isinstance(each, Send)):
+            for reply in (output.message for output in step.outputs if isinstance(output, Send)):
                 if isinstance(reply, RequestVoteReply) and reply.vote_granted:
                     self.votes |= {Vote(reply.term, step.node, reply.destination)}
         broken = {*self._broken_rules(step)}
         self.broken |= broken
         if not self._own.isdisjoint((*broken, *names)):
-            self.breaches, self.culprit = self.breaches + 1, step.node
+            self.breaches, self.last_violator = self.breaches + 1, step.node
         elif broken:
             return min(broken)
         return min(names, key=rank, default=None)

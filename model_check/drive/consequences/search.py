@@ -1,4 +1,16 @@
-"""The search for runs in which a broken rule leads to a violated property."""
+"""The randomized search for runs in which a known bug leads to a violated safety property.
+
+The bug is known by the *rules* that it breaks: conditions on a single step of one server. Each
+attempt of the search has three parts:
+
+- It follows a *guide*, a recorded run that breaks those rules, or it resumes a kept run.
+- It plays a few random *strategies*, such as "commit an entry" or "elect a server that lacks it".
+- It ends with an attempt at a violation, or with a fault-free phase (`RunHealer`) that checks
+  whether the cluster still recovers.
+
+On the way, runs are kept in buckets by how close their state is to a violation. As in a fuzzer, the
+buckets that are close, short and seldom tried are resumed most often.
+"""
 
 from __future__ import annotations
 
@@ -9,10 +21,10 @@ from random import Random
 from typing import Generic, cast
 
 from model_check.drive.ages import earlier
-from model_check.drive.consequences.attacks import Attacks
+from model_check.drive.consequences.attacks import ViolationStrategies
 from model_check.drive.consequences.causes import serve_liveness
-from model_check.drive.consequences.guides import ClusterShape, Following, Guide
-from model_check.drive.consequences.hazards import Hazards, Outlook
+from model_check.drive.consequences.guides import ClusterShape, Guide, GuideFollower
+from model_check.drive.consequences.hazards import RiskEstimator, RiskScores
 from model_check.drive.consequences.monitor import ConsequenceChecker
 from model_check.drive.consequences.tactics import stressed_by, trigger_of
 from model_check.drive.goals import GoalDriver, RunEnded
@@ -26,23 +38,25 @@ from model_check.kernel.monitor import TOTALITY
 from raft_ref import NodeId
 from raft_ref.event_kinds import EnvironmentEvent
 
-GUIDED = 0.3
+GUIDED_SHARE = 0.3
 """The share of the attempts that follow a guide from the start."""
-LONGEST = 50
-"""The most moves of a run for each server, beyond the bursts of the findings."""
+MAX_MOVES_PER_SERVER = 50
+"""The limit on the moves of a run, for each server. A long guide raises the limit."""
 LONG_GUIDE = 60
-"""A longer guide has a burst. It is followed less often, in favour of the runs that were kept."""
-KEPT = 4
-"""The number of runs that are kept for the same hazards."""
-GREED = 1.5
-"""The factor by which a state is preferred for each point of its nearness."""
-HEALING = 0.3
-"""The share of the steps that pay for healing phases, unless the rules serve only liveness."""
+"""The number of steps above which a guide counts as long, as when a bug needs 500 entries. Such a
+guide is followed less often, in favour of the runs that were kept."""
+RUNS_PER_BUCKET = 4
+"""The number of runs that are kept for the same cluster size and risk scores."""
+CLOSENESS_FACTOR = 1.5
+"""The factor by which a bucket's weight grows with each point of `RiskScores.closeness`."""
+FAULT_FREE_SHARE = 0.3
+"""The share of the steps that count towards the allowance for fault-free phases. All steps count if
+the bug breaks only liveness rules."""
 
 
 @dataclass
-class _Niche(Generic[M]):
-    """Runs that end with the same hazards, each with its slow disks."""
+class _Bucket(Generic[M]):
+    """Kept runs that end with the same risk scores, each with its servers whose disks are slow."""
 
     weight: float = 0
     runs: list[tuple[Run[M], frozenset[NodeId]]] = field(default_factory=list)
@@ -50,12 +64,12 @@ class _Niche(Generic[M]):
 
 
 class ConsequenceSearch(Generic[M]):
-    """A search for the consequences of breaking the ``own`` rules, in runs that break none of the
-    ``forbidden`` ones. The same ``seed`` gives the same runs.
+    """A search for the consequences of breaking the ``own`` rules, in runs that break no
+    ``forbidden`` rule. The same ``seed`` gives the same runs.
 
-    It is guided by the runs that were ``found`` to break these rules, and by ``known`` ones.
-    ``servers_of`` gives the servers of a shape, or None if there are no such. ``before_each`` is
-    called before each move, and may raise an exception.
+    ``found`` has the guides from this bug's findings, and ``known`` the guides of catalogued bugs
+    that break the same rules. ``servers_of`` returns a cluster of a given size, or None if it
+    cannot start. ``before_each`` is called before each move, and may raise an exception.
     """
 
     def __init__(
@@ -70,60 +84,64 @@ class ConsequenceSearch(Generic[M]):
         before_each: Callable[[], None] = lambda: None,
     ) -> None:
         self._servers_of: Callable[[ClusterShape], Servers[M] | None] = servers_of
-        self._of_findings, self._guides = found, (*found, *known)
+        self._finding_guides, self._guides = found, (*found, *known)
         self._own, self._forbidden, self._before_each = own, forbidden, before_each
         self._stressed, self._serves_liveness = stressed_by(own, self._guides), serve_liveness(own)
         self._chance = Random(seed)  # noqa: S311 - no secret
-        self._burst = max([0, *(len(each.cues) - LONG_GUIDE for each in found)])
+        self._extra_length = max([0, *(len(guide.steps) - LONG_GUIDE for guide in found)])
         self._triggers: dict[Hashable, EnvironmentEvent | None] = {}
-        self._niches: dict[tuple[int, Hazards], _Niche[M]] = {}
+        """The classes of the steps that have shown the bug, so that strategies can repeat them."""
+        self._buckets: dict[tuple[int, RiskScores], _Bucket[M]] = {}
         self._found: list[Run[M]] = []
         self._healed = Healed()
         self._healer: RunHealer[M] = RunHealer(seed, self._healed, before_each)
-        self._taken = self._until = 0
+        self._taken = self._step_limit = 0
         self.unwanted: set[str] = set()
         """The violations of which no further run is needed."""
         self.takes_any_damage = True
-        """Whether `DAMAGE` counts in a run that breaks none of the own rules."""
+        """Whether damage to clients' data is reported even if the run breaks no ``own`` rule."""
         self.avoided: Baseline = ()
-        """The signatures of other causes. A run ends where it meets one."""
-        self.lost = 0
-        """Work that counts as steps, without being any."""
+        """The signatures of other bugs. A run ends at a violation that matches any of them."""
+        self.charged_steps = 0
+        """Other work that is charged to the step limit, such as restarting a crashed adapter."""
 
     @property
     def steps(self) -> int:
-        """The steps so far, without those that only return to a state."""
+        """The number of steps so far, without the replays that restore a kept run."""
         return self._taken + self._healed.steps
 
     def violating_runs(self, steps: int) -> Iterator[Run[M]]:
-        """Runs that end with a violation, until so many steps are taken or `lost`."""
-        self._until, plain = steps, [*reversed(self._guides)]
-        guided = GUIDED * LONG_GUIDE / (LONG_GUIDE + self._burst)
-        while self.steps + self.lost < self._until:
+        """Yield runs that end with a violation, until ``steps`` are used up. Each guide is first
+        followed once without variation."""
+        self._step_limit, untried_guides = steps, [*reversed(self._guides)]
+        guided_share = GUIDED_SHARE * LONG_GUIDE / (LONG_GUIDE + self._extra_length)
+        while self.steps + self.charged_steps < self._step_limit:
             before = self.steps
             with suppress(RunEnded):
-                if plain:
-                    self._follow(plain.pop(), is_varied=False)
-                elif not self._niches or self._chance.random() < guided:
+                if untried_guides:
+                    self._follow(untried_guides.pop(), is_varied=False)
+                elif not self._buckets or self._chance.random() < guided_share:
                     self._follow(self._drawn_guide(), is_varied=True)
                 else:
                     self._extend()
-            self.lost += self.steps == before
+            if self.steps == before:  # so that the loop ends even if no move is possible
+                self.charged_steps += 1
             found, self._found = self._found, []
-            yield from (each for each in found if each.violated not in self.unwanted)
+            yield from (run for run in found if run.violated not in self.unwanted)
 
     def end_within(self, steps: int) -> None:
-        """Take at most so many more steps."""
-        self._until = min(self._until, self.steps + self.lost + steps)
+        """Lower the limit, so that the search takes at most ``steps`` more steps."""
+        self._step_limit = min(self._step_limit, self.steps + self.charged_steps + steps)
 
     # --- attempts ------------------------------------------------------------------------------
 
     def _drawn_guide(self) -> Guide:
         chance = self._chance
-        return chance.choice(self._of_findings if chance.random() < 0.5 else self._guides)
+        return chance.choice(self._finding_guides if chance.random() < 0.5 else self._guides)
 
     def _follow(self, guide: Guide, *, is_varied: bool) -> None:
-        """Follow a guide, with other actions in between if it ``is_varied``, and go on."""
+        """Begin a new run along ``guide``, and continue it with strategies. If ``is_varied``, the
+        run may have more servers, and other actions between the steps of the guide."""
         chance, shape = self._chance, guide.shape
         if is_varied and chance.random() < (0.25 if shape.servers > 2 else 0.6):
             # Some bugs need quorums that hardly overlap.
@@ -132,107 +150,132 @@ class ConsequenceSearch(Generic[M]):
         if (servers := self._servers_of(shape)) is None:
             return
         if is_varied and (age := servers.setup.age) and chance.random() < 0.5:
-            # The harm may need a leader or an entry from before the boundary.
+            # The cluster starts near a boundary such as term 2**32. The harm may need a leader or
+            # an entry from before that boundary.
             servers = servers.aged(earlier(age, chance)) or servers
         run = Run(servers)
         checks = replace(servers.checks, baseline=self.avoided)
         run.judge = ConsequenceChecker(checks, servers.initial, self._own, self._forbidden)
-        driver, tactics = self._begin(run, self._slow(run) if is_varied else frozenset(run.nodes))
+        driver, strategies = self._resume(
+            run, self._draw_slow_disks(run) if is_varied else frozenset(run.nodes)
+        )
         is_literal = guide.is_literal and not (is_varied and chance.random() < 0.3)
-        following = Following(driver, tactics.order, is_literal=is_literal)
-        requests = chance.choice((0, 0.5, 1)) if is_varied else 0
-        others = chance.choice((0, 1, 2)) / (len(guide.cues) + 1) if is_varied else 0
-        for cue in guide.cues:
-            while chance.random() < min(others, 0.6):
-                tactics.prepare()
+        guide_follower = GuideFollower(driver, strategies.order, is_literal=is_literal)
+        request_rate = chance.choice((0, 0.5, 1)) if is_varied else 0
+        insertion_rate = chance.choice((0, 1, 2)) / (len(guide.steps) + 1) if is_varied else 0
+        for guide_step in guide.steps:
+            while chance.random() < min(insertion_rate, 0.6):
+                strategies.prepare()
             breaches = cast(ConsequenceChecker, driver.run.judge).breaches
-            following.take(cue)
-            if cue.elects and chance.random() < requests:
-                tactics.request()
+            guide_follower.take(guide_step)
+            if guide_step.elects and chance.random() < request_rate:
+                strategies.request()
             if cast(ConsequenceChecker, driver.run.judge).breaches > breaches:
                 self._keep(driver)
         self._keep(driver)
-        self._go_on(driver, tactics, chance.randrange(3))
+        self._play_strategies(driver, strategies, chance.randrange(3))
 
     def _extend(self) -> None:
-        """Go on from a state that is near to a violation, and has not been tried often."""
-        chance, niches = self._chance, [*self._niches.values()]
-        (niche,) = chance.choices(niches, [each.weight / each.visits for each in niches])
-        niche.visits += 1
-        run, slow = chance.choice(niche.runs)
-        driver, tactics = self._begin(run, slow if chance.random() < 0.6 else self._slow(run))
-        self._go_on(driver, tactics, chance.randrange(5))
+        """Resume a kept run, preferably from a bucket of high weight with few visits."""
+        chance, buckets = self._chance, [*self._buckets.values()]
+        (bucket,) = chance.choices(buckets, [bucket.weight / bucket.visits for bucket in buckets])
+        bucket.visits += 1
+        run, slow = chance.choice(bucket.runs)
+        driver, strategies = self._resume(
+            run, slow if chance.random() < 0.6 else self._draw_slow_disks(run)
+        )
+        self._play_strategies(driver, strategies, chance.randrange(5))
 
-    def _slow(self, run: Run[M]) -> frozenset[NodeId]:
+    def _draw_slow_disks(self, run: Run[M]) -> frozenset[NodeId]:
+        """Draw the servers that complete a disk write only when a goal needs it."""
         share = self._chance.choice((0, 0.4, 1))
-        return frozenset(each for each in run.nodes if self._chance.random() < share)
+        return frozenset(node for node in run.nodes if self._chance.random() < share)
 
-    def _begin(self, kept: Run[M], slow: frozenset[NodeId]) -> tuple[GoalDriver[M], Attacks[M]]:
+    def _resume(
+        self, kept: Run[M], slow: frozenset[NodeId]
+    ) -> tuple[GoalDriver[M], ViolationStrategies[M]]:
         driver: GoalDriver[M] = GoalDriver(
             kept.resume(), lambda move: self._take(driver, move), slow
         )
         driver.run.judge.known.baseline = self.avoided  # it may have grown since the run was kept
-        return driver, Attacks(driver, self._chance, self._triggers, self._stressed)
+        return driver, ViolationStrategies(driver, self._chance, self._triggers, self._stressed)
 
-    def _go_on(self, driver: GoalDriver[M], tactics: Attacks[M], count: int) -> None:
+    def _play_strategies(
+        self, driver: GoalDriver[M], strategies: ViolationStrategies[M], count: int
+    ) -> None:
+        """Play ``count`` strategies, and then check recovery or attempt a violation."""
         for _ in range(count):
-            tactics.any()
+            strategies.play_any()
             self._keep(driver)
-        if not self._heals(driver):
-            tactics.attack()
+        if not self._check_recovery(driver):
+            strategies.attempt_violation()
             self._keep(driver)
 
-    def _heals(self, driver: GoalDriver[M]) -> bool:
-        """End a run that has only broken the rule with a healing phase, if one is due."""
-        judge, healer, before = (
-            cast(ConsequenceChecker, driver.run.judge),
-            self._healer,
-            self._healed.steps,
-        )
-        if not judge.breaches or judge.violations or healer.finding or PROGRESS in self.unwanted:
+    def _check_recovery(self, driver: GoalDriver[M]) -> bool:
+        """End the run with a fault-free phase, if it has shown the bug but violated no property,
+        and the allowance of steps permits. Returns whether a phase ran."""
+        checker = cast(ConsequenceChecker, driver.run.judge)
+        healer, before = self._healer, self._healed.steps
+        if (
+            not checker.breaches
+            or checker.violations
+            or healer.finding
+            or PROGRESS in self.unwanted
+        ):
             return False
-        healer.offer(driver.run, int(self._taken * (1 if self._serves_liveness else HEALING)))
+        healer.offer(
+            driver.run, int(self._taken * (1 if self._serves_liveness else FAULT_FREE_SHARE))
+        )
         if healer.finding is not None and healer.finding.is_known():
             healer.finding = None
-        self._found += filter(None, [healer.finding])
+        if healer.finding is not None:
+            self._found.append(healer.finding)
         return self._healed.steps > before
 
     def _take(self, driver: GoalDriver[M], move: RunMove[M]) -> None:
-        run, judge = driver.run, cast(ConsequenceChecker, driver.run.judge)
-        is_long = len(run.moves) - 2 * self._burst >= LONGEST * max(3, len(run.nodes))
-        if is_long or self.steps + self.lost >= self._until:
+        """Take one move, and record the run if it violates something that is still wanted.
+
+        Raises:
+            RunEnded: at a limit, another bug, a crash, or damage to data that was wanted.
+        """
+        run, checker = driver.run, cast(ConsequenceChecker, driver.run.judge)
+        is_long = len(run.moves) - 2 * self._extra_length >= MAX_MOVES_PER_SERVER * max(
+            3, len(run.nodes)
+        )
+        if is_long or self.steps + self.charged_steps >= self._step_limit:
             raise RunEnded
         self._before_each()
-        trigger, breaches, waste = trigger_of(driver, move), judge.breaches, run.servers.waste
+        trigger, breaches, waste = trigger_of(driver, move), checker.breaches, run.servers.waste
         run.take(move)
         self._taken += 1
-        self.lost += run.servers.waste - waste if run.violated else 0
-        if judge.known.seen or run.is_known():
+        self.charged_steps += run.servers.waste - waste if run.violated else 0
+        if checker.known.seen or run.is_known():
             raise RunEnded
-        if judge.breaches > breaches:
+        if checker.breaches > breaches:
             self._triggers[trigger] = move.event
         if (name := run.violated) is None:
             return
         is_wanted = name not in self._forbidden and name not in self.unwanted
-        if is_wanted and (judge.breaches or (name in DAMAGE and self.takes_any_damage)):
+        if is_wanted and (checker.breaches or (name in DAMAGE and self.takes_any_damage)):
             self._found.append(run.copy())
         if name == TOTALITY or name in self._forbidden or (name in DAMAGE and is_wanted):
             raise RunEnded
         run.violated = None
 
     def _keep(self, driver: GoalDriver[M]) -> None:
-        """Keep the run, if it is among the shortest with its hazards, or by chance."""
-        hazards, run = Outlook(driver.run).hazards(), driver.run
-        key = len(run.nodes), hazards
-        niche = self._niches.setdefault(key, _Niche())
-        runs = niche.runs
-        if len(runs) == KEPT:
-            place = self._chance.randrange(KEPT)
-            if len(runs[place][0].moves) + 10 * self._chance.random() < len(run.moves):
+        """Store a copy of the run in its bucket, and update the bucket's weight. In a full bucket
+        it replaces a random run, unless it is clearly longer than that run."""
+        risk_scores, run = RiskEstimator(driver.run).risk_scores(), driver.run
+        key = len(run.nodes), risk_scores
+        bucket = self._buckets.setdefault(key, _Bucket())
+        runs = bucket.runs
+        if len(runs) == RUNS_PER_BUCKET:
+            slot = self._chance.randrange(RUNS_PER_BUCKET)
+            if len(runs[slot][0].moves) + 10 * self._chance.random() < len(run.moves):
                 return
-            del runs[place]
+            del runs[slot]
         runs.append((run.copy(), frozenset(driver.slow)))
-        shortest = min(len(each.moves) for each, _ in runs)  # a long run is costly to return to
-        if self._burst:  # the short runs are those that have missed it
-            shortest = abs(shortest - self._burst - LONG_GUIDE) // 10
-        niche.weight = GREED**hazards.nearness / (10 + shortest) ** 2
+        shortest = min(len(kept.moves) for kept, _ in runs)  # a long run is costly to return to
+        if self._extra_length:  # prefer the length of the guide: shorter runs have missed the bug
+            shortest = abs(shortest - self._extra_length - LONG_GUIDE) // 10
+        bucket.weight = CLOSENESS_FACTOR**risk_scores.closeness / (10 + shortest) ** 2

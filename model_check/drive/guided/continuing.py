@@ -1,8 +1,13 @@
-"""A guided search that goes on after a violation, and so finds all of them in one pass.
+"""A coverage-guided random search that continues after a violation, to find all bugs in one pass.
 
-A bug shows in many runs. The survey keeps the *witness* that is easiest to explain and to shorten:
-the run that has broken the fewest other rules before, then one in a new cluster, and then the
-shortest. It also keeps `variants`, since another bug may break the same rule.
+A violation is a broken *rule* (a condition on one step of one server), a violated safety property,
+a crash or a stall. Its *label* is its name, with the kind of a crash. Its *signature* adds the
+conditions of the run, such as a restart. The user's *baseline* lists the signatures of known bugs,
+which are not reported.
+
+A bug shows in many runs. For each label, the search keeps as *witness* the run that is easiest to
+explain and to shorten. It also keeps runs with other signatures (`variants`), since a second bug
+may break the same rule.
 """
 
 from __future__ import annotations
@@ -26,13 +31,16 @@ from raft_ref import NodeState
 from spec.monitor.run import MonitoredStep, RunMonitor
 
 KEPT_AFTER_KNOWN = 0.2
-"""The chance that a run is kept for extension once it has met a known cause that other runs avoid.
-It is not zero, since a new cause may need the same conditions."""
+"""The probability that a run is still kept for extension after it has met a known bug that other
+runs avoid. It is not zero, since a new bug may need the same conditions."""
 
 
 class ContinuingChecker(RunChecker):
-    """Reports each property and rule once in a run. It checks the rules that ``servers`` ignore,
-    too, since they may explain another violation. It adds each new breach to ``signatures``."""
+    """Checks the steps of one run, and reports each property and rule once.
+
+    It also checks the rules that the setup of ``servers`` ignores, since they may explain another
+    violation. It adds to ``signatures`` each breach of a rule that the baseline does not accept.
+    """
 
     def __init__(
         self, servers: Servers[M], signatures: set[Signature], monitor: type[RunMonitor]
@@ -40,23 +48,37 @@ class ContinuingChecker(RunChecker):
         checks = servers.checks
         checker = replace(checks.checker, ignored=checks.checker.ignored - servers.setup.ignored)
         super().__init__(replace(checks, checker=checker, monitor=monitor), servers.initial)
-        self.broken = self.earlier = frozenset[str]()
-        """The rules that the run has broken; and those before the last step with a violation."""
+        self.broken = frozenset[str]()
+        """The rules that the run has broken."""
+        self.earlier = frozenset[str]()
+        """The rules that it had broken before its latest violating step."""
         self.names: Sequence[str] = ()
-        """The properties and rules that this step was the first to violate."""
+        """The properties and rules that the latest violating step was the first to violate."""
         self.breaches: dict[str, Signature] = {}
         """The signatures of these rules, unless they may follow from earlier `HARM`."""
-        self.is_harmed = self.is_harmed_by_known = False
+        self.is_harmed = False
+        """Whether a `HARM` property is violated, after which correct servers break rules, too."""
+        self.is_harmed_by_known = False
+        """Whether the latest violating step did such harm, and the baseline accepts it."""
         self._signatures = signatures
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
-        """The first of `names`, if the step has any; or else the harm that a known cause does."""
+        """Check ``step``. Return the first property or rule that it newly violates, or else a
+        `HARM` property that a known bug violates, or None."""
         violated, broken = self._violated_properties(step, states), self.rules.observe(step)
         if not (violated or broken):
             return None
         known = self.known
-        new = [it for it in starmap(known.of_breach, broken) if not known.accepts(it)]
-        rules = {each.violates: each for each in new if each.violates not in self.broken}
+        new = [
+            signature
+            for signature in starmap(known.of_breach, broken)
+            if not known.accepts(signature)
+        ]
+        rules = {
+            signature.violates: signature
+            for signature in new
+            if signature.violates not in self.broken
+        }
         properties = [name for name in violated if not known.accepts(*known.of_property(name))]
         self.breaches = {} if self.is_harmed else rules
         self._signatures.update(() if self.is_harmed else new)
@@ -69,28 +91,29 @@ class ContinuingChecker(RunChecker):
 
 
 class ContinuingSearch(GuidedSearch[M]):
-    """Keeps a witness of each violation that ``servers`` do not ignore. Until the first violation,
-    its runs are those of a `GuidedSearch` that heals."""
+    """Collects a witness of each violation that ``servers`` do not ignore. Until the first
+    violation, it takes the same runs as a `GuidedSearch` with fault-free phases."""
 
     monitor: type[RunMonitor] = RunMonitor
-    """Too few steps of random runs recur for one that remembers its verdicts."""
+    """The class that checks the rules. It has no cache, since few steps of random runs recur."""
 
     def __init__(self, servers: Servers[M], seed: str, before_each: Callable[[], None]) -> None:
         super().__init__(servers, seed, before_each, heals=True)
         self.witnesses: dict[str, Run[M]] = {}
-        """By label, in the order of their discovery."""
-        self._merits: dict[str, tuple[int, bool, int]] = {}
+        """The simplest run for each label, in the order in which the labels were found."""
+        self._complexities: dict[str, tuple[int, bool, int]] = {}
         self._is_large = False
         self.is_given_up = False
-        """Whether failures have wasted too much time."""
+        """Whether the search ended early, since crashed or hung servers wasted too much time."""
 
     def discoveries(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[list[str]]:
-        """Take so many steps. After each run, gives the labels that it has added."""
+        """Search for ``steps`` steps, and yield the newly found labels after each run. With
+        ``strata``, the runs are the large runs that these describe."""
         count, self._is_large = 0, bool(strata)
         for run in self._runs(steps, strata):
-            self._note_end(run)
+            self._record_ending(run)
             if self._healer is not None and self._healer.finding is not None:
-                self._note_end(self._healer.finding)
+                self._record_ending(self._healer.finding)
                 self._healer.finding = None
             yield [*self.witnesses][count:]
             count = len(self.witnesses)
@@ -100,12 +123,13 @@ class ContinuingSearch(GuidedSearch[M]):
 
     @property
     def _unwanted(self) -> frozenset[str]:
-        """None, so that the variants do not depend on what other rungs have found."""
+        """No label is skipped, so that the variants do not depend on other searches' findings."""
         return frozenset()
 
     def _keep(self, discovery: Detailed, environment: Environment[M]) -> None:
+        """Keep a run for extension, but seldom if it has met an avoidable known bug."""
         known = environment.run.judge.known
-        is_avoidable = any(known.baseline[each].needs for each in known.seen)
+        is_avoidable = any(known.baseline[entry].needs for entry in known.seen)
         if not is_avoidable or self._chance.random() < KEPT_AFTER_KNOWN:
             super()._keep(discovery, environment)
 
@@ -115,39 +139,48 @@ class ContinuingSearch(GuidedSearch[M]):
         return run
 
     def _goes_on_after(self, run: Run[M]) -> bool:
+        """Record the violations of the last step, and return whether the run continues. It ends at
+        a crash, and when a known bug has done harm."""
         if run.failure is not None:
             return False
-        judge = cast(ContinuingChecker, run.judge)
-        for name in judge.names:
+        checker = cast(ContinuingChecker, run.judge)
+        for name in checker.names:
             run.violated = name
-            self._note(run, judge.earlier)
-        for signature in judge.breaches.values():
-            self.reach.variants.add(run, signature, judge.earlier)
-        if judge.is_harmed_by_known:
+            self._offer_witness(run, checker.earlier)
+        for signature in checker.breaches.values():
+            self.reach.variants.add(run, signature, checker.earlier)
+        if checker.is_harmed_by_known:
             return False
         run.violated = None
         return True
 
-    def _note_end(self, run: Run[M]) -> None:
-        judge = cast(ContinuingChecker, run.judge)
-        if (ending := run.ending) is not None and not judge.known.accepts(ending):
-            self._note(run, judge.broken)
-            if not judge.is_harmed:
-                self.reach.variants.add(run, ending, judge.broken)
-        is_of_healing = run.violated == ANSWERS and not run.is_judged
-        if is_of_healing and not judge.known.accepts(*judge.known.of_property(ANSWERS)):
-            self._note(run, judge.broken)
-        self.reach.known |= judge.known.seen
+    def _record_ending(self, run: Run[M]) -> None:
+        """Record how a finished run ended: in a crash, a stall, or a wrong answer to a client
+        during its fault-free phase."""
+        checker = cast(ContinuingChecker, run.judge)
+        if (ending := run.ending) is not None and not checker.known.accepts(ending):
+            self._offer_witness(run, checker.broken)
+            if not checker.is_harmed:
+                self.reach.variants.add(run, ending, checker.broken)
+        is_late_wrong_answer = run.violated == ANSWERS and not run.is_judged
+        if is_late_wrong_answer and not checker.known.accepts(*checker.known.of_property(ANSWERS)):
+            self._offer_witness(run, checker.broken)
+        self.reach.known |= checker.known.seen
 
-    def _note(self, run: Run[M], earlier: frozenset[str]) -> None:
+    def _offer_witness(self, run: Run[M], earlier: frozenset[str]) -> None:
+        """Make ``run`` the witness of its label, if it is the simplest so far.
+
+        The fewest rules broken ``earlier`` count first, then a start from an empty cluster, and
+        then length. So 90 moves that break only this rule beat 20 moves that break another first.
+        """
         label = run.label
-        # A healing phase checks no rule, and may be the first to deliver a burst or to send
-        # the message on which a server fails.
+        # A fault-free phase checks no rule, so `earlier` may be incomplete: the phase may be the
+        # first to deliver a large backlog, or to send the message on which a server fails.
         if run.is_judged or not (self._is_large or run.failure):
-            self.reach.precursors.add(label, earlier)
+            self.reach.earlier_violations.add(label, earlier)
         if is_known(label, self._servers.setup.ignored.union(self.witnesses.keys() - {label})):
             return
         is_old = run.servers.setup.age is not None
-        merit = len(earlier), is_old, len(run.moves) if run.stall is None else run.stall.begins
-        if label not in self._merits or merit < self._merits[label]:
-            self._merits[label], self.witnesses[label] = merit, run.copy()
+        complexity = len(earlier), is_old, len(run.moves) if run.stall is None else run.stall.begins
+        if label not in self._complexities or complexity < self._complexities[label]:
+            self._complexities[label], self.witnesses[label] = complexity, run.copy()

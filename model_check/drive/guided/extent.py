@@ -1,4 +1,7 @@
-"""How large the runs of a search have become."""
+"""Measures the largest logs, batches, terms and clusters that the random runs of a search reached.
+
+Reports show these sizes as a limit of the check: a bug that needs larger sizes was not tested.
+"""
 
 from __future__ import annotations
 
@@ -16,32 +19,34 @@ class RunExtent:
     """The greatest sizes in the guided runs. All but the batch are measured where a run ends."""
 
     longest_log: int = 0
-    """In entries, without those of a snapshot."""
+    """The most entries in one log, not counting the entries in a snapshot."""
     largest_batch: int = 0
-    """The entries of one AppendEntries that was delivered."""
+    """The most entries in one AppendEntries that was delivered."""
     waiting_reads: int = 0
-    """At one server."""
+    """The most unanswered reads at one server."""
     voters: int = 0
     highest_term: int = 0
     highest_index: int = 0
 
 
 def extent_of(run: Run[M], since: int) -> RunExtent:
-    """The sizes at the end of ``run``, and the batches ``since`` that move."""
-    arrivals = (it.sending.arrival for it in run.moves[since:] if it.sending and not it.is_loss)
-    messages = (each.message for each in arrivals if isinstance(each, Receive))
-    batches = (len(each.entries) for each in messages if isinstance(each, AppendEntries))
-    logs = [each.log for each in run.states]
+    """Return the sizes at the end of ``run``. Batches count from the move at position ``since``."""
+    arrivals = (
+        move.sending.arrival for move in run.moves[since:] if move.sending and not move.is_loss
+    )
+    messages = (arrival.message for arrival in arrivals if isinstance(arrival, Receive))
+    batches = (len(message.entries) for message in messages if isinstance(message, AppendEntries))
+    logs = [state.log for state in run.states]
     return RunExtent(
-        longest_log=max(len(each.entries) for each in logs),
+        longest_log=max(len(log.entries) for log in logs),
         largest_batch=max(batches, default=0),
-        waiting_reads=max(len(run.servers.reads(each).pending) for each in run.states),
-        voters=max(len(last_members(each).voters) for each in logs) or len(logs),
-        highest_term=max(each.current_term for each in run.states),
-        highest_index=max(each.last_index for each in logs),
+        waiting_reads=max(len(run.servers.reads(state).pending) for state in run.states),
+        voters=max(len(last_members(log).voters) for log in logs) or len(logs),
+        highest_term=max(state.current_term for state in run.states),
+        highest_index=max(log.last_index for log in logs),
     )
 
 
 def greatest(extents: Iterable[RunExtent]) -> RunExtent:
-    """The greatest value of each size."""
+    """Return the maximum of each field over ``extents``; zeros if there are none."""
     return RunExtent(*map(max, zip(*map(astuple, (RunExtent(), *extents)), strict=True)))

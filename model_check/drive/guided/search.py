@@ -1,4 +1,13 @@
-"""The search: fresh runs, and extensions of those that have reached something new."""
+"""A coverage-guided random search for violations in a Raft cluster, in the manner of a fuzzer.
+
+Coverage is counted in *situations*: classes of steps, such as "a leader gets a vote request of a
+later term". An `Environment` chooses the timeouts, faults and deliveries of a run, and prefers
+moves whose situation is rare. A run that reaches something new is kept. Most later runs extend a
+kept run; the others start fresh. Every step is checked against Raft's rules and properties.
+
+Some runs have a *burst*, in which one event is repeated many times. Some end with a fault-free
+phase (`RunHealer`), in which the cluster must make progress again.
+"""
 
 from __future__ import annotations
 
@@ -42,27 +51,32 @@ from spec.monitor.run import MonitoredStep
 from spec.properties import RaftStep
 
 STEPS_PER_SERVER = 50
-"""The length of a fresh run."""
-EXTENSION = 0.4
-"""The length of an extension, as a share of that."""
-FRESH = 0.2
+"""The number of steps of a fresh run, for each server of the cluster."""
+EXTENSION_SHARE = 0.4
+"""The length of an extension, as a share of the length of a fresh run."""
+FRESH_SHARE = 0.2
 """The share of the runs that are fresh."""
-LONGEST = 4
-"""A run is not kept once it is so many times as long as a fresh one: its steps become slow."""
+MAX_LENGTH_FACTOR = 4
+"""The length, in fresh runs, from which a run is no longer kept: its steps become slow."""
 SMALL_STEPS = 6_000
-"""As in QuickCheck, sizes grow during a search, since small runs are easier to explain. The runs
-after this many steps draw the size of a burst."""
-WITH_BURST, STEPS_PER_SIZE = 0.25, 64
-"""The share of those runs that have a burst, and the steps that raise its greatest size by one."""
+"""The number of steps of a search before its first burst. As in QuickCheck, sizes grow during a
+search, since small runs are easier to explain."""
+BURST_SHARE = 0.25
+"""The share of the later runs that have a burst."""
+STEPS_PER_SIZE = 64
+"""The steps of the search that raise the largest burst by one: after 6,400 steps, it is 100."""
 MOST_KEPT = 400
+"""The maximum number of kept runs. A further run replaces a random one of them."""
 MOST_IDLE = 200
-"""A run ends if the environment has found no possible move so many times in a row."""
-TOURNAMENT = 8
-"""So many kept runs are drawn, and the one whose discovery is still rarest is extended."""
-IN_VAIN = 0.05
-"""The weight of a timeout's own count: one that is repeated in vain must not stay the rarest."""
+"""The number of consecutive tries without a possible move after which a run ends."""
+TOURNAMENT_SIZE = 8
+"""The number of kept runs that are drawn; the run whose discovery is still rarest is extended."""
+TIMEOUT_PENALTY = 0.05
+"""The share of its own count that is added to an election timeout's frequency, so that a timeout
+that is repeated without effect does not stay the rarest move."""
 
 _NO_EFFECT = ReadLost, NotLeader, ChangeRefused, Released
+"""The outputs that do not count as an effect of an event, such as refusals."""
 
 
 @dataclass(kw_only=True)
@@ -75,34 +89,39 @@ class SearchCoverage:
     runs: int = 0
     situations: Counter[Situation] = field(default_factory=Counter)
     milestones: dict[str, int] = field(default_factory=dict)
-    """Each with the number of actions after which a run first reached it."""
+    """The notable events reached, such as a commit, each with the length of the first run to it."""
     effective: set[type] = field(default_factory=set)
     """The classes of the events that have changed a state, or caused more than a refusal."""
     undecided: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The rules that could not be checked on some step, each with what was not observed."""
     extent: RunExtent = field(default_factory=RunExtent)
     healed: Healed = field(default_factory=Healed)
-    precursors: EarlierViolations = field(default_factory=EarlierViolations)
-    """Only a `model_check.drive.guided.continuing.ContinuingSearch` has these, and the
-    following."""
+    """The statistics of the fault-free phases."""
+    earlier_violations: EarlierViolations = field(default_factory=EarlierViolations)
+    """The rules that were broken before each violation. Only a search that continues after
+    violations fills this field and the next two."""
     variants: VariantRuns = field(default_factory=VariantRuns)
     known: set[int] = field(default_factory=set)
-    """The entries of the baseline that have accepted a violation."""
+    """The positions of the entries in the user's list of known bugs that matched a violation."""
 
 
 class _NextRun(NamedTuple, Generic[M]):
+    """A run to take, with its limits and the size of its burst."""
+
     environment: Environment[M]
     until: int
-    at_most: int
-    """The steps of the search at which the run ends, and at which an episode does."""
+    """The step count of the search at which the run ends, unless it is in an *episode*: a scripted
+    sequence of moves. 0 for a large run, which is a single episode and is never kept."""
+    hard_limit: int
+    """The step count at which even an episode is cut off."""
     burst: int = 0
 
 
 class GuidedSearch(Generic[M]):
     """A search on ``servers``. The same ``seed`` gives the same runs.
 
-    ``before_each`` is called before each move, and may raise an exception. If it ``heals``, some
-    runs end with a healing phase.
+    ``before_each`` is called before each move, and may raise an exception. With ``heals``, some
+    runs end with a fault-free phase.
     """
 
     def __init__(
@@ -119,8 +138,9 @@ class GuidedSearch(Generic[M]):
         self._length = STEPS_PER_SERVER * len(servers.initial)
         self._rarity = Rarity()
         self._pairs: set[Hashable] = set()
+        """The pairs of situations seen in consecutive state changes of one server."""
         self._kept: list[tuple[Detailed, Environment[M]]] = []
-        """Runs, each with what it was the first to reach."""
+        """The runs to extend, each with the situation that it discovered."""
         self.reach = SearchCoverage()
         self._healer: RunHealer[M] | None = None
         if heals and (missing := lacking(servers)):
@@ -130,19 +150,21 @@ class GuidedSearch(Generic[M]):
 
     @property
     def _unwanted(self) -> frozenset[str]:
-        """The labels that healing phases need not find."""
+        """The names of the violations that fault-free phases need not report."""
         return self._servers.setup.ignored
 
     @without_garbage_collection()
     def violating_run(self, steps: int, strata: Sequence[Stratum] = ()) -> Run[M] | None:
-        """The first run with a violation, until `reach` counts so many steps. The finding of a
-        healing phase counts only if there is no other, which may be its cause. With ``strata``, the
-        runs are large ones."""
+        """Return the first run with a violation, or None once the search has taken ``steps`` steps.
+
+        A violation in a fault-free phase is returned only if there is no other, which may be its
+        cause. With ``strata``, the runs are the large runs that these describe.
+        """
         violating = (run for run in self._runs(steps, strata) if run.violated is not None)
         return next(violating, None) or (self._healer.finding if self._healer else None)
 
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[M]]:
-        """Each run as it ends; one without a violation may have been healed."""
+        """Take runs and yield each when it ends, after its fault-free phase if it gets one."""
         reach = self.reach
         for plan in self._large_runs(steps, strata) if strata else self._ordinary_runs(steps):
             run = plan.environment.run
@@ -161,11 +183,11 @@ class GuidedSearch(Generic[M]):
             environment, length = self._next_run()
             burst = self._burst_size()
             until = reach.steps + min(left, length + burst)
-            at_most = reach.steps + min(left, length + burst + self._length)
-            yield _NextRun(environment, until, at_most, burst)
+            hard_limit = reach.steps + min(left, length + burst + self._length)
+            yield _NextRun(environment, until, hard_limit, burst)
 
     def _large_runs(self, steps: int, strata: Sequence[Stratum]) -> Iterator[_NextRun[M]]:
-        """Each is one episode."""
+        """Yield the scripted runs that grow some quantity, such as the log, to a large size."""
         chance, reach = self._chance, self.reach
 
         def begin(servers: Servers[M]) -> ScriptedEnvironment[M]:
@@ -185,34 +207,39 @@ class GuidedSearch(Generic[M]):
         return False
 
     def _next_run(self) -> tuple[Environment[M], int]:
+        """Return the environment of a fresh or a resumed run, and the number of steps to take."""
         chance = self._chance
-        if not self._kept or chance.random() < FRESH:
+        if not self._kept or chance.random() < FRESH_SHARE:
             run = self._begin(self._servers.drawn(chance)).resume()
             kind = environment_for(run.servers)
             return kind(run, draw_rates(chance), chance, self._frequency), self._length
-        drawn = chance.choices(self._kept, k=TOURNAMENT)
-        key, kept = min(drawn, key=lambda each: self._rarity.count(each[0]))
+        drawn = chance.choices(self._kept, k=TOURNAMENT_SIZE)
+        key, kept = min(drawn, key=lambda entry: self._rarity.count(entry[0]))
         self._rarity.add(key)
         environment = kept.with_run(kept.run.resume())
         if chance.random() < 0.6:
             environment.set_rates(draw_rates(chance))
-        return environment, int(EXTENSION * self._length)
+        return environment, int(EXTENSION_SHARE * self._length)
 
     def _burst_size(self) -> int:
-        """For the next ordinary run; 0 if it has no burst."""
-        if self.reach.steps < SMALL_STEPS or self._chance.random() >= WITH_BURST:
+        """Draw the size of the burst in the next ordinary run; 0 for no burst."""
+        if self.reach.steps < SMALL_STEPS or self._chance.random() >= BURST_SHARE:
             return 0
         return draw_size(self._chance, self.reach.steps // STEPS_PER_SIZE)
 
-    def _go_on(self, environment: Environment[M], until: int, at_most: int, burst: int) -> None:
+    def _go_on(self, environment: Environment[M], until: int, hard_limit: int, burst: int) -> None:
+        """Take the moves of one run, count their coverage, and keep a copy at each discovery. The
+        arguments are the fields of `_NextRun`."""
         run, reach = environment.run, self.reach
         milestones = [
-            each for each in run.servers.checks.milestones if each.name not in reach.milestones
+            milestone
+            for milestone in run.servers.checks.milestones
+            if milestone.name not in reach.milestones
         ]
         last: dict[NodeId, Hashable] = {}
         idle, situations = 0, run.observer(SituationObserver)
         step: MonitoredStep | None = None
-        while reach.steps < (at_most if environment.is_in_episode else until):
+        while reach.steps < (hard_limit if environment.is_in_episode else until):
             self._before_each()
             taken, discovery = len(run.moves), None
             fits = 0 < burst < until - reach.steps
@@ -238,26 +265,33 @@ class GuidedSearch(Generic[M]):
             if idle == MOST_IDLE:
                 reach.skipped += max(0, until - reach.steps)
                 return
-            if discovery is not None and until and len(run.moves) < LONGEST * self._length:
+            if (
+                discovery is not None
+                and until
+                and len(run.moves) < MAX_LENGTH_FACTOR * self._length
+            ):
                 self._keep(discovery, environment.with_run(run.copy()))
 
     def _note_milestones(self, unreached: list[RaftMilestone], step: RaftStep, moves: int) -> None:
-        for each in [it for it in unreached if it.reached_by(step)]:
-            self.reach.milestones[each.name] = moves
-            unreached.remove(each)
+        for milestone in [candidate for candidate in unreached if candidate.reached_by(step)]:
+            self.reach.milestones[milestone.name] = moves
+            unreached.remove(milestone)
 
     def _is_discovery(
         self, step: MonitoredStep, key: Detailed, count: int, last: dict[NodeId, Hashable]
     ) -> bool:
-        """Count a step; ``count`` is its rarity so far. A discovery changes a state, and
-        either it is new, or its pair with the ``last`` step of its server is."""
+        """Add ``step`` to the coverage, and return whether it makes the run worth keeping.
+
+        It does if it changes the server's state, and its situation ``key`` is new (``count`` is 0)
+        or has never followed the ``last`` situation of that server.
+        """
         situation = key[0]
         self.reach.situations[situation] += 1
         self._rarity.add(key)
         has_changed = step.after is not step.before and step.after != step.before
         kind, effective = type(step.event), self.reach.effective
         if kind not in effective and (
-            has_changed or any(not isinstance(each, _NO_EFFECT) for each in step.outputs)
+            has_changed or any(not isinstance(output, _NO_EFFECT) for output in step.outputs)
         ):
             effective.add(kind)
         if not has_changed:
@@ -275,20 +309,23 @@ class GuidedSearch(Generic[M]):
             self._kept[self._chance.randrange(MOST_KEPT)] = discovery, environment
 
     def _frequency(self, run: Run[M], move: RunMove[M]) -> float:
-        """How often the situation of a move has occurred; for a timeout, the rarest situation that
-        the requests for votes would meet."""
+        """Return how often the situation of ``move`` has occurred; rarer moves are preferred.
+
+        An election timeout counts as rare if one of its vote requests would. For example, timeouts
+        are common, but this request may be the first to reach a leader with a longer log.
+        """
         situations = run.observer(SituationObserver)
         if not isinstance(move.event, ElectionTimeout):
             return self._rarity.count(situations.of_move(run, move))
-        own = run.states[move.node - 1]
+        state = run.states[move.node - 1]
         request = RequestVote(
             source=move.node,
             destination=move.node,
-            term=own.current_term + 1,
-            last_log_index=own.log.last_index,
-            last_log_term=own.log.last_term,
+            term=state.current_term + 1,
+            last_log_index=state.log.last_index,
+            last_log_term=state.log.last_term,
         )
         arrival = Receive(request)
         met = [situations.of_event(run, node, arrival) for node in run.nodes if node != move.node]
         own_count = self._rarity.count(situations.of_move(run, move))
-        return min([own_count, *map(self._rarity.count, met)]) + own_count * IN_VAIN
+        return min([own_count, *map(self._rarity.count, met)]) + own_count * TIMEOUT_PENALTY

@@ -1,4 +1,10 @@
-"""Runs that may show further causes of a violation for which there is a witness already."""
+"""Collects *variants*: runs that end in the same violation under different conditions.
+
+A search reports one run for each violation, but two bugs may break the same rule: say, one after a
+restart and the other after a snapshot. A `Signature` names a violation with such conditions. The
+simplest runs with different signatures are kept here, so that they can later be shortened and
+reported as further bugs.
+"""
 
 from __future__ import annotations
 
@@ -15,23 +21,25 @@ from raft_ref.event_kinds import EnvironmentEvent
 
 
 class VariantRun(NamedTuple):
-    """A run with a violation, not yet shortened, in a form that a worker can return."""
+    """A run with a violation, not yet shortened, as plain data that a worker process can return."""
 
     signature: Signature
     earlier: frozenset[str]
-    """The rules that it had broken before."""
+    """The rules that the run had broken before this violation."""
     initial: tuple[NodeState, ...]
     actions: list[Action[EnvironmentEvent, Any]]
     down: frozenset[NodeId] | None
-    """If a healing phase follows, the servers that take no part in it."""
+    """For a run that stalls in a fault-free phase after `actions`, the servers that stay down in
+    that phase. None for any other run."""
 
     @property
     def order(self) -> tuple[int, int, int]:
-        """A key that puts the simplest first."""
+        """A sort key that puts the simplest run first."""
         return len(self.earlier), len(self.signature.needs), len(self.actions)
 
     def taken_on(self, servers: Servers[M]) -> Run[M] | None:
-        """The run on other servers; None unless it ends with a new violation of the same name."""
+        """Replay the run on ``servers``. Return it if it ends in the same violation, and is not a
+        crash or a stall that is listed as known; otherwise None."""
         run = Run.of(servers, self.actions, only=self.signature.violates)
         if self.down is not None and run.violated is None:
             run = heal(run, self.down).run
@@ -40,21 +48,23 @@ class VariantRun(NamedTuple):
 
 @dataclass
 class VariantRuns:
-    """The signatures of the violations in a search, and a run for those with few conditions."""
+    """The signatures of all violations in a search, and the simplest runs that show them."""
 
     signatures: set[Signature] = field(default_factory=set)
     runs: list[VariantRun] = field(default_factory=list)
 
     def add(self, run: Run[M], signature: Signature, earlier: frozenset[str]) -> None:
-        """Keep ``run``, unless a kept run shows the same with fewer conditions."""
+        """Keep ``run`` unless a kept run makes it redundant, and drop the runs that it replaces."""
         self.signatures.add(signature)
         stall = run.stall
-        actions = [each.action for each in run.moves[: stall.begins if stall else None]]
+        actions = [move.action for move in run.moves[: stall.begins if stall else None]]
         down = stall.down if stall else None
         new = VariantRun(signature, earlier, run.servers.initial, actions, down)
-        if not any(_is_simpler(each, new) for each in self.runs):
-            self.runs = [*(each for each in self.runs if not _is_simpler(new, each)), new]
+        if not any(_is_simpler(kept, new) for kept in self.runs):
+            self.runs = [*(kept for kept in self.runs if not _is_simpler(new, kept)), new]
 
 
 def _is_simpler(first: VariantRun, second: VariantRun) -> bool:
+    """Whether ``first`` makes ``second`` redundant: it is at least as simple, and shows the same
+    violation with a subset of the conditions."""
     return first.order <= second.order and first.signature.at_any_step.covers(second.signature)

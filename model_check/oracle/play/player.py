@@ -10,7 +10,7 @@ from itertools import filterfalse
 from typing import TypeAlias, cast
 
 from model_check.drive.choosers.phases.kinds import SeededRun
-from model_check.drive.consequences.guides import Following, guide_for
+from model_check.drive.consequences.guides import GuideFollower, guide_for
 from model_check.drive.goals import RunEnded
 from model_check.drive.run import Run
 from model_check.drive.run_checker import PropertyChecker
@@ -280,9 +280,9 @@ def _translate(actions: Iterable[RaftAction], driver: RecordingDriver, *, is_lit
 
 def _follow(actions: Sequence[RaftAction], driver: RecordingDriver) -> None:
     guide = guide_for(tuple(actions))
-    following = Following(driver, driver.others, is_literal=guide.is_literal)
-    for cue in guide.cues:
-        following.take(cue)
+    guide_follower = GuideFollower(driver, driver.others, is_literal=guide.is_literal)
+    for guide_step in guide.steps:
+        guide_follower.take(guide_step)
 
 
 def _is_of_election_feature(action: RaftAction) -> bool:

@@ -1,0 +1,101 @@
+"""Names for the presumed bugs (*causes*) behind findings, where the broken rule alone is not
+enough.
+
+Two bugs may break the same rule, and one bug may break several rules. Both cases are recognized by
+the `Signature` of a finding: the rule that it ``violates``, and the conditions that its shortened
+run ``needs``, such as a restart or a snapshot.
+
+- If one run breaks rule R only with a restart, and another only with a snapshot, there are two
+  causes. They get names such as ``R`` and ``R #1``.
+- If two rules on reads are both broken only with a duplicated ReadIndex, a condition that is
+  `unusual`, there is probably one cause. Each finding gets both names, so callers group them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+from model_check.findings.conditions import unusual
+from model_check.findings.signature import Signature, widest
+from spec.rules import RULES_BY_ID
+
+_NUMBER_SEPARATOR = " #"
+
+
+def violated_by(cause_names: Iterable[str]) -> tuple[str, ...]:
+    """Return the rules or other violations that these names stand for, each once.
+
+    >>> violated_by(["COMMIT-QUORUM", "COMMIT-QUORUM #2"])
+    ('COMMIT-QUORUM',)
+    """
+    return tuple(dict.fromkeys(name.partition(_NUMBER_SEPARATOR)[0] for name in cause_names))
+
+
+class CauseNames:
+    """Names the causes of violations, given the ``signatures`` of the findings. The first cause
+    that breaks a rule has the rule's id, and a further cause adds a number."""
+
+    def __init__(self, signatures: Iterable[Signature]) -> None:
+        self._causes = widest([signature.of_cause for signature in signatures])
+
+    def add(self, signature: Signature) -> None:
+        """Record a later finding. It is a further cause of a known rule if no cause of that rule
+        covers it or has the same unusual conditions. Names that were given stay valid."""
+        same_rule = [cause for cause in self._causes if cause.violates == signature.violates]
+        rare = unusual(signature.needs)
+        if same_rule and not any(
+            cause.covers(signature) or unusual(cause.needs) == rare for cause in same_rule
+        ):
+            self._causes.append(signature.of_cause)
+
+    def of(self, signature: Signature) -> tuple[str, ...]:
+        """Return the name of the cause that best fits ``signature``, followed by the names that
+        this cause has under related rules."""
+        name, needs = signature.violates, signature.needs
+        same_rule = [known for known in self._causes if known.violates == name]
+        fitting = [known for known in (*same_rule, *self._related(name)) if known.needs <= needs]
+        cause = min(fitting or same_rule, key=lambda known: len(known.needs - needs), default=None)
+        if cause is None:
+            return (name,)
+        # A run with two unusual conditions mostly needs just one, and must not join two causes.
+        shared = (known.needs for known in self._related(name) if known.needs <= cause.needs)
+        fewest_needs = min(shared, key=len, default=None)
+        alike = (known for known in self._related(name) if known.needs == fewest_needs)
+        return self._name(name, cause), *(self._name(known.violates, known) for known in alike)
+
+    def rivals(self, cause_names: Collection[str]) -> list[Signature]:
+        """Return the signatures of the other causes that break a rule of ``cause_names``, for every
+        rule that those causes break."""
+        rules = violated_by(cause_names)
+        by_name = {self._name(cause.violates, cause): cause for cause in self._causes}
+        rivals = (
+            cause
+            for name, cause in by_name.items()
+            if cause.violates in rules and name not in cause_names
+        )
+        return [
+            by_name[name] for rival in rivals for name in self.of(rival) if name not in cause_names
+        ]
+
+    def _name(self, violated: str, cause: Signature) -> str:
+        """Return the name of ``cause`` under the rule ``violated``."""
+        first = next((known for known in self._causes if known.violates == violated), cause)
+        return (
+            violated
+            if first == cause
+            else f"{violated}{_NUMBER_SEPARATOR}{self._causes.index(cause)}"
+        )
+
+    def _related(self, name: str) -> list[Signature]:
+        """Return the causes with an unusual condition that break a rule in the group of
+        ``name``."""
+        return [
+            cause
+            for cause in self._causes
+            if unusual(cause.needs) and _group(cause.violates) == _group(name)
+        ]
+
+
+def _group(name: str) -> str:
+    """Return the topic of a rule, such as ``read``. Any other violation is its own group."""
+    return RULES_BY_ID[name].group if name in RULES_BY_ID else name
