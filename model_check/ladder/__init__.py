@@ -10,9 +10,9 @@ implementation that is driven through an adapter (`foreign`).
 - Running it. `execution` spreads the searches over workers, and `guided` runs one random search.
 - The `verdict` is positive only if the whole plan was done, and every feature that the subject
   declares had an effect. Running out of time can only make it inconclusive.
-- Findings. `costs` groups them by presumed bug, and looks for the worst consequence of each bug
-  (`searches`). `variants` adds further bugs that break the same rule, and `baseline` turns findings
-  into entries for the user's list of known bugs.
+- Findings. `grouping` sorts them by presumed bug, and `costs` looks for the worst consequence of
+  each bug (`searches`). `variants` adds further bugs that break the same rule, and `baseline` turns
+  findings into entries for the user's list of known bugs.
 - The strength of a pass. `detection` says how many known bugs the completed searches would have
   found, as measured on mutants of the reference Raft (`measure`).
 - Output: JSON (`report`), terminal text (`text`) or JUnit XML (`junit`).

@@ -1,4 +1,8 @@
-"""The entries that a baseline needs in order to accept the findings of a check."""
+"""Turns the findings of a check into entries for a *baseline*, the user's file of known bugs.
+
+A later check does not fail on a violation that an entry covers. An entry is a *signature*, the name
+of a violation with the conditions of its run (such as a restart), and comments for the reader.
+"""
 
 from __future__ import annotations
 
@@ -17,23 +21,34 @@ from spec.rules import RULES_BY_ID
 
 
 def entries_of_ladder(result: PlanResult[Finding], deadline: Deadline) -> list[NewEntry]:
-    """The entries for the findings of a ladder, and for their variants."""
+    """Return the new entries for the findings of the fixed plan of searches, and for their
+    *variants*: other runs that reach the same violations under different conditions."""
     faults = *result.findings, *other_variants(result, deadline)
-    found = [_entry(it, each.finding, each.cost) for each in faults for it in each.signatures.own]
-    searches = [each.reach.variants.signatures for each in result.results if each.reach]
-    return _new(found, searches, result.subject.baseline)
+    found = [
+        _entry(signature, fault.finding, fault.cost)
+        for fault in faults
+        for signature in fault.signatures.own
+    ]
+    searches = [
+        rung_result.reach.variants.signatures for rung_result in result.results if rung_result.reach
+    ]
+    return _new_entries(found, searches, result.subject.baseline)
 
 
 def entries_of_runs(result: ForeignResult) -> list[NewEntry]:
-    """The entries for the findings of played runs."""
+    """Return the new entries for the findings of a single search, such as replayed schedules."""
     checker = result.setup.checker(result.hidden)
     found = [
-        _entry(it, each) for each in result.findings for it in signatures_of(each, checker).own
+        _entry(signature, finding)
+        for finding in result.findings
+        for signature in signatures_of(finding, checker).own
     ]
-    return _new(found, (), result.setup.baseline)
+    return _new_entries(found, (), result.setup.baseline)
 
 
 def _entry(signature: Signature, finding: Finding, cost: Cost | None = None) -> NewEntry:
+    """Return an entry whose comments give the consequence, the rule and an example."""
+
     def comments() -> Iterator[str]:
         if cost is not None:
             yield f"Consequence: {cost.consequence}."
@@ -44,12 +59,17 @@ def _entry(signature: Signature, finding: Finding, cost: Cost | None = None) -> 
     return NewEntry(signature, (*comments(),))
 
 
-def _new(
+def _new_entries(
     found: Iterable[NewEntry], searches: Collection[Collection[Signature]], old: Baseline
 ) -> list[NewEntry]:
-    new = [each for each in found if not covering(old, each.signature)]
-    others = [*old, *(each.signature for each in new)]
+    """Return the ``found`` entries that the ``old`` baseline lacks, generalized and deduplicated.
+
+    ``searches`` has the signatures that each random search has seen. They show which conditions a
+    run had only by chance; those are dropped, so that the entry also matches with other seeds.
+    """
+    new = [entry for entry in found if not covering(old, entry.signature)]
+    others = [*old, *(entry.signature for entry in new)]
     comments: dict[Signature, tuple[str, ...]] = {}
-    for each in new:
-        comments.setdefault(each.signature.generalized(*searches, others=others), each.comments)
-    return [NewEntry(each, comments[each]) for each in widest(comments)]
+    for entry in new:
+        comments.setdefault(entry.signature.generalized(*searches, others=others), entry.comments)
+    return [NewEntry(signature, comments[signature]) for signature in widest(comments)]

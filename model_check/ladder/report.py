@@ -1,4 +1,12 @@
-"""The report of a ladder: plain ``raft-ref check`` and ``raft-ref conform``."""
+"""The JSON reports of plain ``raft-ref check`` and ``raft-ref conform``: their types and builders.
+
+Both commands run a fixed plan of searches, the *ladder*, in which each search is a *rung*. The
+system under test (the *subject*) is a Python step function (a *core*) or an external (*foreign*)
+implementation. Findings are grouped into *causes*, or presumed bugs, and the `Cost` of a cause is
+the consequences that were found for it.
+
+The docstrings of the classes and their fields become the descriptions in the JSON schemas.
+"""
 
 from __future__ import annotations
 
@@ -55,12 +63,13 @@ _C = TypeVar("_C", bound="CausePart")
 
 
 class RungPart(ReportPart, frozen=True, kw_only=True):
-    """One search of the ladder."""
+    """The result of one search of the plan."""
 
     name: str
     looks_for: str
     bounds: BoundsPart | None
-    """Null for guided or played runs. Terms and logs count from the initial ones."""
+    """The bounds of an exhaustive search; null for guided or played runs. Terms and logs count from
+    their initial values."""
     size: Count
     """The states explored, of a space that may be reduced; or the steps taken."""
     seconds: Duration
@@ -81,46 +90,46 @@ class PlanPart(ReportPart, frozen=True, kw_only=True):
     left: Sequence[str]
     """The rungs that were cut short or not begun. There are none in a positive verdict."""
     seconds_left: Duration
-    """An estimate of the time that these would take."""
+    """An estimate of the time that the rungs in `left` would take."""
     fitting_depth: Depth | None
     """If rungs are left, a lesser depth that is estimated to fit into the budget."""
 
 
 class CoveragePart(ReportPart, frozen=True, kw_only=True):
-    """The coverage of this subject, also by rungs that were cut short."""
+    """The coverage of the system under test, including that by rungs that were cut short."""
 
     steps: Count
     """The steps of guided runs."""
     reached: Sequence[str]
     not_reached: Sequence[str]
-    """Milestones, as are those `reached`."""
+    """The milestones (notable events, such as a commit) that are not among those `reached`."""
     situations: Count
-    """The number of different situations in guided runs."""
+    """The number of different situations (classes of steps) in guided runs."""
     missed_situations: Sequence[str]
-    """Those that the core often reaches with the same features, and this subject did not. Empty
-    unless the plan was completed without a finding."""
+    """The situations that the reference often reaches with the same features, and the system under
+    test did not. Empty unless the plan was completed without a finding."""
     healed: Count = 0
-    """The healing phases that have reached all their goals."""
+    """The number of fault-free phases, at the end of runs, in which the cluster fully recovered."""
     undecided_healing: Mapping[str, Count] = {}
-    """By reason, those in which a correct Raft need not reach them."""
+    """By reason, the number of fault-free phases in which even a correct Raft need not recover."""
     sizes: RunExtent = msgspec.field(default_factory=RunExtent)
 
 
 class CausePart(ReportPart, frozen=True, kw_only=True):
-    """The findings that have one cause, and what that costs."""
+    """The findings of one presumed bug, and its consequences."""
 
     kind: CostKind
     """The worst consequence. `safety`: a property is violated. `failure`: a server fails on a
     step. `progress`: the cluster does not recover. `unknown`: the search was not completed.
     `none`: it found nothing."""
     consequence: str
-    """The worst one, in words."""
+    """The worst consequence, in words."""
     violated: Sequence[str]
     """The names of all consequences that have a run, the worst first."""
     rules: Sequence[str]
     """The rules that are to blame."""
     findings: Sequence[Count]
-    """Places in the `findings` of the report, from 0."""
+    """The positions of its findings in the `findings` of the report, from 0."""
     steps: Count
     """The steps of the search for consequences."""
     stopped_by: str | None
@@ -147,7 +156,7 @@ class ForeignCausePart(CausePart, frozen=True, kw_only=True):
 
 
 class LadderReport(Report, frozen=True, kw_only=True):
-    """The fields of every ladder."""
+    """The fields that the reports of both commands have."""
 
     plan: PlanPart
     coverage: CoveragePart
@@ -162,15 +171,16 @@ class LadderReport(Report, frozen=True, kw_only=True):
 
 
 class CoreLadderReport(LadderReport, frozen=True, kw_only=True):
-    """A ladder on a core. `holds`: the whole plan was done, and all features had an effect."""
+    """The result of the plan on a core. `holds`: all of it was done, and all features had an
+    effect."""
 
     command: Literal["check ladder"] = "check ladder"
     verdict: Verdict
     findings: Sequence[CheckReport]
-    """One for each property or rule that a rung has found violated, the worst first.
+    """A finding for each property or rule that a rung has found violated, the worst first.
     `raft-ref check replay` takes the first."""
     causes: Sequence[CoreCausePart] = ()
-    """The worst first. Each finding belongs to one."""
+    """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
     representative: CheckReport
     """One exploration in full: the first finding, or else the largest rung that was completed."""
 
@@ -181,7 +191,7 @@ class PlayedPart(ReportPart, frozen=True, kw_only=True):
     servers: Positive
     """The servers in the first of these rungs; others may have more."""
     seed: Count
-    """Likewise."""
+    """The seed of the first of these rungs."""
     schedules: Sequence[ScheduleKind]
     """The kinds of runs."""
     walks: Count
@@ -198,7 +208,8 @@ class PlayedPart(ReportPart, frozen=True, kw_only=True):
 
 
 class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
-    """A ladder on an implementation. `conforms` means what `holds` does for a core."""
+    """The result of the plan on an implementation. `conforms` means what `holds` does for a
+    core."""
 
     command: Literal["conform ladder"] = "conform ladder"
     verdict: Judgement
@@ -209,10 +220,10 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     network: NetworkName
     unjudged: Unjudged
     findings: Sequence[FindingPart]
-    """One for each property or rule that a rung has found violated, the worst first. Each was
+    """A finding for each property or rule that a rung has found violated, the worst first. Each was
     repeated on a fresh process."""
     causes: Sequence[ForeignCausePart] = ()
-    """The worst first. Each finding belongs to one."""
+    """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
     played: PlayedPart
     baseline: Sequence[KnownPart] = ()
 
@@ -223,23 +234,25 @@ def core_ladder_report(result: PlanResult[CheckResult]) -> CoreLadderReport:
     return part_from(
         CoreLadderReport,
         None,
-        **_common(result),
+        **_common_fields(result),
         verdict=CORE_VERDICTS[result.outcome],
         notes=[*notes_on_ladder(result)],
         findings=findings,
-        causes=[_cause_part(CoreCausePart, result, each, report) for each in result.costs],
-        representative=findings[0] if findings else report(_largest(result)),
+        causes=[_cause_part(CoreCausePart, result, cost, report) for cost in result.costs],
+        representative=findings[0] if findings else report(_largest_exploration(result)),
     )
 
 
-def _largest(result: PlanResult[CheckResult]) -> CheckResult:
-    """The largest exploration, a complete one if there is one; an empty one if none was begun."""
+def _largest_exploration(result: PlanResult[CheckResult]) -> CheckResult:
+    """Return the largest exploration, preferably complete; an empty result if none was begun."""
     rungs = result.completed or result.results
-    explored = (each.source for each in rungs if isinstance(each.source, CheckResult))
+    explored = (
+        rung_result.source for rung_result in rungs if isinstance(rung_result.source, CheckResult)
+    )
     empty = CheckResult(
         Setup(bounds=Bounds()), "reference", Exploration(stopped_by=result.stopped_by), None
     )
-    return max(explored, key=lambda each: each.exploration.states, default=empty)
+    return max(explored, key=lambda checked: checked.exploration.states, default=empty)
 
 
 def foreign_ladder_report(result: PlanResult[Finding], text: VerdictText) -> ForeignLadderReport:
@@ -248,42 +261,46 @@ def foreign_ladder_report(result: PlanResult[Finding], text: VerdictText) -> For
     return part_from(
         ForeignLadderReport,
         text,
-        **_common(result),
+        **_common_fields(result),
         adapter=text.setup.adapter.command,
         library=choice_of(text.setup.adapter),
         options=dict(text.setup.adapter.options),
         network=text.setup.space.network,
         findings=_finding_parts(result, part_of, of_rungs=True),
-        causes=[_cause_part(ForeignCausePart, result, it, part_of) for it in result.costs],
+        causes=[_cause_part(ForeignCausePart, result, cost, part_of) for cost in result.costs],
         baseline=known_parts(text.setup.baseline, text.known),
         played=_played_part(result, text.setup.adapter.servers),
     )
 
 
 def _played_part(result: PlanResult[Finding], servers: int) -> PlayedPart:
-    played = [each.source for each in result.results if isinstance(each.source, Campaign)]
-    progress = [each.progress for each in played]
+    played = [
+        rung_result.source
+        for rung_result in result.results
+        if isinstance(rung_result.source, Campaign)
+    ]
+    progress = [batch.progress for batch in played]
     return PlayedPart(
         servers=played[0].setup.adapter.servers if played else servers,
         seed=played[0].plan.seed if played else 0,
-        schedules=list(dict.fromkeys(kind for each in played for kind in each.plan.kinds)),
-        walks=sum(each.plan.walks for each in played if "random" in each.plan.kinds),
-        runs=dict(sum((each.runs for each in progress), Counter[ScheduleKind]())),
-        actions=sum(each.actions for each in progress),
-        left_out=sum(each.left_out for each in progress),
-        steps_judged=sum(each.steps for each in progress),
-        seconds=round(sum(each.seconds for each in progress), 3),
-        properties=list(dict.fromkeys(name for each in played for name in each.judged)),
+        schedules=list(dict.fromkeys(kind for batch in played for kind in batch.plan.kinds)),
+        walks=sum(batch.plan.walks for batch in played if "random" in batch.plan.kinds),
+        runs=dict(sum((counts.runs for counts in progress), Counter[ScheduleKind]())),
+        actions=sum(counts.actions for counts in progress),
+        left_out=sum(counts.left_out for counts in progress),
+        steps_judged=sum(counts.steps for counts in progress),
+        seconds=round(sum(counts.seconds for counts in progress), 3),
+        properties=list(dict.fromkeys(name for batch in played for name in batch.judged)),
     )
 
 
-def _common(result: PlanResult[F]) -> dict[str, object]:
+def _common_fields(result: PlanResult[F]) -> dict[str, object]:
     return {
         "plan": PlanPart(
             depth=result.depth,
             seed=result.subject.seed,
             features=sorted(result.subject.features),
-            left=[each.name for each in result.left],
+            left=[rung.name for rung in result.left],
             seconds_left=round(max(result.seconds_left, 0), 1),
             fitting_depth=result.fitting_depth if result.left else None,
         ),
@@ -299,8 +316,8 @@ def _common(result: PlanResult[F]) -> dict[str, object]:
         ),
         "detection": result.detection,
         "profile": result.subject.profile.name,
-        "rungs": [_rung_part(each) for each in result.results],
-        "not_begun": [each.name for each in result.planned[len(result.results) :]],
+        "rungs": [_rung_part(rung_result) for rung_result in result.results],
+        "not_begun": [rung.name for rung in result.planned[len(result.results) :]],
         "stopped_by": result.stopped_by,
         "reason": None if result.faults else result.doubt,
     }
@@ -311,10 +328,10 @@ def _finding_parts(
 ) -> list[_P]:
     """The findings ``of_rungs``, or else those of the searches for consequences."""
     parts = []
-    for each in result.findings:
-        if result.is_of_rung(each) == of_rungs:
-            cost = {"cause": each.cost.cause, "consequence": str(each.cost)} if each.cost else {}
-            parts.append(msgspec.structs.replace(part_of(each.finding), **cost))
+    for fault in result.findings:
+        if result.is_of_rung(fault) == of_rungs:
+            cost = {"cause": fault.cost.cause, "consequence": str(fault.cost)} if fault.cost else {}
+            parts.append(msgspec.structs.replace(part_of(fault.finding), **cost))
     return parts
 
 
@@ -326,8 +343,8 @@ def _cause_part(
     return part_from(
         kind,
         cost,
-        findings=[place for place, each in of_rungs if each.cost == cost],
-        runs=[each for each in runs if each.cause == cost.cause],
+        findings=[position for position, fault in of_rungs if fault.cost == cost],
+        runs=[run for run in runs if run.cause == cost.cause],
     )
 
 

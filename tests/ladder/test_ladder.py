@@ -21,6 +21,7 @@ from model_check.cli.options.values import DurationOption
 from model_check.drive.guided.search import SearchCoverage
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.engine.prepared import prepare
+from model_check.kernel.stop_reason import StopReason
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.detection import MatrixCell, bug_situations, detection, matrix
 from model_check.ladder.execution import Workers, run_plan
@@ -120,7 +121,7 @@ def test_the_depth_that_would_fit_follows_from_the_speed_so_far(budget, advice) 
         depth="deep",
         budget=budget,
         results=(half,),
-        stopped_by="the budget",
+        stopped_by=StopReason("time", "any wording"),
     )
     assert result.doubt.endswith(advice)
     assert (result.steps, replace(result, workers=2).seconds_left) == (0, result.seconds_left / 2)

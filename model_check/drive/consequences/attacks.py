@@ -89,9 +89,8 @@ class ViolationStrategies(Strategies[M]):
         term = self._next_term()
         for server in self._run.nodes:
             state = self._state(server)
-            forgets = estimator.lacks_commit(durable(state).log) and not estimator.lacks_commit(
-                state.log
-            )
+            is_in_memory = not estimator.lacks_commit(state.log)
+            forgets = is_in_memory and estimator.lacks_commit(durable(state).log)
             if forgets or self._happens(0.3 * self._weight(Restart)):
                 if server == node and state.voted_for == node:
                     term = state.current_term
