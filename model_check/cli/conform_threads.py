@@ -38,6 +38,7 @@ _APPLICABLE = frozenset(
         *("github", "schedule_path"),
     }
 )
+"""The parameters of ``raft-ref conform`` that apply to such a library. All others are refused."""
 _LARGEST_SEED = 1 << 62
 
 
@@ -59,7 +60,7 @@ class _Options(Protocol):
 
 
 def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOptions) -> int:
-    """Judge the library, write the results, and return the exit code."""
+    """Check the library, write the results, and return the exit code."""
     plan, baseline = options.plan, options.baseline
     json_path, keep = options.sinks.json_path, options.schedule_path
     _require_applicable(library, plan)
@@ -86,44 +87,47 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
         raise click.ClickException(str(error)) from None
     if baseline.update_baseline:
         if keep is None:  # the answer names none of these recordings
-            for place in {each.run.files["wire"].parent for each in outcome.causes}:
+            for place in {cause.run.files["wire"].parent for cause in outcome.causes}:
                 shutil.rmtree(place)
-        outcome = _accepted(outcome, baseline, library)
+        outcome = _update_baseline(outcome, baseline, library)
     report = threaded_report(outcome, library)
     has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]
-    doubt = report.reason if report.verdict == "inconclusive" else None
-    ladder.write_junit(causes_as_junit(texts, doubt))
+    inconclusive_reason = report.reason if report.verdict == "inconclusive" else None
+    ladder.write_junit(causes_as_junit(texts, inconclusive_reason))
     if has_stdout:
         show_lines(partial(threaded_answer, report, outcome), threaded_lines(report, outcome))
     if options.github and report.verdict != "conforms":
         for text in texts or [f"{report.verdict}: {report.reason}"]:
             title, _, details = text.partition(": ")
-            is_error = bool(texts or doubt)
+            is_error = bool(texts or inconclusive_reason)
             click.echo(annotation(title, details, is_error=is_error), err=not has_stdout)
-    return exit_code(is_wrong=bool(texts), is_unfinished=doubt is not None)
+    return exit_code(is_wrong=bool(texts), is_unfinished=inconclusive_reason is not None)
 
 
 def _require_applicable(library: LibraryChoice, plan: Plan) -> None:
     reason = f"does not apply to {library.name}, which runs on its own threads and is not stepped"
     refuse(given("html_path"), f"{reason}; raft-ref wire FILE --html draws a recording")
-    names = (each.name or "" for each in click.get_current_context().command.params)
-    refuse(given(*(each for each in names if each not in _APPLICABLE)), reason)
+    names = (param.name or "" for param in click.get_current_context().command.params)
+    refuse(given(*(name for name in names if name not in _APPLICABLE)), reason)
     if plan.seed > _LARGEST_SEED:
         raise click.UsageError(f"--seed must be at most {_LARGEST_SEED}")
 
 
-def _accepted(
+def _update_baseline(
     outcome: ThreadedOutcome, options: BaselineOptions, library: LibraryChoice
 ) -> ThreadedOutcome:
-    """The outcome after the update. A baseline changes no run, so none is made again."""
+    """Add the new findings to the baseline file, and return the outcome with them as known.
+
+    A baseline changes no run, so no run is made again.
+    """
     unusual = outcome.plan.unusual
     entries: list[NewEntry] = []
     for cause, entry in zip(outcome.causes, outcome.entries, strict=True):
-        if cause.exceeded or not any(accepts(each.signature, entry, unusual) for each in entries):
+        if cause.exceeded or not any(accepts(added.signature, entry, unusual) for added in entries):
             entries.append(NewEntry(entry, (f"For example: {cause.finding.cause.title}.",)))
     before, after = outcome.plan.baseline, options.extend(library, entries)
     if entries:
         click.echo(f"added {len(entries)} to {options.baseline_path}", err=True)
-    seen = outcome.seen | {at for at, each in enumerate(after) if each not in before}
+    seen = outcome.seen | {index for index, entry in enumerate(after) if entry not in before}
     plan = replace(outcome.plan, baseline=after)
     return replace(outcome, plan=plan, causes=(), entries=(), seen=seen)

@@ -1,4 +1,9 @@
-"""The libraries that have a shipped adapter, and the user's choice among them."""
+"""The Raft libraries that ``--library`` can name, and the user's choice of a release or checkout.
+
+Each library has a folder beside this module, with a manifest and the sources of its *adapter*: a
+small program that links the library, and lets the checker feed its servers one event at a time. A
+library that owns its threads has a *harness* instead, which runs a whole cluster by itself.
+"""
 
 from __future__ import annotations
 
@@ -13,20 +18,21 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.setup import NetworkName
 
 SHIPPED = Path(__file__).parent
+"""The directory with a folder for each library."""
 MANIFEST = "library.toml"
 
 
 class LibraryError(Exception):
-    """There is no adapter to check. The message says why, and what to do."""
+    """A library cannot be chosen, built or run. The message says why, and what to do."""
 
 
 class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The manifest of a shipped adapter."""
+    """A library's manifest: the contents of its ``library.toml``."""
 
     name: str
     language: Literal["go", "rust", "java"]
     package: str
-    """The module, the crate, or ``group:artifact``."""
+    """The name in the registry: a Go module, a crate, or Maven's ``group:artifact``."""
     marker: str = ""
     """A file of the package, by which it is found in a checkout that gives it another name."""
     versions: tuple[str, ...]
@@ -35,15 +41,16 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """Whether it owns its threads, and cannot be stepped. The directory then has a harness for
     `model_check.wiretap.threaded`, and `profile`, `network` and `options` do not apply."""
     profile: str = "paper"
+    """The name of the set of safe deviations from the Raft paper that the library is allowed."""
     network: NetworkName = "once"
     """The weakest network that the library's documentation allows."""
     options: dict[str, str] = {}
     """The options of the adapter, each with its values."""
     conditions: dict[str, str] = {}
-    """The common events that the harness notes in a run, each with its meaning. An entry of a
-    baseline can require them."""
+    """The common events that the harness notes in a run, each with its meaning. A user's list of
+    known findings can accept a finding only after such an event."""
     unusual_conditions: dict[str, str] = {}
-    """Likewise the rare events that identify races; see `model_check.findings.races`."""
+    """The rare events that the harness notes, by which `model_check.findings.races` tells races."""
     limits: str = ""
     """The parts of the library that the harness leaves out, as a passing verdict names them."""
 
@@ -54,10 +61,10 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
 
 
 def libraries() -> dict[str, Library]:
-    """The libraries by name."""
+    """Return the manifests of all libraries, by name."""
     paths = sorted(SHIPPED.glob(f"*/{MANIFEST}"))
     found = (msgspec.toml.decode(path.read_bytes(), type=Library) for path in paths)
-    return {each.name: each for each in found}
+    return {library.name: library for library in found}
 
 
 def harness_conditions() -> dict[str, set[str]]:
@@ -94,12 +101,13 @@ class LibraryChoice(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
 
 
 def choose(text: str, source: Path | None = None) -> LibraryChoice:
-    """The choice that ``NAME[@VERSION]`` and the directory of a checkout stand for.
+    """Return the choice that ``NAME[@VERSION]`` and the directory of a checkout stand for.
 
     Raises:
         LibraryError: if there is no such library, or the version cannot be that of a release.
     """
-    (name, at, version), known = text.partition("@"), libraries()
+    name, at_sign, version = text.partition("@")
+    known = libraries()
     if name not in known:
         raise LibraryError(
             f"there is no library {name!r}: choose one of {', '.join(known)}, or write an adapter "
@@ -107,15 +115,18 @@ def choose(text: str, source: Path | None = None) -> LibraryChoice:
         )
     if source is None:
         library = known[name]
-        version = _release(library, version) if at else library.versions[0]
+        version = _full_version(library, version) if at_sign else library.versions[0]
         return LibraryChoice(name=name, version=version)
-    if at:
+    if at_sign:
         raise LibraryError(f"a checkout has its own version: leave out @{version}, or the source")
     return LibraryChoice(name=name, source=str(source))
 
 
-def _release(library: Library, text: str) -> str:
-    """Ranges and branches are refused: they move, and the cached build would not."""
+def _full_version(library: Library, text: str) -> str:
+    """Return the exact version that ``text`` names: ``3.6.0`` for ``v3.6``, if that is tested.
+
+    Ranges and branches are refused: they move, and the cached build would not.
+    """
     version = text.removeprefix("v")
     for tested in library.versions:
         if f"{tested}.".startswith(f"{version}."):
@@ -137,11 +148,11 @@ class LibraryAdapter(Adapter):
 
 
 def choice_of(adapter: Adapter) -> LibraryChoice | None:
-    """The library behind ``adapter``; None if it is the user's own."""
+    """Return the library behind ``adapter``; None if the adapter is the user's own."""
     return adapter.choice if isinstance(adapter, LibraryAdapter) else None
 
 
 def arguments_of(adapter: Adapter) -> tuple[str, ...]:
-    """The last words of a command line that starts ``adapter``."""
+    """Return the last words of a raft-ref command line that starts ``adapter``."""
     choice = choice_of(adapter)
     return ("--", *adapter.command) if choice is None else choice.arguments

@@ -6,8 +6,8 @@ import pytest
 
 from model_check.pages.lab import write_lab
 from model_check.wiretap.lab.failures import failure_of, standstill_cause
-from model_check.wiretap.lab.process import EndedRun, RunOrder
 from model_check.wiretap.lab.report import LabReport, LabRun
+from model_check.wiretap.runner.process import EndedRun, RunSpec
 from tests.support.wire_scripts import led
 
 SOLUTION = {"/raft.go"}
@@ -19,9 +19,9 @@ def ended(tmp_path):
         wire, output = tmp_path / "wire", tmp_path / "printed"
         wire.write_text("".join(f"{json.dumps(each)}\n" for each in script.records))
         output.write_text(printed)
-        order = RunOrder(seed=1)
+        spec = RunSpec(seed=1)
         return EndedRun(
-            order=order, exit_code=2, stopped_by="", notes=notes, wire=wire, printed=output
+            spec=spec, exit_code=2, stopped_by="", notes=notes, wire=wire, printed=output
         )
 
     return made

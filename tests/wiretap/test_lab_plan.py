@@ -1,16 +1,18 @@
 """Which run of ``raft-ref lab`` decides, and on which clock. The runs are given."""
 
+import json
 from types import SimpleNamespace
 
 import pytest
 
+from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.wiretap.lab import plan
+from model_check.wiretap.lab import check, plan
 from model_check.wiretap.lab.answer import lab_answer
 from model_check.wiretap.lab.program import LabProgram
 from tests.support.labs import CHECKOUT
 from tests.support.recorded_programs import GivenRun, recorded_program, two_leaders
-from tests.support.wire_scripts import Script
+from tests.support.wire_scripts import Script, led
 
 PANIC = "panic: boom\n\ngoroutine 9 [running]:\nmain.tick(0x1)\n\t/raft.go:7 +0x1\n"
 STALL = [("stall", "30 s\t[0 0 0]"), ("done", "")]
@@ -20,16 +22,25 @@ STALL = [("stall", "30 s\t[0 0 0]"), ("done", "")]
 def lab(tmp_path, monkeypatch):
     (tmp_path / "src/runtime").mkdir(parents=True)
     (tmp_path / "src/runtime/time_fake.go").touch()
-    monkeypatch.setattr(plan, "find_go", lambda _: SimpleNamespace(root=tmp_path, version="go"))
+    monkeypatch.setattr(check, "find_go", lambda _: SimpleNamespace(root=tmp_path, version="go"))
 
-    def judged(virtual, real=None):
+    def judged(virtual, real=None, seconds=None):
+        deadline = Deadline()
+
         def build(_checkout, _go, kind, _place):
+            deadline.seconds = seconds  # so that it expires during the runs
             root = tmp_path / str(kind.is_virtual)
             binary = recorded_program(root, virtual if kind.is_virtual else real)
-            return LabProgram(binary=binary, root=root, folders=(), kind=kind, solution=frozenset())
+            return LabProgram(
+                binary=binary,
+                root=root,
+                is_virtual=kind.is_virtual,
+                is_test=False,
+                solution=frozenset(),
+            )
 
-        monkeypatch.setattr(plan, "build", build)
-        return plan.judge_lab(CHECKOUT, plan.LabOptions(runs=4, keep=tmp_path / "kept"), Deadline())
+        monkeypatch.setattr(check, "build", build)
+        return check.judge_lab(CHECKOUT, plan.LabOptions(runs=4, keep=tmp_path / "kept"), deadline)
 
     return judged
 
@@ -80,3 +91,33 @@ def test_real_time_is_tried_if_nobody_is_elected_in_virtual_time(script, lab):
     report = lab(stalled, stalled)
     assert (report.verdict, report.time) == ("inconclusive", "virtual")
     assert report.notes == ["no leader is elected in real time, either"]
+
+
+@pytest.mark.parametrize(
+    ("first", "seconds", "advice"),
+    [
+        (GivenRun(Script(), STALL), None, "start an election timer"),
+        (GivenRun(split_vote(), STALL), None, "check that votes are granted"),
+        (GivenRun(led(), STALL), None, "check that a lagging server"),
+        (GivenRun(led(), [("forgetful", ""), ("done", "")]), None, "persist the term"),
+        (GivenRun(led(), [("cut", "too long"), ("done", "")]), None, "look in the run's output"),
+        (GivenRun(led()), 0.0, "run it again with a larger --budget"),
+        (GivenRun(led(), STALL), 0.0, "check that a lagging server"),
+    ],
+)
+def test_the_advice_fits_the_reason(first, seconds, advice, lab):
+    report = lab({1: first}, {1: first}, seconds)
+    assert lab_answer(report, [], None).advice.startswith(advice)
+
+
+def test_the_json_report_has_the_words_of_the_reason(lab, tmp_path, capsys):
+    reason = lab({1: GivenRun(led(), STALL)}).reason
+    assert run(["lab", str(CHECKOUT), "--runs=1", f"--keep={tmp_path}", "--json=-"]) == 4
+    assert json.loads(capsys.readouterr().out)["reason"] == reason
+
+
+def test_a_panic_that_quotes_one_of_our_reasons_is_only_a_panic(lab):
+    panic = PANIC.replace("boom", "no leader is elected at line 3")
+    report = lab({2: GivenRun(led(), [], panic)}, {})
+    assert (report.verdict, report.time) == ("failed", "virtual")
+    assert lab_answer(report, [], None).headline.endswith("at line 3")

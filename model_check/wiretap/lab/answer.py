@@ -1,11 +1,16 @@
-"""The default answer of ``raft-ref lab``."""
+"""Builds the short answer that ``raft-ref lab`` prints by default, from its full report.
+
+``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. The answer has
+the verdict, the *causes*, the limits of the check, advice, and a command that shows the problem
+again. A cause is a rule that the recorded messages (the *wire*) break, or a failure such as a
+panic.
+"""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 
-from model_check.present.text.advice import next_step
+from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import (
     AnswerCause,
     KeyStep,
@@ -21,6 +26,7 @@ from model_check.wiretap.answer import (
     wire_causes,
     wire_replay,
 )
+from model_check.wiretap.lab.reasons import ReasonKind, typed_reason
 from model_check.wiretap.lab.report import LabFailure, LabReport
 from model_check.wiretap.lab.text import advice_on, lab_rows
 
@@ -32,46 +38,58 @@ _SEVERITIES: Mapping[str, Severity] = {
     "snapshot": "SAFETY BUG",
     "test": "FAILED TEST",
 }
-_ADVICE = {
-    "no server sends": "start an election timer in Make, and send RequestVote when it fires",
-    "no leader is elected": "check that votes are granted and counted, and that the winner sends "
+"""The label of a failure in the answer, by its kind."""
+_ADVICE: Mapping[ReasonKind | None, str] = {
+    "no requests": "start an election timer in Make, and send RequestVote when it fires",
+    "no leader": "check that votes are granted and counted, and that the winner sends "
     "heartbeats; raft-ref explore --wire FILE shows the recording",
-    "persists nothing": "persist the term, the vote and the log; until then, add --no-restarts",
-    "no command reaches": "check that a lagging server gets entries or a snapshot, and applies "
+    "nothing persisted": "persist the term, the vote and the log; until then, add --no-restarts",
+    "no agreement": "check that a lagging server gets entries or a snapshot, and applies "
     "them; raft-ref explore --wire FILE shows where the recording stalls",
-    "cut short": "look in the run's output for a loop that never sleeps, or try --real-time",
+    "run cut short": "look in the run's output for a loop that never sleeps, or try --real-time",
 }
-"""By a part of the reason for ``inconclusive``."""
+"""The advice after the verdict ``inconclusive``, by the kind of its reason."""
 
 
 def lab_answer(report: LabReport, command: Sequence[str], fields: str | None) -> ShortAnswer:
-    """The verdict. ``command`` makes the same kind of runs, and ``fields`` is ``--fields``."""
+    """Return the short answer for ``report``.
+
+    ``command`` makes the same kind of runs, and ``fields`` is the value of ``--fields``. The replay
+    is that command with the run's seed. If the seed does not repeat a broken rule, the replay
+    checks the saved recording instead.
+    """
     run, is_pass = report.run, report.verdict == "conforms"
     causes = wire_causes(report.wire.findings if report.wire else (), run.places if run else {})
-    details, replay = {"built", "runs", "reached", "explore"}, list[str]()
+    omitted_rows = {"built", "runs", "reached", "explore"}  # labels of the full report
+    replay: list[str] = []
     is_repeatable = run is not None and report.time == "virtual" and run.repeats is not False
     if run and causes and not is_repeatable:
         replay += wire_replay(run.recording, fields)
     elif run and (causes or run.failure):
         replay += [*command, *(("--test", run.test) if run.test else ()), "--seed", str(run.seed)]
         replay += ["--fields", fields] if fields else []
-        details |= {"again"} if is_repeatable else set()
+        if is_repeatable:
+            omitted_rows.add("again")
     if run and run.failure:
-        causes.insert(0 if report.verdict == "failed" else len(causes), _cause(run.failure, report))
+        causes.insert(
+            0 if report.verdict == "failed" else len(causes), _failure_cause(run.failure, report)
+        )
         if run.failure.kind == "deadlock":  # it explains what the messages only hint at
-            details.add("hint")
+            omitted_rows.add("hint")
     runs = f"{report.runs:,} of {report.planned:,} runs in {report.time} time"
     # A student would take a bare line number for a line of the source.
-    of_file = " of the recording" if re.search(r"at line \d+$", report.reason) else ""
+    of_file = " of the recording" if report.verdict == "violates" else ""
     return ShortAnswer(
         headline=f"{report.verdict}: {report.reason}{of_file}",
         is_pass=is_pass,
         causes=causes,
-        checked=f"{report.package}: {runs}, {describe_reached(report.reached)}" * bool(report.time),
+        checked=f"{report.package}: {runs}, {describe_reached(report.reached)}"
+        if report.time
+        else "",
         caveats=[
-            *[ONLY_MESSAGES] * is_pass,
-            *(("output", each) for each in report.details),
-            *recording_caveats(rows_without(lab_rows(report), details)),
+            *([ONLY_MESSAGES] if is_pass else []),
+            *(("output", detail) for detail in report.details),
+            *recording_caveats(rows_without(lab_rows(report), omitted_rows)),
         ],
         advice=_advice(report),
         replay=replay,
@@ -79,15 +97,20 @@ def lab_answer(report: LabReport, command: Sequence[str], fields: str | None) ->
 
 
 def _advice(report: LabReport) -> str:
+    """Return the next step after a pass or an inconclusive check; a bug has its own hints."""
     if report.verdict == "conforms":
         return "--runs N makes more runs; --test NAME checks a test of the lab"
     if report.verdict != "inconclusive":
         return ""
-    return next_step(report.reason, CHECK_FIELDS, _ADVICE)
+    reason = typed_reason(report.reason)
+    return _ADVICE.get(reason.kind) or advice_after_stop(reason.stopped_by, CHECK_FIELDS)
 
 
-def _cause(failure: LabFailure, report: LabReport) -> AnswerCause:
-    lines = [KeyStep("", each, weight=-at) for at, each in enumerate(failure.details)]
+def _failure_cause(failure: LabFailure, report: LabReport) -> AnswerCause:
+    """Return a failure as a cause. If space is short, its first details are kept."""
+    lines = [
+        KeyStep("", detail, weight=-position) for position, detail in enumerate(failure.details)
+    ]
     return AnswerCause(
         severity=_SEVERITIES[failure.kind],
         title=failure.summary,

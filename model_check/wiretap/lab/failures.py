@@ -20,16 +20,15 @@ from model_check.wiretap.files import read_and_judge
 from model_check.wiretap.judge import quoted
 from model_check.wiretap.lab.checkout import LabError, shown
 from model_check.wiretap.lab.edits import RENAMED
-from model_check.wiretap.lab.process import TEST_LIMIT, EndedRun
 from model_check.wiretap.lab.report import LabFailure
 from model_check.wiretap.recording import WireRecording
+from model_check.wiretap.runner.process import PANIC, TEST_LIMIT, EndedRun
 from model_check.wiretap.text import quoted_lines
 
 _GOROUTINE = re.compile(r"^goroutine \d+ [^[\n]*\[([^],]+).*\n((?:.+\n?)+)", re.MULTILINE)
 """Matches a goroutine in a traceback. The groups are its state and its frames."""
 _FRAME = re.compile(r"^(?!created by)(\S.*)\(.*\)\n\t(.+):(\d+)", re.MULTILINE)
 """Matches a frame. The groups are its function, file and line."""
-_PANIC = re.compile(r"^(?:panic|fatal error): (.*)", re.MULTILINE)
 _TEST_MESSAGE = re.compile(r"^\s+(\S+\.go:\d+: .*)", re.MULTILINE)
 _HOOK_ERROR = re.compile(r"^raft-ref hook: (.*)|unknown service (RaftrefTap)", re.MULTILINE)
 _MOST_DETAILS, _MOST_CALLS = 8, 3
@@ -66,7 +65,7 @@ def failure_of(run: EndedRun, solution: Collection[str]) -> LabFailure | None:
         return LabFailure(
             kind="deadlock", summary=summary, details=_describe_waiting(of_server or stacks)
         )
-    if run.stopped_by or (not run.exit_code and (run.order.test or "done" in run.notes)):
+    if run.stopped_by or (not run.exit_code and (run.spec.test or "done" in run.notes)):
         return None
     return _failure_in_output(run, solution)
 
@@ -134,10 +133,10 @@ def _failure_in_output(run: EndedRun, solution: Collection[str]) -> LabFailure:
     if found := _HOOK_ERROR.search(output):
         cause = found[1] or "the harness does not register what Make returns as a service"
         raise LabError(f"the hook cannot run this checkout: {cause}")
-    panic = _PANIC.search(output)
+    panic = PANIC.search(output)
     stacks = list(_stacks(output[panic.end() :], solution)) if panic else []
     if panic and re.match("test timed out|all goroutines are asleep", panic[1]):
-        summary = f"{run.order.test or 'the run'} does not end within {TEST_LIMIT} s"
+        summary = f"{run.spec.test or 'the run'} does not end within {TEST_LIMIT} s"
         return LabFailure(kind="deadlock", summary=summary, details=_describe_waiting(stacks))
     if panic and stacks:
         details = [f"at {place}" for place in stacks[0].places[:_MOST_DETAILS]]
@@ -146,13 +145,13 @@ def _failure_in_output(run: EndedRun, solution: Collection[str]) -> LabFailure:
             details += _open_requests(run.wire, outermost.rpartition(" in ")[2])
         return LabFailure(kind="panic", summary=f"panic: {panic[1]}", details=details)
     last = output.strip().splitlines()[-_MOST_DETAILS:]
-    if run.order.test:
+    if run.spec.test:
         messages = (
             _TEST_MESSAGE.findall(output.rpartition("--- FAIL")[2]) if "--- FAIL" in output else []
         )
         # The harness may also end by log.Fatal, whose line begins with the time.
         cause = (messages or [re.sub(r"^[\d/]+ [\d:.]+ ", "", line) for line in last] or [""])[-1]
-        return LabFailure(kind="test", summary=f"{run.order.test} fails: {cause}")
+        return LabFailure(kind="test", summary=f"{run.spec.test} fails: {cause}")
     summary = f"the process ends with code {run.exit_code} in the middle of the run"
     return LabFailure(kind="exit", summary=summary, details=last)
 

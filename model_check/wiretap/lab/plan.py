@@ -1,20 +1,24 @@
-"""All runs of a solution, and their verdict.
+"""Makes all runs of a student's built Raft, and decides the verdict.
 
-A calm run comes first: it shows whether the Raft works at all, and whether its messages are
-understood. The plan ends at the first run that fails, or breaks a rule in a way that can do harm.
+``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. A *hook* that
+is compiled into it records each run's messages (the *wire*), and writes *notes*: ``stall`` if the
+servers reach no agreement, ``forgetful`` if they persist nothing, ``cut`` if the recording ends
+early. A run is one of the course's tests, or is *steered*: the hook injects random faults.
+
+Before steered runs comes a *calm* run, without faults. It shows whether the Raft works at all, and
+whether its messages are understood. The plan ends at the first run that fails, or that breaks a
+rule in a way that can do harm.
 """
 
 from __future__ import annotations
 
 import json
 import shutil
-import tempfile
-from collections import Counter, deque
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections import Counter
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
-from functools import partial
 from itertools import islice
 from pathlib import Path
 from threading import Event
@@ -27,22 +31,28 @@ from model_check.kernel.deadline import Deadline
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.elections import VOTE_FOR_WINNER
 from model_check.wiretap.files import judge_file
-from model_check.wiretap.lab.checkout import LabCheckout, LabError
-from model_check.wiretap.lab.edits import BuildKind
+from model_check.wiretap.lab.checkout import LabCheckout
 from model_check.wiretap.lab.failures import failure_of, standstill_cause
-from model_check.wiretap.lab.process import CLOCK_STANDS, EndedRun, RunOrder, run_once
-from model_check.wiretap.lab.program import LabProgram, build
+from model_check.wiretap.lab.program import LabProgram
+from model_check.wiretap.lab.reasons import NO_LEADER, InconclusiveReason, after_stop
 from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun, LabWord
 from model_check.wiretap.lab.statuses import is_proved, learnt_successes
-from model_check.wiretap.lab.toolchain import find_go
 from model_check.wiretap.report import WireFinding, WireVerdict
+from model_check.wiretap.runner.process import EndedRun, RunSpec, run_once
+from model_check.wiretap.runner.series import (
+    RunProgress,
+    event_counts,
+    keep_directory,
+    results_in_order,
+)
 from model_check.wiretap.text import wire_headline
 
 STEERED_RUNS = {"virtual": 100, "real": 16}
+"""The default number of steered runs, by clock."""
 TEST_RUNS = {"virtual": 20, "real": 4}
-"""The number for each test."""
-SLEEPERS = 4
-"""In real time a run mostly sleeps, so each job makes so many steered runs at once."""
+"""The default number of runs of each test, by clock."""
+REAL_TIME_RUNS_PER_JOB = 4
+"""The number of steered runs that a job makes at once in real time, where runs mostly sleep."""
 
 _NOTES = {
     "busy": "the loop at {} turns without sleeping; it was slowed down, so that time passes",
@@ -51,10 +61,8 @@ _NOTES = {
     "a field that should be zero or false keeps its old value",
     "parameter": "Make has a further parameter of type {}; steered runs give it the zero value",
 }
-"""By the kind of the hook's note."""
+"""The warning for the user, by the kind of the hook's note."""
 _HARMLESS = "with seed {}, {}. That breaks {}, but does no harm by itself, so the search went on"
-_REAL_TIME = "the runs are in real time, since {}"
-_NO_LEADER = "no leader is elected"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -69,6 +77,7 @@ class LabOptions:
     has_snapshots: bool = True
     has_duplicates: bool = False
     corrections: FieldCorrections | None = None
+    """The user's statements on what the fields of messages mean, from ``--fields``."""
     keep: Path | None = None
     """The directory for the files of the run that is shown; by default, a new temporary one."""
     jobs: int = 1
@@ -82,10 +91,10 @@ class JudgedRun(NamedTuple):
     failure: LabFailure | None
 
     @property
-    def faults(self) -> list[str]:
-        """The rules that it breaks, and the kind of its failure."""
+    def problems(self) -> list[str]:
+        """The rules that the run breaks, and the kind of its failure."""
         kinds = [self.failure.kind] if self.failure else []
-        return [*(each.rule for each in self.wire.findings), *kinds]
+        return [*(finding.rule for finding in self.wire.findings), *kinds]
 
     @property
     def is_harmful(self) -> bool:
@@ -94,98 +103,42 @@ class JudgedRun(NamedTuple):
 
 
 def is_harmless(finding: WireFinding) -> bool:
-    """Whether the rule serves only liveness, or the second vote elects nobody."""
+    """Return whether only liveness is at stake, or a second vote went to an elected leader."""
     return risks_no_data(finding.rule) or finding.key == VOTE_FOR_WINNER
 
 
-class _ClockStands(Exception):
+class ClockStuck(Exception):
     """Virtual time does not work for this solution. The argument says why."""
 
 
-def judge_lab(
-    directory: Path,
-    options: LabOptions,
-    deadline: Deadline,
-    on_progress: Callable[[str], None] = lambda _: None,
-) -> LabReport:
-    """Build the solution in or below ``directory``, run it, and judge the runs.
-
-    Raises:
-        OSError: if a file cannot be read or written.
-    """
-    try:
-        with tempfile.TemporaryDirectory(prefix="raft-ref-build-") as place:
-            checkout = LabCheckout(directory)
-            tests = checkout.tests(options.test) if options.test is not None else []
-            go = find_go(checkout.raft)
-
-            def attempt(notes: list[str], *, is_virtual: bool) -> LabReport:
-                on_progress("building (the first build also compiles Go's library)")
-                kind = BuildKind(is_test=bool(tests), is_virtual=is_virtual)
-                own = Path(place).resolve() / ("virtual" if is_virtual else "real")
-                with deadline.phase("building"):
-                    program = build(checkout, go, kind, own)
-                report = LabPlan(checkout, program, options, notes).carry_out(deadline, on_progress)
-                return replace(report, go=go.version)
-
-            if tests and checkout.daemons():
-                cause = "this harness gives each server a process"
-            elif options.is_real_time:
-                return attempt([], is_virtual=False)
-            elif not (go.root / "src" / "runtime" / "time_fake.go").exists():
-                cause = f"{go.version} has no virtual time"
-            else:
-                try:
-                    virtual = attempt([], is_virtual=True)
-                except _ClockStands as problem:
-                    cause = str(problem)
-                else:
-                    if _elects_nobody(virtual):
-                        return _either(virtual, partial(attempt, is_virtual=False))
-                    return virtual
-            return attempt([_REAL_TIME.format(cause)], is_virtual=False)
-    except LabError as error:
-        return LabReport(verdict="malformed", reason=str(error), details=error.details)
-
-
-def _elects_nobody(report: LabReport) -> bool:
-    is_test = bool(report.run and report.run.failure and report.run.failure.kind == "test")
-    is_read = bool(report.wire and not (report.wire.reasons and report.wire.reading))
-    return _NO_LEADER in report.reason or (is_test and is_read and not report.reached["leaders"])
-
-
-def _either(virtual: LabReport, in_real_time: Callable[[list[str]], LabReport]) -> LabReport:
-    """In virtual time, code takes no time, so servers without random timeouts stay in step."""
-    real = in_real_time([_REAL_TIME.format(f"{_NO_LEADER} in virtual time")])
-    if _elects_nobody(real):
-        return replace(virtual, notes=[*virtual.notes, f"{_NO_LEADER} in real time, either"])
-    return real
-
-
 class LabPlan:
-    """The runs of one program."""
+    """The runs of one built program, and the state from which their verdict is made."""
 
     def __init__(
         self, checkout: LabCheckout, program: LabProgram, options: LabOptions, notes: list[str]
     ) -> None:
         self._program, self._options, self._package = program, options, str(checkout.raft)
-        self._notes = dict.fromkeys(notes)
-        clock = "virtual" if program.kind.is_virtual else "real"
+        self._notes = list(notes)
+        clock = "virtual" if program.is_virtual else "real"
         tests: Sequence[str | None] = (
             [None] if options.test is None else checkout.tests(options.test)
         )
         count = options.runs or (STEERED_RUNS if options.test is None else TEST_RUNS)[clock]
         seeds = range(options.seed, options.seed + count)
-        self._orders = (RunOrder(seed=seed, test=test) for seed in seeds for test in tests)
-        self._planned, self._done = count * len(tests), 0
+        self._specs = (RunSpec(seed=seed, test=test) for seed in seeds for test in tests)
+        self._progress = RunProgress(planned=count * len(tests))
         self._reached: Counter[str] = Counter()
-        self._richest: WireVerdict | None = None
-        self._doubt: tuple[str, JudgedRun | None] | None = None
-        """The first reason not to say ``conforms``."""
-        self._mild: JudgedRun | None = None
+        self._fullest_reading: WireVerdict | None = None
+        """The verdict with the most kinds of messages. A pass shows how it read their fields."""
+        self._inconclusive_reason: InconclusiveReason | None = None
+        """The reason not to say ``conforms``. The first reason that a run shows is kept."""
+        self._inconclusive_run: JudgedRun | None = None
+        """The run that shows that reason, if any."""
+        self._harmless_run: JudgedRun | None = None
         """The first run whose findings cannot do harm. The search goes on after it."""
         self._corrections = options.corrections or FieldCorrections()
         self._learnt: dict[str, str] = {}
+        """The guessed test for success, by the kind of reply that has a status and no flag."""
         demands = checkout.demands
         self._settings: dict[str, object] = {
             "RESTARTS": int(options.has_restarts),
@@ -195,9 +148,10 @@ class LabPlan:
             "ORDER": demands.order,
             "AGREES": 1,
         }
+        """The settings that the hook gets in each run."""
 
     def carry_out(self, deadline: Deadline, on_progress: Callable[[str], None]) -> LabReport:
-        """The verdict. An interrupt makes it ``inconclusive``.
+        """Make the runs, and return the report. After an interrupt, it never says ``conforms``.
 
         Raises:
             LabError: if the hook does not fit the checkout.
@@ -205,51 +159,57 @@ class LabPlan:
         try:
             if self._options.test is None and (report := self._calm_run()):
                 return report
-            with closing(self._runs(self._orders)) as runs:
-                for run in runs:
-                    self._done += 1
-                    if report := self._take(run):
+            with closing(self._make_runs(self._specs)) as runs:
+                for run in self._progress.track(runs, deadline, on_progress):
+                    if report := self._weigh(run):
                         return report
-                    on_progress(f"{self._done:,} of {self._planned:,} runs")
-                    if self._done < self._planned:
-                        deadline.check()
         except KeyboardInterrupt as interrupt:
-            reason = f"stopped by {deadline.interrupted(interrupt)}"
-            if self._doubt:
-                reason += f"; {self._doubt[0]}"
-            self._doubt = reason, self._doubt[1] if self._doubt else None
-        if self._mild:
-            if self._doubt:
-                self._notes[self._doubt[0]] = None
-            return self._finding(self._mild)
-        if self._doubt:
-            return self._report("inconclusive", *self._doubt)
+            stopped_by = deadline.interrupted(interrupt)
+            self._inconclusive_reason = after_stop(stopped_by, self._inconclusive_reason)
+        if self._harmless_run:
+            if self._inconclusive_reason:
+                self._notes.append(str(self._inconclusive_reason))
+            return self._violation_report(self._harmless_run)
+        if self._inconclusive_reason:
+            return self._report("inconclusive", self._inconclusive_reason, self._inconclusive_run)
         passes = "" if self._options.test is None else "the test passes, and "
         return self._report("conforms", f"{passes}no run breaks a rule", None)
 
     def _calm_run(self) -> LabReport | None:
-        run = self._one(RunOrder(seed=self._options.seed, is_calm=True))
-        if run.wire.reasons and not run.faults and "stall" not in run.ended.notes:
-            run = self._with_statuses(run)
+        """Make the calm run. Return the report if it decides the verdict, or else adapt the plan.
+
+        For example, a Raft that persists nothing yet is not restarted in later runs.
+        """
+        run = self._make_run(RunSpec(seed=self._options.seed, is_calm=True))
+        if run.wire.reasons and not run.problems and "stall" not in run.ended.notes:
+            run = self._reread_with_statuses(run)
         notes, wire = run.ended.notes, run.wire
         if run.is_harmful:
-            self._notes["this run had no faults: first check how the fields are read"] = None
+            self._notes.append("this run had no faults: first check how the fields are read")
         elif "stall" in notes and not wire.reading:
-            self._count(run)
-            return self._report("inconclusive", f"no server sends a request: {_NO_LEADER}", run)
+            self._add_to_totals(run)
+            reason = InconclusiveReason(f"no server sends a request: {NO_LEADER}", "no requests")
+            return self._report("inconclusive", reason, run)
         elif "stall" in notes and not wire.reasons and not wire.reached["leaders"]:
-            self._count(run)
-            return self._report("inconclusive", f"{_NO_LEADER} on a calm network", run)
+            self._add_to_totals(run)
+            reason = InconclusiveReason(f"{NO_LEADER} on a calm network", "no leader")
+            return self._report("inconclusive", reason, run)
         elif "stall" in notes:
-            self._settings["AGREES"] = 0  # its elections can still be judged
+            self._settings["AGREES"] = 0  # await no agreement; elections can still be checked
         if "forgetful" in notes and self._options.has_restarts and not run.is_harmful:
             self._settings["RESTARTS"] = 0
-            self._notes["no server was restarted, since the calm run has persisted nothing"] = None
+            self._notes.append("no server was restarted, since the calm run has persisted nothing")
             if "stall" not in notes:
-                self._doubt = "the Raft persists nothing yet; --no-restarts accepts that", None
-        return self._take(run)
+                self._inconclusive_reason = InconclusiveReason(
+                    "the Raft persists nothing yet; --no-restarts accepts that", "nothing persisted"
+                )
+        return self._weigh(run)
 
-    def _with_statuses(self, calm: JudgedRun) -> JudgedRun:
+    def _reread_with_statuses(self, calm: JudgedRun) -> JudgedRun:
+        """Check the calm run again, with a guess at which status of a reply means success.
+
+        The guess, such as ``Err="OK"``, is adopted for all runs if the calm run then conforms.
+        """
         learnt, given = learnt_successes(calm.ended.wire, calm.wire), self._corrections.fields
         fields = {kind: {**given.get(kind, {}), "success": test} for kind, test in learnt.items()}
         corrections = replace(self._corrections, fields={**given, **fields})
@@ -259,138 +219,151 @@ class LabPlan:
         self._corrections, self._learnt = corrections, learnt
         for kind, test in learnt.items():
             toml = f"[fields.\"{kind}\"] with success = '{test}'"
-            self._notes[f"the calm run shows what a success is; for --fields, that is {toml}"] = (
-                None
+            self._notes.append(
+                f"the calm run shows what a success is; for --fields, that is {toml}"
             )
         return calm._replace(wire=wire)
 
-    def _finding(self, run: JudgedRun) -> LabReport:
+    def _violation_report(self, run: JudgedRun) -> LabReport:
+        """Return ``violates`` for a run with findings; ``inconclusive`` if they rest on a guess."""
         reason = wire_headline(run.wire)
-        if is_proved(run.faults, self._learnt):
+        if is_proved(run.problems, self._learnt):
             return self._report("violates", reason, run)
         tests = " and ".join(dict.fromkeys(self._learnt.values()))
         condition = f"if only {tests} means success: confirm that with --fields"
         return self._report("inconclusive", f"{reason}, {condition}", run)
 
-    def _take(self, run: JudgedRun) -> LabReport | None:
-        """Returns the verdict if this run decides it."""
-        self._count(run)
+    def _weigh(self, run: JudgedRun) -> LabReport | None:
+        """Take a run into account, and return the report if that run decides the verdict."""
+        self._add_to_totals(run)
         ended, wire = run.ended, run.wire
         if not all(map(is_harmless, wire.findings)):
-            return self._finding(run)
+            return self._violation_report(run)
         if run.failure:
             return self._report("failed", run.failure.summary, run)
-        if wire.findings and self._mild is None:
-            first, self._mild = wire.findings[0], run
-            self._notes[_HARMLESS.format(ended.order.seed, first.summary, first.rule)] = None
+        if wire.findings and self._harmless_run is None:
+            first, self._harmless_run = wire.findings[0], run
+            self._notes.append(_HARMLESS.format(ended.spec.seed, first.summary, first.rule))
             return None
         if wire.reasons:
             unjudged = f"a run cannot be judged: {wire.reasons[0]}"
-            if self._mild is None:
+            if self._harmless_run is None:
                 return self._report("inconclusive", unjudged, run)
-            self._notes[unjudged] = None
-            return self._finding(self._mild)
-        if (reason := _doubt_about(ended)) and not (self._doubt and self._doubt[1]):
-            self._doubt = reason, run
+            self._notes.append(unjudged)
+            return self._violation_report(self._harmless_run)
+        if (reason := _inconclusive_reason_of(ended)) and self._inconclusive_run is None:
+            self._inconclusive_reason, self._inconclusive_run = reason, run
         else:
             ended.discard()
         return None
 
-    def _count(self, run: JudgedRun) -> None:
-        self._reached.update({name: n for name, n in run.wire.reached.items() if name != "servers"})
-        if self._richest is None or len(run.wire.reading) > len(self._richest.reading):
-            self._richest = run.wire
+    def _add_to_totals(self, run: JudgedRun) -> None:
+        self._reached.update(event_counts(run.wire))
+        if self._fullest_reading is None or len(run.wire.reading) > len(
+            self._fullest_reading.reading
+        ):
+            self._fullest_reading = run.wire
         for kind, sentence in _NOTES.items():
-            self._notes |= dict.fromkeys(map(sentence.format, run.ended.notes.get(kind, ())))
+            self._notes += map(sentence.format, run.ended.notes.get(kind, ()))
 
-    def _runs(self, orders: Iterator[RunOrder]) -> Generator[JudgedRun, None, None]:
-        """In order, while the next ones are being made."""
-        kind, stop = self._program.kind, Event()
-        jobs = self._options.jobs * (1 if kind.is_virtual or kind.is_test else SLEEPERS)
-        arguments = self._settings, self._program.binary.parent, stop
-        pending: deque[Future[EndedRun]] = deque()
+    def _make_runs(self, specs: Iterable[RunSpec]) -> Generator[JudgedRun, None, None]:
+        """Yield the checked runs in order, while the next are made. Closing it kills those."""
+        program, jobs, stop = self._program, self._options.jobs, Event()
+        if not (program.is_virtual or program.is_test):
+            jobs *= REAL_TIME_RUNS_PER_JOB
+
+        def start(spec: RunSpec) -> Future[EndedRun]:
+            return pool.submit(run_once, program, spec, self._settings, program.binary.parent, stop)
+
         with ThreadPoolExecutor(jobs) as pool:
             try:
-                while True:
-                    for order in islice(orders, jobs - len(pending)):
-                        pending.append(pool.submit(run_once, self._program, order, *arguments))
-                    if not pending:
-                        return
-                    yield self._judged(pending.popleft().result())
+                yield from map(self._check, results_in_order(start, specs, jobs))
             finally:
                 stop.set()
 
-    def _one(self, order: RunOrder) -> JudgedRun:
-        (run,) = self._runs(iter([order]))
+    def _make_run(self, spec: RunSpec) -> JudgedRun:
+        (run,) = self._make_runs([spec])
         return run
 
-    def _judged(self, ended: EndedRun) -> JudgedRun:
+    def _check(self, ended: EndedRun) -> JudgedRun:
+        """Check a run's messages and its end. Raise `ClockStuck` if it has only hung the clock."""
         wire = judge_file(ended.wire, self._corrections)
         wire = replace(wire, findings=sorted(wire.findings, key=is_harmless))
         run = JudgedRun(ended, wire, failure_of(ended, self._program.solution))
-        if ended.stopped_by == CLOCK_STANDS and not run.is_harmful:
+        if ended.is_clock_stuck and not run.is_harmful:
             cause = standstill_cause(ended, self._program.solution)
-            raise _ClockStands(f"{cause}, which stops a virtual clock")
+            raise ClockStuck(f"{cause}, which stops a virtual clock")
         return run
 
     def _report(self, verdict: LabWord, reason: str, run: JudgedRun | None) -> LabReport:
-        kept = run and self._keep(run)
-        wire = replace(run.wire, file=kept.recording) if run and kept else self._richest
+        """Return the report with this verdict. ``run`` is the run to show, whose files are kept."""
+        kept, wire = None, None
+        if run is not None:
+            kept = self._keep(run)
+            wire = replace(run.wire, file=kept.recording)
+        elif self._fullest_reading is not None:  # its recording is deleted, so no line may be cited
+            wire = replace(self._fullest_reading, file="", hints=())
         return LabReport(
             verdict=verdict,
             reason=reason,
             package=self._package,
-            time="virtual" if self._program.kind.is_virtual else "real",
+            time="virtual" if self._program.is_virtual else "real",
             seed=self._options.seed,
-            runs=self._done,
-            planned=self._planned,
+            runs=self._progress.done,
+            planned=self._progress.planned,
             reached=dict(self._reached),
-            notes=list(self._notes),
+            notes=list(dict.fromkeys(self._notes)),
             run=kept,
-            wire=wire if kept or not wire else replace(wire, file="", hints=()),
+            wire=wire,
         )
 
     def _keep(self, run: JudgedRun) -> LabRun:
+        """Copy a run's files out of the build directory, and return its part of the report."""
         ended = run.ended
-        place = self._options.keep or Path(tempfile.mkdtemp(prefix="raft-ref-lab-"))
-        place.mkdir(parents=True, exist_ok=True)
+        place = keep_directory(self._options.keep, "raft-ref-lab-")
         recording, output = place / ended.wire.name, place / ended.printed.name
         shutil.copyfile(ended.wire, recording)
         output.write_text(ended.output(), "utf-8")
         return LabRun(
-            seed=ended.order.seed,
-            test=ended.order.test,
+            seed=ended.spec.seed,
+            test=ended.spec.test,
             recording=str(recording),
             output=str(output),
             failure=run.failure,
-            places=dict(_places(recording, run.wire)),
+            places=dict(_source_places(recording, run.wire)),
             repeats=self._repeats(run),
         )
 
     def _repeats(self, run: JudgedRun) -> bool | None:
-        if not run.faults or not self._program.kind.is_virtual:
+        """Return whether the run's seed gives the same problems again; None if that is unknown."""
+        if not run.problems or not self._program.is_virtual:
             return None
         try:
-            return self._one(run.ended.order).faults == run.faults
-        except (KeyboardInterrupt, _ClockStands):  # the finding must not be lost
+            return self._make_run(run.ended.spec).problems == run.problems
+        except (KeyboardInterrupt, ClockStuck):  # the finding must not be lost
             return None
 
 
-def _doubt_about(ended: EndedRun) -> str | None:
+def _inconclusive_reason_of(ended: EndedRun) -> InconclusiveReason | None:
+    """Return why a run without findings is no pass: it was cut short, or it has stalled."""
     if ended.stopped_by or "cut" in ended.notes:
-        return f"a run was cut short: {ended.stopped_by or ended.notes['cut'][0]}"
+        cause = ended.stopped_by or ended.notes["cut"][0]
+        return InconclusiveReason(f"a run was cut short: {cause}", "run cut short")
     if "stall" not in ended.notes:
         return None
-    patience, _, indexes = ended.notes["stall"][0].partition("\t")
-    when = "on a calm network" if ended.order.is_calm else "after the faults have ended"
-    return (
-        f"no rule is broken, but {when}, no command reaches all servers in {patience}: they have "
-        f"applied up to the indexes {', '.join(indexes.strip('[]').split())}"
+    waited, _, indexes = ended.notes["stall"][0].partition("\t")
+    when = "on a calm network" if ended.spec.is_calm else "after the faults have ended"
+    return InconclusiveReason(
+        f"no rule is broken, but {when}, no command reaches all servers in {waited}: they have "
+        f"applied up to the indexes {', '.join(indexes.strip('[]').split())}",
+        "no agreement",
     )
 
 
-def _places(recording: Path, wire: WireVerdict) -> Iterator[tuple[str, str]]:
-    wanted = {each.line for finding in wire.findings for each in finding.messages}
+def _source_places(recording: Path, wire: WireVerdict) -> Iterator[tuple[str, str]]:
+    """Yield the number of each quoted line of a recording, with a text like ``sent at
+    raft.go:9``."""
+    wanted = {message.line for finding in wire.findings for message in finding.messages}
     with recording.open(encoding="utf-8", errors="replace") as file:
         for number, line in enumerate(islice(file, max(wanted, default=0)), start=1):
             if number in wanted and (place := (record := json.loads(line)).get("at")):

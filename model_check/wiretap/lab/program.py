@@ -23,6 +23,7 @@ from model_check.libraries.toolchain import CompileError
 from model_check.wiretap.lab.checkout import CALL, HOST, PERSISTER, LabCheckout, LabError, shown
 from model_check.wiretap.lab.edits import HOOK, HOOK_IMPORT, MODULE, RENAMED, BuildKind, hooked
 from model_check.wiretap.lab.go_source import GoEdit, GoFile
+from model_check.wiretap.runner.process import ClusterProgram
 
 _LOOP_VARIABLES_SINCE = 22
 """The minor version of Go that gave each iteration of a loop its own variables."""
@@ -43,15 +44,11 @@ func main() {{ {HOOK}.Steer(raft.Make) }}
 
 
 @dataclass(frozen=True, kw_only=True)
-class LabProgram:
-    """A solution that has been built."""
+class LabProgram(ClusterProgram):
+    """A built solution. Its `root` has the copy, with a directory for each package."""
 
-    binary: Path
-    root: Path
-    """The root of the copy, with a directory for each package."""
-    folders: tuple[str, ...]
-    """The names of the folders beside the Raft's files. The Raft may expect them, for its logs."""
-    kind: BuildKind
+    is_test: bool
+    """Whether the course's tests drive the Raft, instead of the hook."""
     solution: frozenset[str]
     """The paths of the files that are no part of the harness."""
 
@@ -139,7 +136,8 @@ class _ModuleCopy:
             binary=root.parent / "program",
             root=root,
             folders=tuple(path.name for path in checkout.raft.iterdir() if path.is_dir()),
-            kind=kind,
+            is_virtual=kind.is_virtual,
+            is_test=kind.is_test,
             solution=frozenset(self._solution),
         )
 

@@ -1,9 +1,12 @@
-"""Judges a library that owns its threads, and cannot be stepped: ``conform --library``.
+"""Checks a library that owns its threads, such as hashicorp/raft: ``conform --library``.
 
-The library's harness, in `model_check.libraries`, makes one run in virtual time. It writes
-the wire, the clients' history, and the findings that need a view of the servers' disks.
+Such a library cannot be fed single events. So its *harness*, a Go program in
+`model_check.libraries`, runs a whole cluster under random faults, on a simulated clock. It records
+the messages, the history of the clients' operations, and the violations that only a view of the
+servers' disks shows.
 
-- `runs`: makes one run, and judges it.
-- `causes`: groups the findings of all runs, and compares them with a baseline and its `rates`.
-- `plan`: all runs, and the verdict. `report` and `answer` show it.
+- `runs`: makes one run, and checks those three records.
+- `causes`: groups the findings of all runs, and compares them with the user's known findings.
+- `plan`: makes all runs, in parallel.
+- `report` has the verdict as JSON, and `answer` as text.
 """

@@ -1,4 +1,10 @@
-"""The verdict on a library with threads as text: the default answer, and all of it."""
+"""Formats the verdict on a library with threads as text: briefly by default, or in full.
+
+A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
+runs a whole cluster under random faults, once for each seed. Similar violations of many runs form a
+*cause*, which is shown by one example run. A *baseline* is the user's file of known findings, which
+do not fail the check.
+"""
 
 from __future__ import annotations
 
@@ -20,9 +26,12 @@ from model_check.wiretap.threaded.report import ThreadedCause, ThreadedReport
 
 
 def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAnswer:
-    """The verdict, with the run of the worst cause."""
-    causes = [_shown(*each, report) for each in zip(outcome.causes, report.causes, strict=True)]
-    unnamed = [("more", each.name) for each in report.causes[1 + MOST_FURTHER :]]
+    """Return the default answer: the verdict, the run of the worst cause, and what to do next."""
+    causes = [
+        _answer_cause(found, part, report)
+        for found, part in zip(outcome.causes, report.causes, strict=True)
+    ]
+    unnamed = [("more", part.name) for part in report.causes[1 + MOST_FURTHER :]]
     advice = "--depth deep makes more runs, and --seed N other ones"
     if causes and outcome.plan.baseline:
         advice = "this finding is new: fix it, or accept it with --update-baseline"
@@ -34,7 +43,7 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
         headline=f"{report.verdict}: {report.reason}",
         is_pass=not (causes or report.doubts),
         causes=causes,
-        checked=_checked(report),
+        checked=_describe_scope(report),
         caveats=[*unnamed, *_caveats(report, outcome)],
         advice=advice,
         replay=report.causes[0].replay if causes else (),
@@ -42,42 +51,49 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
 
 
 def threaded_lines(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[str]:
-    """The verdict, with the run of each cause."""
+    """Yield the lines of the full report, with the run of each cause."""
     yield as_line(f"{report.verdict}: {report.reason}")
-    reached = ", ".join(f"{name} {n:,}" for name, n in report.reached.items() if n)
+    reached = ", ".join(f"{name} {count:,}" for name, count in report.reached.items() if count)
     caveats = ((label, text) for label, text, *_ in _caveats(report, outcome))
-    yield from as_rows([("checked", _checked(report)), ("reached", reached), *caveats])
+    yield from as_rows([("checked", _describe_scope(report)), ("reached", reached), *caveats])
     for number, text in enumerate(cause_texts(report, outcome), start=1):
         yield from ("", *f"[{number}] {text}".splitlines())
 
 
 def cause_texts(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[str]:
-    """Each cause in full. Its first line is a title."""
+    """Yield the full text of each cause. Its first line is a title."""
     for found, part in zip(outcome.causes, report.causes, strict=True):
-        cause = _shown(found, part, report)
+        cause = _answer_cause(found, part, report)
         files = ("history", part.history or ""), ("output", part.output or "")
         rows = as_rows([*cause.rows, *files, ("replay", shlex.join(part.replay))])
-        steps = (as_line(f"    {each}") for each in part.steps)
-        yield "\n".join([as_line(f"{cause.severity}: {cause.summary}"), *rows, *steps])
+        steps = (as_line(f"    {step}") for step in part.steps)
+        yield r"\count".join([as_line(f"{cause.severity}: {cause.summary}"), *rows, *steps])
 
 
-def _checked(report: ThreadedReport) -> str:
+def _describe_scope(report: ThreadedReport) -> str:
+    """Return what was checked: the library, the number of runs, and the events in them."""
     runs = f"{report.runs:,} of {report.planned:,} runs in virtual time"
     return f"{report.library}: {runs}, {describe_reached(report.reached)}"
 
 
 def _caveats(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[Caveat]:
+    """Yield the rows that qualify the verdict: what the baseline accepts, and what was left out.
+
+    A row has a label, a text, and perhaps a shorter text for when space is tight.
+    """
     is_complete = report.runs == report.planned
+    rule_of_entry = {str(entry): entry.violates for entry in outcome.plan.baseline}
     for label, text in baseline_rows(outcome.plan.baseline, outcome.seen, is_complete=is_complete):
-        yield (label, text) if label == "baseline" else (label, text, text.partition(" (")[0])
-    yield from (("limits", each) for each in report.doubts if each != report.reason)
+        yield (label, text, rule_of_entry[text]) if text in rule_of_entry else (label, text)
+    yield from (("limits", reason) for reason in report.doubts if reason != report.reason)
     if outcome.plan.stop_at_first and report.causes:
         yield FIRST_ONLY
     if not report.causes:
         yield "limits", ", ".join(filter(None, ["random runs", report.library.library.limits]))
 
 
-def _shown(found: FoundCause, part: ThreadedCause, report: ThreadedReport) -> AnswerCause:
+def _answer_cause(found: FoundCause, part: ThreadedCause, report: ThreadedReport) -> AnswerCause:
+    """Return a cause for display, with rows on its harm, its frequency and its recording."""
     cause, harm = found.finding.cause, found.finding.harm
     needs = " and ".join(part.needs)
     effect = CONSEQUENCES.get(part.violates) or risk_of([part.violates])
@@ -86,20 +102,20 @@ def _shown(found: FoundCause, part: ThreadedCause, report: ThreadedReport) -> An
         effect = f"the same run then {words} (line {harm[1]})"
         cause = replace(cause, severity=severity_of([part.violates, harm[0]]))
     is_repeated = part.judge != "harness" or part.replay[1] == "conform"
-    known = part.max_rate and (
-        f"in at most {100 * part.max_rate:g}% of the runs, by the baseline. So there is probably "
-        "a second cause; this run may show either"
-    )
+    known = ""
+    if part.max_rate:
+        known = (
+            f"in at most {100 * part.max_rate:g}% of the runs, by the baseline. So there is "
+            "probably a second cause; this run may show either"
+        )
+    seen = f"in {part.runs:,} of {report.runs:,} runs"
     rows: list[AnswerRow] = [
         ("harm", effect),
         *cause.rows,
-        (
-            "seen",
-            f"in {part.runs:,} of {report.runs:,} runs" + f", all with: {needs}" * bool(needs),
-        ),
-        ("known", known or ""),
+        ("seen", f"{seen}, all with: {needs}" if needs else seen),
+        ("known", known),
         ("also as", ", ".join(part.also)),
         ("recording", part.recording),
-        ("note", "its seed did not repeat the run" * (not is_repeated)),
+        ("note", "" if is_repeated else "its seed did not repeat the run"),
     ]
     return replace(cause, rows=rows, summary=f"{part.name}: {cause.title}", briefer=[part.name])

@@ -1,11 +1,16 @@
-"""Groups the findings of many runs by their probable cause, and compares them with a baseline.
+"""Groups the findings of many random runs by their probable cause, and sets known causes aside.
+
+A *finding* is a rule of Raft that one run of a library with threads violates. Its *signature* has
+that rule, a key for the way of breaking it, and the *conditions* that the run had met (``needs``),
+such as a failed write. A *baseline* is the user's file of known findings, which do not fail the
+check.
 
 A race shows as almost any violation, so its symptom does not identify it. A finding that shows only
-after one of the library's unusual conditions is therefore identified by that condition and by
-its `severity_class`. Any other is identified by its rule and its key.
-Most runs cannot meet a given
-unusual condition, so these runs show the bugs that an entry for it would hide. Any entry
-also stops accepting a finding that has become much more frequent; see `rates`.
+after a rare, *unusual* condition, such as a crash between two writes of a vote, is therefore
+identified by that condition and by its `severity_class`. Any other finding is identified by its
+rule and key. Most runs cannot meet a given unusual condition, so these runs show the bugs that a
+baseline entry for it would hide. An entry also stops accepting a finding that has become much more
+frequent, since that suggests a second bug.
 """
 
 from __future__ import annotations
@@ -29,133 +34,164 @@ _K = TypeVar("_K")
 
 @dataclass(frozen=True, kw_only=True)
 class FoundCause:
-    """Similar findings, with the best example."""
+    """A group of similar findings. `run` and `finding` are its best example."""
 
     run: HarnessRun
     finding: RunFinding
     runs: int
+    """The number of runs with such a finding."""
     needs: frozenset[str]
-    """The conditions that all of them have."""
+    """The conditions that all findings of the group have."""
     also: frozenset[str] = frozenset()
-    """What the others violate, if they have no further unusual condition."""
+    """The rules that the group's other findings violate without a further unusual condition."""
     exceeded: Signature | None = None
-    """The entry of the baseline that fits them, but allows fewer runs."""
+    """The baseline entry that matches these findings, but allows them in fewer runs."""
 
     @property
     def order(self) -> tuple[int, ...]:
-        """Among findings of several kinds, this key puts the best example first: a violated
-        property, then harm to data, then the most frequent, which is nearest to the defect."""
+        """The sort key that puts the best example first, among findings of several kinds.
+
+        A violated property leads, then harm to data, then the most frequent finding, which is
+        probably nearest to the defect.
+        """
         rule = self.finding.rule
-        ranks = (min(each, len(SAFETY)) for each in (rank(rule), self.severity))
+        ranks = (min(value, len(SAFETY)) for value in (rank(rule), self.severity))
         return severity_class(rule), *ranks, -self.runs
 
     @property
     def severity(self) -> int:
-        """The rank of its worst consequence."""
+        """The rank of the example's worst consequence; lower is worse."""
         return rank(self.finding.harm[0] if self.finding.harm else self.finding.rule)
 
     @property
     def signature(self) -> Signature:
-        """Its entry in a baseline. Few runs share conditions by chance."""
+        """The signature by which a baseline would accept this group.
+
+        It needs the group's unusual conditions. Without any, it needs the common conditions, but
+        only if enough runs share them: two runs may both have a failed write by chance.
+        """
         if self.exceeded:
             return self.exceeded
-        own = replace(self.finding.signature, needs=self.needs)
-        usual = self.needs - self.run.unusual if self.runs >= MIN_SAMPLES else frozenset()
-        return replace(own, needs=self.needs & self.run.unusual or usual)
+        needs = self.needs & self.run.unusual
+        if not needs and self.runs >= MIN_SAMPLES:
+            needs = self.needs
+        return replace(self.finding.signature, needs=needs)
 
     def merged(self, other: FoundCause) -> FoundCause:
-        """The two as one, with this example."""
+        """Return the union of both groups, with the example of this group."""
         return replace(self, runs=self.runs + other.runs, needs=self.needs & other.needs)
 
 
-def _clarity(cause: FoundCause) -> tuple[int, ...]:
-    """Among findings of one kind: the worst, then one that a file proves, then the earliest."""
+def _example_order(cause: FoundCause) -> tuple[int, ...]:
+    """Return the sort key for examples of one kind: the worst, proved by a file, and earliest."""
     return cause.severity, cause.finding.judge == "harness", cause.finding.line
 
 
-def _count(causes: dict[_K, FoundCause], key: _K, cause: FoundCause) -> None:
+def _merge_into(causes: dict[_K, FoundCause], key: _K, cause: FoundCause) -> None:
+    """Add ``cause`` to the group at ``key``, keeping the better example."""
     if earlier := causes.get(key):
-        cause = FoundCause.merged(*sorted([earlier, cause], key=_clarity))
+        cause = FoundCause.merged(*sorted([earlier, cause], key=_example_order))
     causes[key] = cause
 
 
 class FindingTally:
-    """The findings so far. It deletes the files of the runs that are no example."""
+    """The findings of all runs so far. It deletes the files of the runs that are no example."""
 
     def __init__(self, baseline: Baseline, unusual: frozenset[str]) -> None:
         self._baseline, self._accepts = baseline, partial(accepts, unusual=unusual)
         self._kinds: dict[Signature, FoundCause] = {}
+        """The new findings by *kind*: their signature with only its unusual conditions."""
         self._known: dict[int, FoundCause] = {}
-        """By the place of the entry that accepts them."""
+        """The known findings, by the index of the baseline entry that accepts them."""
         self._runs = Counter[frozenset[Signature]]()
-        """By their findings."""
+        """The number of runs for each set of findings."""
 
-    def __bool__(self) -> bool:
-        """Whether there is a new finding."""
+    @property
+    def has_new_finding(self) -> bool:
+        """Whether some finding is not in the baseline, or more frequent than the baseline
+        allows."""
         return bool(self._kinds) or any(self._too_frequent())
 
     @property
     def seen(self) -> frozenset[int]:
-        """The places of the entries that have accepted a finding."""
+        """The indexes of the baseline's entries that have accepted a finding."""
         return frozenset(self._known)
 
     def add(self, run: HarnessRun) -> None:
         """Count the findings of a run."""
-        self._runs[frozenset(each.signature for each in run.findings)] += 1
+        self._runs[frozenset(finding.signature for finding in run.findings)] += 1
         earlier, known = self._examples(), dict[int, FoundCause]()
         for finding in run.findings:
             found = finding.signature
             cause = FoundCause(run=run, finding=finding, runs=1, needs=found.needs)
-            if places := [at for at, it in enumerate(self._baseline) if self._accepts(it, found)]:
-                known = dict.fromkeys(places, cause) | known
+            if indexes := [
+                index for index, entry in enumerate(self._baseline) if self._accepts(entry, found)
+            ]:
+                known = dict.fromkeys(indexes, cause) | known
             else:
-                _count(self._kinds, replace(found, needs=found.needs & run.unusual), cause)
-        for place, cause in known.items():
-            _count(self._known, place, cause)
+                _merge_into(self._kinds, replace(found, needs=found.needs & run.unusual), cause)
+        for index, cause in known.items():
+            _merge_into(self._known, index, cause)
         examples = self._examples()
-        for seed, each in (earlier | {run.seed: run}).items():
+        for seed, candidate in (earlier | {run.seed: run}).items():
             if seed not in examples:
-                each.discard()
+                candidate.discard()
 
     def entry(self, cause: FoundCause) -> Signature:
-        """The entry of a baseline that accepts a cause in runs like these."""
-        own = cause.signature
+        """Return the baseline entry for a cause, with a maximum rate derived from these runs."""
+        entry = cause.signature
         seen = sum(
-            n for found, n in self._runs.items() if any(self._accepts(own, it) for it in found)
+            count
+            for found, count in self._runs.items()
+            if any(self._accepts(entry, signature) for signature in found)
         )
-        return replace(own, max_rate=max_rate(seen, self._runs.total()))
+        return replace(entry, max_rate=max_rate(seen, self._runs.total()))
 
     def causes(self) -> list[FoundCause]:
-        """The new findings, the worst first."""
+        """Return the groups of new or too frequent findings, the worst first."""
         groups: dict[Hashable, FoundCause] = {}
         for kind, cause in sorted(
-            self._kinds.items(), key=lambda it: (len(it[0].needs), it[1].order)
+            self._kinds.items(), key=lambda item: (len(item[0].needs), item[1].order)
         ):
             if (key := self._group_of(kind, groups)) in groups:
-                also = groups[key].also.union([kind.violates] * (key == kind.needs))
+                also = groups[key].also
+                if key == kind.needs:
+                    also |= {kind.violates}
                 cause = replace(groups[key].merged(cause), also=also)
             groups[key] = cause
         found = [*groups.values(), *self._too_frequent()]
-        return sorted(found, key=lambda each: (each.severity, each.order))
+        return sorted(found, key=lambda cause: (cause.severity, cause.order))
 
     def _examples(self) -> dict[int, HarnessRun]:
-        return {it.run.seed: it.run for it in chain(self._kinds.values(), self._known.values())}
+        """Return the runs that are the example of some group, by seed."""
+        return {
+            cause.run.seed: cause.run for cause in chain(self._kinds.values(), self._known.values())
+        }
 
     def _too_frequent(self) -> Iterator[FoundCause]:
-        """An update accepts a higher rate by a further entry."""
+        """Yield the known findings that exceed their entry's rate, unless another allows more."""
         runs = self._runs.total()
-        for place, cause in self._known.items():
-            entry = self._baseline[place]
+        for index, cause in self._known.items():
+            entry = self._baseline[index]
             if exceeds(cause.runs, runs, entry.max_rate) and not any(
-                each.covers(entry) and each.max_rate > entry.max_rate for each in self._baseline
+                other.covers(entry) and other.max_rate > entry.max_rate for other in self._baseline
             ):
                 yield replace(cause, exceeded=entry)
 
     def _group_of(self, kind: Signature, groups: Mapping[Hashable, FoundCause]) -> Hashable:
-        """A run may have met an unusual condition by chance, so fewer of them are preferred."""
+        """Return the key of the group for a kind of finding, with as few conditions as possible.
+
+        A run may meet an unusual condition by chance. For example, VOTE-ONCE after both a torn
+        write and a concurrent heartbeat joins plain VOTE-ONCE, if that was seen, too. Otherwise it
+        joins the group of one condition that explains it alone, or else the group of both.
+        """
         if (plain := replace(kind, needs=frozenset())) in self._kinds:
             return plain
-        singles = [frozenset([each]) for each in sorted(kind.needs)]
-        alike = (each for each in singles if replace(kind, needs=each) in self._kinds)
-        known = (it for it in singles if it in groups and self._accepts(groups[it].signature, kind))
+        singles = [frozenset([condition]) for condition in sorted(kind.needs)]
+        alike = (single for single in singles if replace(kind, needs=single) in self._kinds)
+        known = (
+            single
+            for single in singles
+            if single in groups and self._accepts(groups[single].signature, kind)
+        )
         return next(chain(alike, known), kind.needs)

@@ -1,11 +1,17 @@
-"""All runs of a harness, and what they have found."""
+"""Makes all runs of a library with threads, in parallel, and collects what they have found.
+
+A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
+runs a whole cluster under random faults, once for each seed. Similar violations of many runs are
+grouped into a *cause*, and the files of one example are kept. A *baseline* is the user's file of
+known findings, which do not fail the check.
+"""
 
 from __future__ import annotations
 
 import hashlib
 import shutil
 import tempfile
-from collections import Counter, deque
+from collections import Counter
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import closing
@@ -16,13 +22,14 @@ from pathlib import Path
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
+from model_check.wiretap.runner.series import RunProgress, keep_directory, results_in_order
 from model_check.wiretap.threaded.causes import FindingTally, FoundCause
 from model_check.wiretap.threaded.runs import HarnessRun, judged_run
 
 RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
-"""By depth."""
-_AHEAD = 4
-"""The runs that are ordered for each worker."""
+"""The number of runs, by the value of ``--depth``."""
+_QUEUED_PER_WORKER = 4
+"""The number of runs that are submitted ahead for each worker, so that no worker is idle."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -31,7 +38,7 @@ class ThreadedPlan:
 
     harness: Path
     unusual: frozenset[str]
-    """The library's unusual conditions; see `model_check.findings.races`."""
+    """The names of the rare events by which this library's races are identified."""
     runs: int
     seed: int = 0
     workers: int = 1
@@ -48,21 +55,25 @@ class ThreadedOutcome:
     plan: ThreadedPlan
     runs: int
     causes: Sequence[FoundCause]
-    """The new ones, the worst first."""
+    """The causes that the baseline does not accept, the worst first."""
     entries: Baseline
-    """For each of them, the entry that would accept it."""
+    """For each of the `causes`, the baseline entry that would accept it."""
     seen: frozenset[int]
-    """The places of the baseline's entries that have accepted a finding."""
+    """The indexes of the baseline's entries that have accepted a finding."""
     reached: Mapping[str, int]
-    doubts: Sequence[str]
-    """Why this is no full check."""
+    """The numbers of events such as elected leaders, summed over all runs."""
+    inconclusive_reasons: Sequence[str]
+    """The reasons why the check is incomplete: an interrupt, or runs that could not be checked."""
     unrepeated: frozenset[int] = frozenset()
-    """The seeds of the causes that did not show again."""
+    """The seeds of the examples whose finding did not show when the run was repeated."""
 
 
 def seeds_from(seed: int) -> Iterator[int]:
-    """The seeds of a plan. That of any run begins a plan with this run, and those of two plans do
-    not overlap."""
+    """Yield the seeds of a plan: ``seed``, and then always a hash of the previous seed.
+
+    So the seed of any run begins a plan with that run. Unlike with consecutive numbers, the plans
+    of ``--seed 1`` and ``--seed 2`` do not overlap.
+    """
     while True:
         yield seed
         seed = int.from_bytes(hashlib.sha256(str(seed).encode()).digest()[:5], "big")
@@ -71,80 +82,87 @@ def seeds_from(seed: int) -> Iterator[int]:
 def carry_out(
     plan: ThreadedPlan, deadline: Deadline, on_progress: Callable[[str], None] = lambda _: None
 ) -> ThreadedOutcome:
-    """Make and judge the runs. After an interrupt, the result is that of the runs so far.
+    """Make and check the runs. After an interrupt, return the outcome of the runs so far.
 
     Raises:
         LibraryError: if the harness cannot work.
         OSError: if a file cannot be written.
     """
-    tally, reached, done = FindingTally(plan.baseline, plan.unusual), Counter[str](), 0
-    doubts, unjudged = list[str](), list[str]()
+    tally, reached = FindingTally(plan.baseline, plan.unusual), Counter[str]()
+    progress = RunProgress(planned=plan.runs)
+    reasons, unjudged = list[str](), list[str]()
     with tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
         try:
-            with closing(_runs(plan, Path(name))) as runs:
-                for run in runs:
-                    done += 1
+            with closing(_make_runs(plan, Path(name))) as runs:
+                for run in progress.track(runs, deadline, on_progress):
                     reached.update(run.reached)
-                    unjudged += [f"with seed {run.seed}, {run.doubt}"] * bool(run.doubt)
+                    if run.inconclusive_reason:
+                        unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
                     tally.add(run)
-                    on_progress(f"{done:,} of {plan.runs:,} runs")
-                    if done == plan.runs or (plan.stop_at_first and tally):
+                    if plan.stop_at_first and tally.has_new_finding:
                         break
-                    deadline.check()
         except KeyboardInterrupt as interrupt:
-            doubts.append(f"stopped by {deadline.interrupted(interrupt)}")
+            reasons.append(f"stopped by {deadline.interrupted(interrupt)}")
         if unjudged:
-            doubts.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
+            reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
         with deadline.finishing():
-            causes = _kept(tally.causes(), plan.keep)
-            unrepeated = {it.run.seed for it in causes if not _repeats(it, plan, Path(name))}
+            causes = _with_kept_files(tally.causes(), plan.keep)
+            unrepeated = {
+                cause.run.seed for cause in causes if not _repeats(cause, plan, Path(name))
+            }
     return ThreadedOutcome(
         plan=plan,
-        runs=done,
+        runs=progress.done,
         causes=causes,
         entries=tuple(map(tally.entry, causes)),
         seen=tally.seen,
         reached=dict(reached),
-        doubts=doubts,
+        inconclusive_reasons=reasons,
         unrepeated=frozenset(unrepeated),
     )
 
 
-def _runs(plan: ThreadedPlan, place: Path) -> Generator[HarnessRun, None, None]:
-    """In order, so that the result does not depend on the workers."""
+def _make_runs(plan: ThreadedPlan, place: Path) -> Generator[HarnessRun, None, None]:
+    """Yield the checked runs in the order of their seeds, with their files in ``place``."""
     seeds = islice(seeds_from(plan.seed), plan.runs)
     if plan.workers == 1:
         yield from (judged_run(plan.harness, seed, place, plan.unusual) for seed in seeds)
         return
-    pending: deque[Future[HarnessRun]] = deque()
+
+    def start(seed: int) -> Future[HarnessRun]:
+        with leaving_interrupts_to_the_parent():
+            return pool.submit(judged_run, plan.harness, seed, place, plan.unusual)
+
     with workers(plan.workers) as pool:
-        while True:
-            with leaving_interrupts_to_the_parent():
-                for seed in islice(seeds, _AHEAD * plan.workers - len(pending)):
-                    pending.append(pool.submit(judged_run, plan.harness, seed, place, plan.unusual))
-            if not pending:
-                return
-            yield pending.popleft().result()
+        yield from results_in_order(start, seeds, _QUEUED_PER_WORKER * plan.workers)
 
 
-def _kept(causes: Sequence[FoundCause], place: Path | None) -> list[FoundCause]:
+def _with_kept_files(causes: Sequence[FoundCause], place: Path | None) -> list[FoundCause]:
+    """Copy the files of each cause's example to ``place``, and return causes that name the
+    copies."""
     if not causes:
         return []
-    place = place or Path(tempfile.mkdtemp(prefix="raft-ref-findings-"))
+    place = keep_directory(place, "raft-ref-findings-")
     kept = []
     for cause in causes:
-        used = {judge: path for judge, path in cause.run.files.items() if path.stat().st_size}
-        files = {judge: shutil.copyfile(path, place / path.name) for judge, path in used.items()}
+        nonempty = {source: path for source, path in cause.run.files.items() if path.stat().st_size}
+        files = {
+            source: shutil.copyfile(path, place / path.name) for source, path in nonempty.items()
+        }
         kept.append(replace(cause, run=replace(cause.run, files=files)))
     return kept
 
 
 def _repeats(cause: FoundCause, plan: ThreadedPlan, place: Path) -> bool:
-    """Only a finding of the harness needs its run again."""
+    """Return whether the user can see the cause's example again.
+
+    A finding in the messages or the clients' history can be checked again from the saved file. A
+    finding of the harness itself needs its seed to repeat the run, which is tried here.
+    """
     if cause.finding.judge != "harness":
         return True
     try:
         again = judged_run(plan.harness, cause.run.seed, place, plan.unusual)
     except KeyboardInterrupt:  # the finding must not be lost
         return False
-    return any(each.signature == cause.finding.signature for each in again.findings)
+    return any(finding.signature == cause.finding.signature for finding in again.findings)

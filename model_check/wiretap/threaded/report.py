@@ -1,4 +1,10 @@
-"""The verdict on a library with threads, which is also its JSON."""
+"""Decides the verdict on a library with threads, and defines its JSON report.
+
+A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
+runs a whole cluster under random faults, once for each seed. It records the messages (the *wire*)
+and the clients' operations (the *history*). Similar violations of many runs form a *cause*. A
+*baseline* is the user's file of known findings, which do not fail the check.
+"""
 
 from __future__ import annotations
 
@@ -18,18 +24,20 @@ class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     """Similar findings, and the run that shows them best."""
 
     name: str
-    """What it violates, with its symptom or its conditions."""
+    """The violated rule or property, with the name of the symptom or the conditions in
+    parentheses."""
     violates: str
     """The rule or property; `Totality` for a panic, or `Progress`."""
     key: str
     """The stable name of the kind of violation, as in a baseline."""
     detail: str
+    """The violation in words, with `#` for numbers."""
     needs: Sequence[str]
-    """As in a baseline."""
+    """The conditions that these runs had met before the violation, such as `torn write`."""
     runs: Count
-    """How many have it."""
+    """The number of runs with this cause."""
     max_rate: float | None
-    """If the baseline has it, the share of the runs that it allows, and that they exceed."""
+    """The share of the runs in which the baseline allows this cause, if that share is exceeded."""
     also: Sequence[str]
     """The other rules and properties that those runs violate first."""
     summary: str
@@ -37,18 +45,19 @@ class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     """The worst property that the run violates from there on."""
     seed: Count
     judge: FindingSource
-    """`wire`: the messages prove it. `history`: the clients' answers do. `harness`: it needs a
-    view of the servers."""
+    """The source of the finding. `wire`: the messages prove it. `history`: the clients' answers
+    do. `harness`: it needs a view of the servers."""
     line: Count
-    """That of the recording at which it is proved."""
+    """The line of the recording at which the violation is proved."""
     steps: Sequence[str]
     recording: str
-    """The path of the wire."""
+    """The path of the file with the run's messages."""
     history: str | None
+    """The path of the file with the clients' operations."""
     output: str | None
     """The path of what the run has printed, such as the stack of a panic."""
     replay: Sequence[str]
-    """The command that shows it again."""
+    """The command that shows the violation again."""
 
 
 class ThreadedReport(Report, frozen=True, kw_only=True):
@@ -56,30 +65,31 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
 
     command: Literal["conform threads"] = "conform threads"
     verdict: Literal["violates", "inconclusive", "conforms"]
-    """With known findings alone it is `violates`, but the exit code is 0."""
+    """The verdict. With known findings alone it is `violates`, but the exit code is 0."""
     reason: str
     library: LibraryChoice
     seed: Count
     runs: Count
     planned: Count
     reached: Mapping[str, Count]
-    """The sums over all runs."""
+    """The numbers of events such as elected leaders, summed over all runs."""
     causes: Sequence[ThreadedCause]
-    """The new ones, the worst first."""
+    """The causes that the baseline does not accept, the worst first."""
     doubts: Sequence[str]
-    """Why this is no full check."""
+    """The reasons why the check is incomplete."""
     baseline: Sequence[KnownPart]
 
 
 def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> ThreadedReport:
-    """The report on all runs."""
-    causes = [_cause(each, outcome, library) for each in outcome.causes]
+    """Return the report on all runs. A new cause outweighs an incomplete check."""
+    causes = [_cause_part(cause, outcome, library) for cause in outcome.causes]
     verdict: Literal["violates", "inconclusive", "conforms"] = "violates"
     if causes:
         reason = f"{causes[0].violates} at line {causes[0].line} of a recording"
-        reason += f", and {count(len(causes) - 1, 'more cause')}" * bool(causes[1:])
-    elif outcome.doubts:
-        verdict, reason = "inconclusive", outcome.doubts[0]
+        if len(causes) > 1:
+            reason += f", and {count(len(causes) - 1, 'more cause')}"
+    elif outcome.inconclusive_reasons:
+        verdict, reason = "inconclusive", outcome.inconclusive_reasons[0]
     elif outcome.seen:
         reason = f"nothing new; the baseline accepts {count(len(outcome.seen), 'known finding')}"
     else:
@@ -93,12 +103,19 @@ def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> Threade
         planned=outcome.plan.runs,
         reached=outcome.reached,
         causes=causes,
-        doubts=outcome.doubts,
+        doubts=outcome.inconclusive_reasons,
         baseline=known_parts(outcome.plan.baseline, outcome.seen),
     )
 
 
-def _cause(cause: FoundCause, outcome: ThreadedOutcome, library: LibraryChoice) -> ThreadedCause:
+def _cause_part(
+    cause: FoundCause, outcome: ThreadedOutcome, library: LibraryChoice
+) -> ThreadedCause:
+    """Return a cause as the report has it.
+
+    Its replay command checks the saved file that proves it. For a finding of the harness, the
+    command repeats the run, if the seed does so.
+    """
     finding, seed = cause.finding, cause.run.seed
     files = {judge: str(path) for judge, path in cause.run.files.items()}
     replay = ["wire", files["wire"]]
@@ -108,7 +125,7 @@ def _cause(cause: FoundCause, outcome: ThreadedOutcome, library: LibraryChoice) 
         replay = ["conform", *library.arguments, "--seed", str(seed), "--stop-at-first"]
     mark = finding.symptom or " and ".join(sorted(cause.signature.needs))
     return ThreadedCause(
-        name=finding.rule + f" ({mark})" * bool(mark),
+        name=f"{finding.rule} ({mark})" if mark else finding.rule,
         violates=finding.rule,
         key=finding.signature.key,
         detail=finding.signature.detail,
@@ -121,7 +138,7 @@ def _cause(cause: FoundCause, outcome: ThreadedOutcome, library: LibraryChoice) 
         seed=seed,
         judge=finding.judge,
         line=finding.line,
-        steps=[f"{each.place}: {each.text}" for each in finding.cause.steps],
+        steps=[f"{step.place}: {step.text}" for step in finding.cause.steps],
         recording=files["wire"],
         history=files.get("history"),
         output=files.get("harness"),

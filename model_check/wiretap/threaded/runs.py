@@ -1,4 +1,17 @@
-"""One run of a harness, and its findings."""
+"""Makes one run of a library with threads, and turns its records into findings.
+
+A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
+runs a whole cluster under random faults, once for each seed. A *finding* is a violated rule or
+property, from one of three sources:
+
+- the *wire*, the recording of all messages, whose line numbers serve as the run's clock;
+- the *history* of the clients' operations, which must be linearizable;
+- the harness itself, which sees the servers' disks and writes *notes*, or crashes.
+
+The harness also notes *conditions*: events such as a failed write, which help to tell bugs apart.
+The *unusual* conditions are rare, and identify races. Once a finding has corrupted the cluster,
+later findings count only as its *harm*.
+"""
 
 from __future__ import annotations
 
@@ -27,24 +40,32 @@ from model_check.present.text.linearizable_answer import history_causes
 from model_check.present.text.severity import rule_row, severity_of
 from model_check.wiretap.answer import wire_causes
 from model_check.wiretap.files import judge_file
-from model_check.wiretap.lab.edits import BuildKind
-from model_check.wiretap.lab.process import CLOCK_STANDS, EndedRun, RunOrder, run_once
-from model_check.wiretap.lab.program import LabProgram
 from model_check.wiretap.report import WireFinding
+from model_check.wiretap.runner.process import (
+    PANIC,
+    ClusterProgram,
+    EndedRun,
+    RunSpec,
+    run_once,
+)
+from model_check.wiretap.runner.series import event_counts
 from raft_ref.files.text import abridged
 
 FindingSource: TypeAlias = Literal["wire", "history", "harness"]
+"""The record that proves a finding."""
 
 _STALE, _UNCONFIRMED = "LinearizableReads", "READ-CONFIRMED"
 _LATENT = _STALE, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
-"""A run goes on correctly after these, unless a further finding shows their harm."""
-_MISSTATES = "APPEND-TRUTHFUL", "APPEND-COMMIT"
-"""From such a request on, the wire suggests harm that may not exist. Only the harness sees harm."""
+"""The violations that do not corrupt the cluster, so that later findings are bugs of their own."""
+_FALSE_REQUESTS = "APPEND-TRUTHFUL", "APPEND-COMMIT"
+"""The rules that a request breaks if it misstates its sender's log or commit index. From such a
+request on, the wire suggests harm that may not exist."""
 _HISTORY_BUDGET = SearchBudget(max_states=200_000)
-_PANIC = re.compile(r"^(?:panic|fatal error): (.*)", re.MULTILINE)
 _FRAME = re.compile(r"^(\S+)\(.*\)\n\t(?!runtime/|harness/)\S*/(\w+\.go):(\d+)", re.MULTILINE)
+"""Matches a frame of the library in a Go traceback. The groups are function, file and line."""
 _MOST_FRAMES = 5
 _GOAL = "After the faults have ended, each member catches up, and each voter can commit as leader."
+"""The requirement that is shown with a finding of no progress."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -52,15 +73,16 @@ class RunFinding:
     """A violation in one run."""
 
     signature: Signature
-    """It needs all the conditions that the run had met by then."""
+    """The finding's identity across runs. Its ``needs`` are the conditions met by then."""
     judge: FindingSource
     line: int
-    """That of the wire at which it is proved."""
+    """The line of the wire at which the violation is proved."""
     cause: AnswerCause
+    """The finding as the user sees it: a title, the rule, and the steps that lead to it."""
     harm: tuple[str, int] | None = None
     """The worst consequence in the run from there on, with its line."""
     symptom: str = ""
-    """A short name, if its key identifies it even after an unusual condition."""
+    """The harness's name for a finding that is recognisable without any unusual condition."""
 
     @property
     def rule(self) -> str:
@@ -74,10 +96,11 @@ class HarnessRun:
 
     seed: int
     findings: Sequence[RunFinding]
-    """Those that are no consequence of an earlier one."""
-    doubt: str
-    """Why it was not judged in full."""
+    """The findings that are no consequence of an earlier finding."""
+    inconclusive_reason: str
+    """The reason why the run could not be checked in full; empty if it could."""
     reached: Mapping[str, int]
+    """The numbers of events such as elected leaders and client operations."""
     files: Mapping[FindingSource, Path]
     """The wire, the history if there is one, and what the harness has printed."""
     unusual: frozenset[str]
@@ -85,8 +108,8 @@ class HarnessRun:
 
     def discard(self) -> None:
         """Delete its files."""
-        for each in self.files.values():
-            each.unlink(missing_ok=True)
+        for path in self.files.values():
+            path.unlink(missing_ok=True)
 
 
 class _NotedStep(msgspec.Struct):
@@ -95,6 +118,8 @@ class _NotedStep(msgspec.Struct):
 
 
 class _NotedFinding(msgspec.Struct):
+    """A finding as the harness writes it. ``format`` is the format string of its summary."""
+
     rule: str
     key: str
     line: int
@@ -105,110 +130,137 @@ class _NotedFinding(msgspec.Struct):
 
 
 def judged_run(harness: Path, seed: int, place: Path, unusual: frozenset[str]) -> HarnessRun:
-    """Make the run of this seed, with its files in ``place``.
+    """Make and check the run of this seed, with its files in ``place``.
 
     Raises:
         LibraryError: if the harness cannot work.
     """
-    kind = BuildKind(is_test=False, is_virtual=True)
-    program = LabProgram(binary=harness, root=place, folders=(), kind=kind, solution=frozenset())
-    ended = run_once(program, RunOrder(seed=seed), {}, place, Event())
+    program = ClusterProgram(binary=harness, root=place, is_virtual=True)
+    ended = run_once(program, RunSpec(seed=seed), {}, place, Event())
     files: dict[FindingSource, Path] = {"wire": ended.wire, "harness": ended.printed}
     wire = judge_file(ended.wire)
-    found = [*map(_of_wire, wire.findings), *_of_harness(ended), *_of_failure(ended, wire.lines)]
-    has_requests = any(each.method for each in wire.reading)  # a sole member sends none
+    found = [
+        *map(_wire_finding, wire.findings),
+        *_harness_findings(ended),
+        *_crash_findings(ended, wire.lines),
+    ]
+    has_requests = any(reading.method for reading in wire.reading)  # a sole member sends none
     # Messages cannot always tell the members, but the harness checks all quorums by the disks.
-    doubts = [each for each in wire.reasons if has_requests and each not in wire.hidden_changes]
-    doubts += [*ended.notes.get("cut", ()), ended.stopped_by]
-    reached = {name: n for name, n in wire.reached.items() if name != "servers"}
+    reasons = [
+        reason for reason in wire.reasons if has_requests and reason not in wire.hidden_changes
+    ]
+    reasons += [*ended.notes.get("cut", ()), ended.stopped_by]
+    reached = event_counts(wire)
     if noted := ended.notes.get("history"):
         files["history"] = ended.wire.with_suffix(".history.ndjson")
         history = _judged_history(noted, files["history"])
-        found += _of_history(history)
+        found += _history_findings(history)
         if verdict_of(history) == "linearizable" and (reads := ended.notes.get("unconfirmed")):
             found = _with_stale_read(found, [noted[0], reads[0]], files["history"])
-        doubts += ["its history is too hard to check"] * (verdict_of(history) == "undecided")
+        if verdict_of(history) == "undecided":
+            reasons.append("its history is too hard to check")
         reached["operations"] = history.operations
-    conditions = [msgspec.json.decode(each) for each in ended.notes.get("condition", ())]
-    reached |= {f"runs with {each['name']}": 1 for each in conditions}
+    conditions = [msgspec.json.decode(text) for text in ended.notes.get("condition", ())]
+    reached |= {f"runs with {condition['name']}": 1 for condition in conditions}
     reached["recoveries"] = int("recovered" in ended.notes)
-    findings = [
-        *_independent([_with_conditions(each, conditions, unusual) for each in found], unusual)
-    ]
-    doubt = "" if any(map(_corrupts, findings)) else next(filter(None, doubts), "")
+    found = [_with_conditions(finding, conditions, unusual) for finding in found]
+    findings = list(_independent_findings(found, unusual))
+    inconclusive_reason = "" if any(map(_corrupts, findings)) else next(filter(None, reasons), "")
     return HarnessRun(
-        seed=seed, findings=findings, doubt=doubt, reached=reached, files=files, unusual=unusual
+        seed=seed,
+        findings=findings,
+        inconclusive_reason=inconclusive_reason,
+        reached=reached,
+        files=files,
+        unusual=unusual,
     )
 
 
 def _corrupts(finding: RunFinding) -> bool:
+    """Return whether correct code may break further rules after this finding."""
     return not (risks_no_data(finding.rule) or finding.rule in _LATENT)
 
 
-def _moment(finding: RunFinding) -> tuple[int, ...]:
-    """Within a line, the findings of the harness keep their order."""
+def _time_order(finding: RunFinding) -> tuple[int, ...]:
+    """Return the key that sorts findings by line, and within a line by how likely they came first.
+
+    A false request leads, then come the wire's findings by severity, then the others as noted.
+    """
     place = rank(finding.rule) if finding.judge == "wire" else sys.maxsize
-    return finding.line, finding.rule not in _MISSTATES, place
+    return finding.line, finding.rule not in _FALSE_REQUESTS, place
 
 
 def _may_be_harm(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) -> bool:
-    """A stall has no harm but itself, and a further unusual condition may be the real cause."""
+    """Return whether ``later`` can count as a consequence of the finding ``of``.
+
+    The harness or a client must have observed it. A stall has no consequence but itself. And an
+    unusual condition between the two, such as a torn write, may be the real cause.
+    """
     further = later.signature.needs - of.signature.needs
     is_seen = later.rule in CONSEQUENCES and later.judge != "wire"
     return is_seen and of.rule != PROGRESS and further.isdisjoint(unusual)
 
 
-def _independent(found: list[RunFinding], unusual: frozenset[str]) -> Iterator[RunFinding]:
-    """The findings up to the first that corrupts the run. After it, correct code breaks rules."""
-    found = sorted(found, key=_moment)
-    for at, each in enumerate(found):
-        later = [it for it in found[at:] if _may_be_harm(it, unusual, of=each)]
-        worst = min(later, key=lambda it: rank(it.rule), default=None)
-        if worst and _corrupts(each) and rank(worst.rule) < rank(each.rule):
-            yield replace(each, harm=(worst.rule, worst.line))
+def _independent_findings(found: list[RunFinding], unusual: frozenset[str]) -> Iterator[RunFinding]:
+    """Yield the findings up to the first that corrupts the run, which gets its worst consequence.
+
+    For example, a second vote in a term and then two leaders make one finding: VOTE-ONCE, with the
+    harm ElectionSafety.
+    """
+    found = sorted(found, key=_time_order)
+    for position, finding in enumerate(found):
+        later = [other for other in found[position:] if _may_be_harm(other, unusual, of=finding)]
+        worst = min(later, key=lambda other: rank(other.rule), default=None)
+        if worst and _corrupts(finding) and rank(worst.rule) < rank(finding.rule):
+            yield replace(finding, harm=(worst.rule, worst.line))
         else:
-            yield each
-        if _corrupts(each):
+            yield finding
+        if _corrupts(finding):
             return
 
 
 def _with_conditions(
     finding: RunFinding, conditions: list[dict[str, Any]], unusual: frozenset[str]
 ) -> RunFinding:
-    met = frozenset(each["name"] for each in conditions if each["line"] <= finding.line)
+    """Return the finding with the conditions that the run had met by its line."""
+    met = frozenset(
+        condition["name"] for condition in conditions if condition["line"] <= finding.line
+    )
     if finding.symptom:
         met = met.difference(unusual)
     return replace(finding, signature=replace(finding.signature, needs=met))
 
 
-def _detail(text: str) -> str:
-    """A diagnosis that fits other runs, too.
+def _without_numbers(text: str) -> str:
+    """Return ``text`` with ``#`` for its numbers, so that it fits other runs, too.
 
-    >>> _detail("server 2 commits index 31, which only servers 0, 2 and 4 hold")
+    >>> _without_numbers("server 2 commits index 31, which only servers 0, 2 and 4 hold")
     'server # commits index #, which only servers # hold'
     """
     return re.sub(r"0x[0-9a-f]+|\d+((, | and )\d+)*|%[dvq]", "#", text)
 
 
-def _of_wire(finding: WireFinding) -> RunFinding:
+def _wire_finding(finding: WireFinding) -> RunFinding:
     (cause,) = wire_causes([finding], {})
     return RunFinding(
-        signature=Signature(finding.rule, finding.key, detail=_detail(finding.summary)),
+        signature=Signature(finding.rule, finding.key, detail=_without_numbers(finding.summary)),
         judge="wire",
-        line=max([finding.line, *(each.line for each in finding.messages)]),
-        cause=replace(cause, rows=[each for each in cause.rows if each[0] == "rule"]),
+        line=max([finding.line, *(message.line for message in finding.messages)]),
+        cause=replace(cause, rows=[row for row in cause.rows if row[0] == "rule"]),
     )
 
 
-def _of_harness(ended: EndedRun) -> Iterator[RunFinding]:
+def _harness_findings(ended: EndedRun) -> Iterator[RunFinding]:
     for text in ended.notes.get("finding", ()):
         noted = msgspec.json.decode(text, type=_NotedFinding)
-        steps = [KeyStep(f"line {it.line}", it.text, weight=it.line) for it in noted.steps]
+        steps = [KeyStep(f"line {step.line}", step.text, weight=step.line) for step in noted.steps]
         if noted.rule != PROGRESS:
             steps.append(KeyStep(f"line {noted.line}", noted.summary, f"breaks {noted.rule}"))
         rule = ("goal", _GOAL) if noted.rule == PROGRESS else rule_row(noted.rule)
         yield RunFinding(
-            signature=Signature(noted.rule, _detail(noted.key), detail=_detail(noted.format)),
+            signature=Signature(
+                noted.rule, _without_numbers(noted.key), detail=_without_numbers(noted.format)
+            ),
             judge="harness",
             line=noted.line,
             symptom=noted.symptom,
@@ -218,16 +270,19 @@ def _of_harness(ended: EndedRun) -> Iterator[RunFinding]:
         )
 
 
-def _of_failure(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
-    if "done" in ended.notes or ended.stopped_by not in ("", CLOCK_STANDS):
+def _crash_findings(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
+    """Yield a finding if the library has panicked, or has stopped the clock by an endless loop."""
+    if "done" in ended.notes or (ended.stopped_by and not ended.is_clock_stuck):
         return
     output = ended.output()
     if ended.stopped_by:
         title, stack = "a goroutine runs without end", output.partition("[running")[2]
         key = "endless-loop"
-    elif panic := _PANIC.search(output):
+    elif panic := PANIC.search(output):
         title, stack = f"panic: {abridged(panic[1], 200)}", output[panic.end() :]
-        key = _detail(f"panic: {abridged(panic[1], 200)}")  # stays if the title is reworded
+        key = _without_numbers(
+            f"panic: {abridged(panic[1], 200)}"
+        )  # stays if the title is reworded
     else:
         last = abridged("".join(output.strip().splitlines()[-1:]), 200) or "no message"
         raise LibraryError(
@@ -236,12 +291,12 @@ def _of_failure(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
         )
     frames = _FRAME.findall(stack.partition("\n\ngoroutine")[2] or stack)[:_MOST_FRAMES]
     steps = [
-        KeyStep(f"{file}:{line}", f"in {function.rpartition('.')[2]}", weight=-at)
-        for at, (function, file, line) in enumerate(frames)
+        KeyStep(f"{file}:{line}", f"in {function.rpartition('.')[2]}", weight=-depth)
+        for depth, (function, file, line) in enumerate(frames)
     ]
     place = f" in {frames[0][0].rpartition('.')[2]}" if frames else ""
     yield RunFinding(
-        signature=Signature(TOTALITY, key + place, detail=_detail(title) + place),
+        signature=Signature(TOTALITY, key + place, detail=_without_numbers(title) + place),
         judge="harness",
         line=lines + 1,
         cause=AnswerCause(severity="CRASH", title=title, steps=steps),
@@ -249,30 +304,46 @@ def _of_failure(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
 
 
 def _with_stale_read(found: list[RunFinding], noted: list[str], path: Path) -> list[RunFinding]:
-    """The reads that break READ-CONFIRMED are judged apart, so a stale one is its harm."""
-    for stale in _of_history(_judged_history(noted, path)):
-        causes = [it for it in found if it.rule == _UNCONFIRMED and it.line <= stale.line]
+    """Return ``found``, with a stale read as the harm of its READ-CONFIRMED finding, if any.
+
+    The harness keeps reads that no majority confirmed out of the history. ``noted`` includes them,
+    so if only this history is not linearizable, such a read was stale.
+    """
+    for stale in _history_findings(_judged_history(noted, path)):
+        causes = [
+            finding
+            for finding in found
+            if finding.rule == _UNCONFIRMED and finding.line <= stale.line
+        ]
         if len(causes) == 1:
             harmful = replace(causes[0], harm=(stale.rule, stale.line))
-            return [harmful if each is causes[0] else each for each in found]
+            return [harmful if finding is causes[0] else finding for finding in found]
     return found
 
 
 def _judged_history(noted: list[str], path: Path) -> JudgedHistory:
-    operations = [it for each in noted for it in msgspec.json.decode(each, type=list[msgspec.Raw])]
-    path.write_bytes(b"".join(bytes(each) + b"\n" for each in operations))
+    """Write the operations in the ``noted`` JSON lists to ``path``, and check linearizability."""
+    operations = [
+        text
+        for operation in noted
+        for text in msgspec.json.decode(operation, type=list[msgspec.Raw])
+    ]
+    path.write_bytes(b"".join(bytes(operation) + b"\n" for operation in operations))
     return judge_history(read_history([HistoryFile(path)]), _HISTORY_BUDGET)
 
 
-def _of_history(history: JudgedHistory) -> Iterator[RunFinding]:
-    """The harness counts the clients' time in lines of the wire, and names them by their method."""
+def _history_findings(history: JudgedHistory) -> Iterator[RunFinding]:
+    """Yield a finding if the history is not linearizable.
+
+    Its times are lines of the wire, and a client's name ends in the method by which it reads.
+    """
     if isinstance(history.found, RefutedLines):
         (cause,), refused = history_causes([history]), history.found.found.impasse.refusals[0]
         assert isinstance(refused.operation, Completed)
-        method = _detail(str(refused.operation.client).rpartition(" ")[2])
+        method = _without_numbers(str(refused.operation.client).rpartition(" ")[2])
         title = f"a read at {refused.operation.client} returns a wrong value"
         yield RunFinding(
-            signature=Signature(_STALE, f"wrong-value/{method}", detail=_detail(title)),
+            signature=Signature(_STALE, f"wrong-value/{method}", detail=_without_numbers(title)),
             judge="history",
             line=int(refused.operation.responded),
             cause=replace(cause, title=title, summary=""),
