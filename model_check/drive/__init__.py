@@ -1,12 +1,18 @@
-"""Single runs of a cluster, on a core and behind an adapter alike.
+"""Executes and checks single runs of a simulated Raft cluster, and searches among such runs.
 
-A `run` owns its `links`, and is taken on `servers`, such as those of a `core`. The `judge` checks
-each step against all properties and rules, and a `baseline` recognizes known findings. A `chooser`
-only chooses the next moves; `stabilize` takes moves until a stated end, and `goals` elects and
-replicates with it. A run with a violation goes to `shorten`, and is then replayed by code that
-shares nothing with this package.
+A *run* is a sequence of *moves*: events at servers, and deliveries or losses of messages. The same
+code drives a *core* (a pure step function such as `raft_ref.step`) and another implementation
+behind an *adapter* (a process that takes one step at a time).
 
-Three searches are built on that. `guided` looks for any violation, and `healing` for a `stall`.
-`consequences` leads from a broken rule to a violated property, and `cost` says what that means to
-a user.
+- `run` holds the state of a run, `links` its network, and `servers` the interface to the
+  implementation; `core` implements that interface for a core.
+- `run_checker` checks each step against all safety properties and per-server rules.
+- A `chooser` proposes the next moves. `stabilize` takes moves until the cluster is quiet, and
+  `goals` until a server is elected or an entry is replicated.
+- `shorten` minimizes a run with a violation. Code that shares nothing with this package then
+  replays it.
+
+Three searches are built on these. `guided` looks for any violation. `healing` ends all faults, and
+checks that the cluster makes progress. `consequences` leads from a broken rule to a violated
+property.
 """

@@ -1,7 +1,13 @@
-"""Taking the run of an old cluster in a younger one, so that a finding is old only if it must be.
+"""Simplifies a counterexample by replaying it from a lower starting term and log index.
 
-The moves stay, and their terms and indexes shift with the start. A bug may need just any snapshot
-or any earlier term, so a new cluster is also tried after it has got these by ordinary moves.
+To find overflows, many runs start in an *old* cluster, whose *age* (term and snapshot index) is
+just below a *boundary* such as 2**32. Most bugs found there do not need that. So the run is
+replayed in a *new* cluster, which starts at zero, then at lower boundaries, and then closer to its
+boundary. A reported run has large numbers only if the bug needs them.
+
+The moves (events and deliveries) stay, and their terms and indexes shift with the start. A bug may
+need just any snapshot or any earlier term, so a new cluster is also tried after a *prelude* of
+ordinary moves that gives it these.
 """
 
 from __future__ import annotations
@@ -31,21 +37,23 @@ from raft_ref import (
 from raft_ref.event_kinds import EnvironmentEvent
 
 MOST_STEPS = 20_000
-"""After so many steps, a run keeps its age. Only bursts and hanging servers take that long."""
+"""The budget of steps for all attempts. Only very long runs and hanging servers use it up."""
 PRELUDE = 60
-"""The most moves for each server in which a new cluster gets its first snapshot."""
+"""The maximum length of the prelude, in moves per server."""
 
 
 class AgeReduction(Generic[M]):
-    """Each method gives a run with the same violation, or None. ``before_each`` is called before
-    each move, and may raise an exception."""
+    """Replays runs at lower ages. An attempt returns a run with the same violation, or None.
+
+    ``before_each`` is called before each move, and may raise an exception.
+    """
 
     def __init__(self, before_each: Callable[[], None]) -> None:
         self._before_each, self._steps = before_each, 0
 
     def as_new(self, run: Run[M]) -> Run[M] | None:
         """``run`` in a new cluster, if it is in an old one."""
-        return None if run.servers.setup.age is None else self._at(None, run)
+        return None if run.servers.setup.age is None else self._replay_at(None, run)
 
     def youngest(self, run: Run[M]) -> Run[M] | None:
         """``run`` in a new cluster, or else as near to as low a boundary as possible."""
@@ -55,14 +63,17 @@ class AgeReduction(Generic[M]):
         return found
 
     def _attempts(self, run: Run[M]) -> Iterator[Run[M] | None]:
+        """The results of replaying ``run`` at other ages, the simplest age first."""
         if (age := run.servers.setup.age) is None:
             return
-        yield self._at(None, run)
-        yield self._at(None, run, has_prelude=True)
-        yield from (self._at(each, run) for each in younger(age))
-        yield from (self._at(each, run, without) for each, without in _later_starts(run, age))
+        yield self._replay_at(None, run)
+        yield self._replay_at(None, run, has_prelude=True)
+        yield from (self._replay_at(lower, run) for lower in younger(age))
+        yield from (
+            self._replay_at(later, run, without) for later, without in _later_starts(run, age)
+        )
 
-    def _at(
+    def _replay_at(
         self,
         age: ClusterAge | None,
         old: Run[M],
@@ -70,6 +81,8 @@ class AgeReduction(Generic[M]):
         *,
         has_prelude: bool = False,
     ) -> Run[M] | None:
+        """Replay ``old`` from ``age`` (None is a new cluster), ``without`` the moves at some
+        positions. If it ended in a fault-free phase without progress, that phase is run anew."""
         if self._steps > MOST_STEPS or (servers := old.servers.aged(age)) is None:
             return None
         run, waste = Run(servers, only=old.violated).resume(), servers.waste
@@ -80,7 +93,7 @@ class AgeReduction(Generic[M]):
 
         if has_prelude:
             take_moves(run, _prelude(run, old), limit=PRELUDE * len(run.nodes), take=take)
-        take_moves(run, _shifted(run, old, without), limit=2 * len(old.moves), take=take)
+        take_moves(run, _shifted_moves(run, old, without), limit=2 * len(old.moves), take=take)
         if old.stall is not None and run.violated is None:
             run = heal(run, old.stall.down, before_each=self._before_each).run
         self._steps += len(run.moves) + servers.waste - waste
@@ -88,13 +101,23 @@ class AgeReduction(Generic[M]):
 
 
 def _later_starts(run: Run[M], age: ClusterAge) -> Iterator[tuple[ClusterAge, Collection[int]]]:
-    """Ages nearer to the boundary, each with moves that may have served only to get there."""
-    events = [each.event for each in moves_before_healing(run)]
-    timeouts = [at for at, each in enumerate(events) if isinstance(each, ElectionTimeout)]
-    requests = [at for at, each in enumerate(events) if isinstance(each, ClientRequest)]
+    """Ages nearer to the boundary, each with the positions of moves that it may make unnecessary.
+
+    For example, a run that starts in term 253 and needs term 256 may start in term 255 instead,
+    without two of its election timeouts.
+    """
+    events = [move.event for move in moves_before_healing(run)]
+    timeouts = [
+        position for position, event in enumerate(events) if isinstance(event, ElectionTimeout)
+    ]
+    requests = [
+        position for position, event in enumerate(events) if isinstance(event, ClientRequest)
+    ]
     for gain in reversed(range(1, distance(age.term))):
         later = replace(age, term=age.term + gain)
-        yield from ((later, timeouts[at : at + gain]) for at in range(len(timeouts) - gain + 1))
+        yield from (
+            (later, timeouts[first : first + gain]) for first in range(len(timeouts) - gain + 1)
+        )
         yield from ((later, range(end)) for end in (*timeouts[gain : gain + 3], 0))
     for gain in reversed(range(1, distance(age.index))):
         later = replace(age, index=age.index + gain)
@@ -102,7 +125,8 @@ def _later_starts(run: Run[M], age: ClusterAge) -> Iterator[tuple[ClusterAge, Co
 
 
 def _prelude(run: Run[M], old: Run[M]) -> Iterator[RunMove[M]]:
-    """The moves after which new servers are like those at the start of ``old``."""
+    """The moves that make new servers resemble the start of ``old``: an election, a snapshot if
+    ``old`` starts with one, and a restart of every server."""
     has_snapshot = old.servers.initial[0].log.base != run.states[0].log.base
 
     def settled(node: NodeId, *events: EnvironmentEvent) -> Iterator[RunMove[M]]:
@@ -123,23 +147,28 @@ def _prelude(run: Run[M], old: Run[M]) -> Iterator[RunMove[M]]:
         yield from settled(node, Restart(), ContactLost())
 
 
-def _shifted(run: Run[M], old: Run[M], without: Collection[int]) -> Iterator[RunMove[M]]:
+def _shifted_moves(run: Run[M], old: Run[M], without: Collection[int]) -> Iterator[RunMove[M]]:
     """The moves of ``old`` from the present states of ``run``, as far as they are possible. If some
     are left out, the start has made up for them, and the numbers stay."""
     then, now = old.servers.initial[0], run.states[0]
     by_index = 0 if without else now.log.last_index - then.log.last_index
     by_term = 0 if without else now.current_term - then.current_term
     sent: dict[int, Sequence[SentMessage[M]]] = {}
-    for place, move in enumerate(moves_before_healing(old)):
-        if place not in without:
-            for each in _counterparts(run, move, sent, by_index, by_term):
-                yield each
-                sent[place] = run.sent
+    for position, move in enumerate(moves_before_healing(old)):
+        if position not in without:
+            for counterpart in _counterparts(run, move, sent, by_index, by_term):
+                yield counterpart
+                sent[position] = run.sent
 
 
 def _counterparts(
     run: Run[M], move: RunMove[M], sent: dict[int, Sequence[SentMessage[M]]], *shifts: int
 ) -> Iterator[RunMove[M]]:
+    """The moves of ``run`` that correspond to ``move`` of the old run.
+
+    ``sent`` has the new messages of each old position. ``shifts`` are the offsets of indexes and of
+    terms, in that order.
+    """
     node, event, wanted, is_loss = move
     if isinstance(event, Compact):
         yield from run.moves_for(node, Compact(event.index + shifts[0]))
@@ -148,35 +177,40 @@ def _counterparts(
     elif event is not None:
         yield from run.moves_for(node, event)
     elif wanted is not None:
-        possible = _like(wanted, run, sent.get(wanted.origin, ())) or _like(
+        possible = _deliverable_like(wanted, run, sent.get(wanted.origin, ())) or _deliverable_like(
             wanted, run, run.pending
         )
         if possible:
-            closest = max(possible, key=lambda each: _agreement(each, wanted, shifts))
+            closest = max(
+                possible, key=lambda candidate: _matching_fields(candidate, wanted, shifts)
+            )
             yield RunMove(node, None, closest, is_loss)
 
 
-def _like(
-    wanted: SentMessage[M], run: Run[M], sendings: Sequence[SentMessage[M]]
+def _deliverable_like(
+    wanted: SentMessage[M], run: Run[M], messages: Sequence[SentMessage[M]]
 ) -> list[SentMessage[M]]:
-    """Those of the same link and kind that can arrive now."""
+    """The ``messages`` that have the link and the kind of ``wanted``, and can arrive now."""
     links, kind = run.links, kind_of_message(wanted)
     return [
-        each
-        for each in sendings
-        if each.link == wanted.link
-        and kind_of_message(each) == kind
-        and (run.network == "replayable" or (links.is_pending(each) and not links.ahead_of(each)))
+        candidate
+        for candidate in messages
+        if candidate.link == wanted.link
+        and kind_of_message(candidate) == kind
+        and (
+            run.network == "replayable"
+            or (links.is_pending(candidate) and not links.ahead_of(candidate))
+        )
     ]
 
 
-def _agreement(new: SentMessage[M], old: SentMessage[M], shifts: Collection[int]) -> int:
+def _matching_fields(new: SentMessage[M], old: SentMessage[M], shifts: Collection[int]) -> int:
     """The number of fields in which two messages of one kind agree, but for the ``shifts``."""
     if not (isinstance(new.arrival, Receive) and isinstance(old.arrival, Receive)):
         return 0
     count, messages = 0, (new.arrival.message, old.arrival.message)
     for field in fields(messages[0]):
-        now, then = (getattr(each, field.name) for each in messages)
+        now, then = (getattr(message, field.name) for message in messages)
         if isinstance(now, tuple) and isinstance(then, tuple):
             count += len(now) == len(then)
         else:

@@ -1,4 +1,8 @@
-"""The ages at which runs begin: just below a boundary, where a number needs another bit or digit.
+"""Chooses high starting terms and log indexes, so that short runs find overflow bugs.
+
+The *age* of a cluster is the term and the snapshot index at which it starts; a *new* cluster starts
+at zero. Ages lie just below a *boundary*, where a number needs another bit or digit. For example, a
+cluster that starts in term 65,534 overflows a 16-bit term in its second election.
 
 A run that crosses 2**32 also crosses a multiple of every lower power of two, and so shows a number
 that is cut to fewer bits. A sign, a limit or a rounding may show only at its own boundary.
@@ -7,7 +11,7 @@ The boundaries are the powers of two with 7, 8, 15, 16, 24, 31, 32 or 48 bits, f
 63 and 64, and powers of ten. Term and index each begin 1 to 10 below one, and the search prefers
 steps that are new at a boundary. Shortening tries a new cluster, and then ever higher boundaries.
 
-At the depth ``standard``, two rungs also follow the runs of the catalogue across 2**32, or across
+At the depth ``standard``, two searches also replay the runs of known bugs across 2**32, or across
 2**16 if the adapter refuses that, in about 6,000 steps.
 """
 
@@ -32,25 +36,34 @@ _WEIGHTS: Mapping[int, float] = {
     **{2**bits: 1 for bits in (48, 53, 63, 64)},
     **{10**digits: 1 for digits in (2, 3, 4, 5, 6, 9, 10, 15)},
 }
+"""The relative probability of each boundary. The common integer widths are the likeliest."""
 BOUNDARIES = sorted(_WEIGHTS)
 _NEAR = 32
+"""The distance below which a number counts as near a boundary."""
 
 
 def draw_age(chance: Random, most: int = BOUNDARIES[-1]) -> ClusterAge:
-    """An age below boundaries of at ``most`` this size. Sometimes one of its numbers is small."""
-    term, index, which = _below(chance, most), _below(chance, most), chance.random()
+    """A random age just below boundaries up to ``most``. In a quarter of the draws, either the term
+    or the index is small instead."""
+    term, index, which = (
+        _draw_below_boundary(chance, most),
+        _draw_below_boundary(chance, most),
+        chance.random(),
+    )
     return ClusterAge(term=1 if which < 0.15 else term, index=2 if which > 0.9 else index)
 
 
-def _below(chance: Random, most: int) -> int:
-    """The distance is log-uniform: the first election or entry may cross, or a late one."""
-    possible = [each for each in BOUNDARIES if each <= most]
-    (boundary,) = chance.choices(possible, [_WEIGHTS[each] for each in possible])
+def _draw_below_boundary(chance: Random, most: int) -> int:
+    """A number just below a random boundary. The distance is log-uniform, so that the first
+    election or entry often crosses the boundary, and sometimes a late one does."""
+    possible = [boundary for boundary in BOUNDARIES if boundary <= most]
+    (boundary,) = chance.choices(possible, [_WEIGHTS[boundary] for boundary in possible])
     return boundary - int((FARTHEST + 1) ** chance.random())
 
 
 def without_snapshot(age: ClusterAge) -> ClusterAge | None:
-    """For servers that take no snapshots, whose logs must begin at index 1."""
+    """``age`` with only its term, for servers whose logs must begin at index 1. None, a new
+    cluster, if that term is small."""
     return ClusterAge(term=age.term) if age.term >= OLD else None
 
 
@@ -61,12 +74,12 @@ def distance(number: int) -> int:
     >>> distance(65_533), distance(65_536), distance(2)
     (3, 0, 0)
     """
-    return next((each - number for each in BOUNDARIES if 0 <= each - number < _NEAR), 0)
+    return next((boundary - number for boundary in BOUNDARIES if 0 <= boundary - number < _NEAR), 0)
 
 
 def crossings(age: ClusterAge, state: NodeState) -> Iterator[tuple[str, bool]]:
-    """The boundaries at which a server is, each with whether it is decimal. As details of a
-    situation, they make the search try every kind of step there."""
+    """Tags that say whether a server's term or log is at its boundary, each with whether that is a
+    power of ten. The search prefers steps with rare tags, and so tries every kind of step there."""
     term, index = age.term + distance(age.term), age.index + distance(age.index)
     if term >= OLD and term in (state.current_term, state.log.last_term):
         yield "term at a boundary", not term % 10
@@ -76,21 +89,29 @@ def crossings(age: ClusterAge, state: NodeState) -> Iterator[tuple[str, bool]]:
 
 def earlier(age: ClusterAge, chance: Random) -> ClusterAge:
     """The same cluster a few elections and entries before."""
-    term, index = (it - chance.randrange(4) * (it > OLD + 4) for it in (age.term, age.index))
-    return ClusterAge(term=term, index=index)
+
+    def lowered(number: int) -> int:
+        decrease = chance.randrange(4)
+        return number - decrease if number > OLD + 4 else number
+
+    return ClusterAge(term=lowered(age.term), index=lowered(age.index))
 
 
 def younger(age: ClusterAge) -> Iterator[ClusterAge]:
-    """The old ages with one number small, and then those with one at a lower boundary."""
+    """Simpler ages to try for a counterexample: first with a small term or index, and then with
+    either at a lower boundary."""
     if age.term >= OLD:
-        yield from (replace(age, index=each) for each in (0, 2) if each < age.index)
+        yield from (replace(age, index=number) for number in (0, 2) if number < age.index)
     if age.index >= OLD and age.term > 1:
         yield replace(age, term=1)
-    yield from (replace(age, term=each) for each in _at_lower_boundaries(age.term))
-    yield from (replace(age, index=each) for each in _at_lower_boundaries(age.index))
+    yield from (replace(age, term=number) for number in _at_lower_boundaries(age.term))
+    yield from (replace(age, index=number) for number in _at_lower_boundaries(age.index))
 
 
 def _at_lower_boundaries(number: int) -> Iterator[int]:
-    """A run that was far above the boundary of its bug may not cross it from the same distance."""
+    """Numbers at each boundary below ``number``: at the same distance, 1 below it, and on it.
+
+    A run that was far above the boundary of its bug may not cross it from the same distance.
+    """
     gaps = dict.fromkeys((distance(number), 1, 0))
-    return (each - gap for each in BOUNDARIES if each < number for gap in gaps)
+    return (boundary - gap for boundary in BOUNDARIES if boundary < number for gap in gaps)

@@ -1,6 +1,8 @@
-"""Bursts: the parts of a run in which a few actions repeat many times.
+"""Detects *bursts*: the parts of a run in which a few actions repeat many times.
 
-Each action of a burst is checked like any other. Shortening and output take the burst as one move.
+For example, a leader gets 1,000 commands in a row. Each action is checked like any other, but the
+shortening of a counterexample treats the burst as a unit, and output folds it into a few lines.
+`bursts_in` finds bursts among actions, and `counted_texts` among lines of text.
 """
 
 from __future__ import annotations
@@ -11,26 +13,28 @@ from typing import Any, NamedTuple
 
 from model_check.kernel.actions import Action, Occur
 
-FEWEST_LAPS = 8
-LONGEST_LAP = 100
-"""In actions: enough for two elections with asynchronous disks."""
+MIN_REPETITIONS = 8
+"""The least number of repetitions that counts as a burst."""
+MAX_PERIOD = 100
+"""The most actions in one repetition: enough for two elections with asynchronous disks."""
 
 
 class Burst(NamedTuple):
-    """From the place ``start`` on, ``period`` actions occur ``laps`` times."""
+    """A block of ``period`` actions that begins at position ``start``, and is repeated."""
 
     start: int
     period: int
     laps: int
+    """The number of times that the block occurs."""
 
     @property
     def places(self) -> range:
-        """Those of all its actions."""
+        """The positions in the run of all actions of the burst."""
         return self.after(0)
 
-    def after(self, laps: int) -> range:
-        """The places after so many laps."""
-        return range(self.start + laps * self.period, self.start + self.laps * self.period)
+    def after(self, count: int) -> range:
+        """The positions of the burst's actions after the first ``count`` repetitions."""
+        return range(self.start + count * self.period, self.start + self.laps * self.period)
 
 
 def bursts_in(actions: Iterable[Action[Any, Any]]) -> list[Burst]:
@@ -39,6 +43,7 @@ def bursts_in(actions: Iterable[Action[Any, Any]]) -> list[Burst]:
 
 
 def _kind(action: Action[Any, Any]) -> object:
+    """The type and the servers of an action, without its terms, indexes and commands."""
     if isinstance(action, Occur):
         return action.node, type(action.event)
     message = action.message
@@ -53,14 +58,21 @@ def repetitions(items: Sequence[object]) -> Iterator[Burst]:
     [Burst(start=1, period=2, laps=9), Burst(start=19, period=1, laps=8)]
     """
     start = 0
-    while periods := range(1, min(LONGEST_LAP, (len(items) - start) // FEWEST_LAPS) + 1):
-        tried = (_from(start, it, items) for it in periods if items[start + it] == items[start])
-        if burst := next((each for each in tried if each.laps >= FEWEST_LAPS), None):
+    while periods := range(1, min(MAX_PERIOD, (len(items) - start) // MIN_REPETITIONS) + 1):
+        tried = (
+            _burst_at(start, period, items)
+            for period in periods
+            if items[start + period] == items[start]
+        )
+        if burst := next(
+            (candidate for candidate in tried if candidate.laps >= MIN_REPETITIONS), None
+        ):
             yield burst
         start = burst.places.stop if burst else start + 1
 
 
-def _from(start: int, period: int, items: Sequence[object]) -> Burst:
+def _burst_at(start: int, period: int, items: Sequence[object]) -> Burst:
+    """The whole repetitions of the block of ``period`` items that begins at ``start``."""
     end = start + period
     while end < len(items) and items[end] == items[end - period]:
         end += 1
@@ -68,28 +80,37 @@ def _from(start: int, period: int, items: Sequence[object]) -> Burst:
 
 
 def units(length: int, bursts: Iterable[Burst]) -> list[Burst]:
-    """All of a run of this length: its bursts, and each other action as a burst of one."""
-    by_start, found, place = {each.start: each for each in bursts}, [], 0
-    while place < length:
-        found.append(by_start.get(place) or Burst(place, 1, 1))
-        place = found[-1].places.stop
+    """A run of ``length`` actions, divided into its bursts and a one-action burst for each other
+    action."""
+    by_start, found, position = {burst.start: burst for burst in bursts}, [], 0
+    while position < length:
+        found.append(by_start.get(position) or Burst(position, 1, 1))
+        position = found[-1].places.stop
     return found
 
 
 def counter_in(first: str, last: str) -> tuple[str, int, str] | None:
-    """If two texts differ in just one number: that of the first, and the text on either side."""
-    one, other = (re.split(r"([1-9][0-9]{0,17})", each) for each in (first, last))
-    places = [at for at, (a, b) in enumerate(zip(one, other, strict=False)) if a != b]
-    if len(one) != len(other) or len(places) != 1 or not (at := places[0]) % 2:
+    """The only number in which two texts differ, as (prefix, number in ``first``, suffix).
+
+    None if the texts are equal, or differ in anything else.
+
+    >>> counter_in("S1 gets v3.", "S1 gets v12.")
+    ('S1 gets v', 3, '.')
+    """
+    parts, last_parts = (re.split(r"([1-9][0-9]{0,17})", text) for text in (first, last))
+    pairs = enumerate(zip(parts, last_parts, strict=False))
+    differing = [position for position, (old, new) in pairs if old != new]
+    # Splitting puts the numbers at the odd positions.
+    if len(parts) != len(last_parts) or len(differing) != 1 or not (position := differing[0]) % 2:
         return None
-    return "".join(one[:at]), int(one[at]), "".join(one[at + 1 :])
+    return "".join(parts[:position]), int(parts[position]), "".join(parts[position + 1 :])
 
 
 def counted_texts(texts: Sequence[str]) -> Iterator[tuple[str, str, int]]:
     """The first, the last and the count of each long series of texts that are equal, or in which
     one number counts up. Any other text is a series of one.
 
-    >>> [*counted_texts(["a", *(f"v{each}" for each in range(3, 12))])]
+    >>> [*counted_texts(["a", *(f"v{number}" for number in range(3, 12))])]
     [('a', 'a', 1), ('v3', 'v11', 9)]
     """
     start = 0
@@ -100,6 +121,6 @@ def counted_texts(texts: Sequence[str]) -> Iterator[tuple[str, str, int]]:
             f"{counter[0]}{counter[1] + times}{counter[2]}" if counter else first
         ):
             times += 1
-        times = times if times >= FEWEST_LAPS else 1
+        times = times if times >= MIN_REPETITIONS else 1
         yield first, texts[start + times - 1], times
         start += times

@@ -1,4 +1,9 @@
-"""The servers of a core, whose features each run draws anew."""
+"""Lets simulated runs drive a *core*: a pure Raft step function, such as `raft_ref.step`.
+
+This is swarm testing: each run turns on a random subset of the features (pre-vote, snapshots, and
+so on), since one feature can hide the bugs of another. Runs also draw batch sizes, and an *age*:
+the term and log index at which the cluster starts.
+"""
 
 from __future__ import annotations
 
@@ -33,10 +38,12 @@ from spec.observation.events import ObservedEvent
 from spec.property_forms import Step
 
 SHARE, STRESSED_SHARE = 0.45, 0.85
-"""The share of the runs in which a feature is on."""
+"""The average share of the runs in which an ordinary feature, and a stressed feature, is on."""
 
 
 class _CoreReads(NamedTuple):
+    """A core's pending reads and heartbeat rounds; see `model_check.drive.servers.ServerReads`."""
+
     pending: frozenset[int] = frozenset()
     round: int = 0
     expired: int = 0
@@ -51,12 +58,12 @@ class Swarm:
 
     features: frozenset[str]
     stressed: frozenset[str] = frozenset()
-    """These are on in most runs."""
+    """The features that are on in most runs."""
     required: frozenset[str] = frozenset()
-    """These are on wherever they can be."""
+    """The features that are on in every run that can have them."""
 
     def draw(self, chance: Random) -> frozenset[str]:
-        """The features of one run. They may not all go together."""
+        """Random features for one run. `bounds_with` drops those that do not go together."""
         share = SHARE * chance.choice((0.5, 1, 1.5))
         on = {
             name
@@ -86,13 +93,17 @@ def events_with(features: frozenset[str]) -> frozenset[type]:
     """The classes of the events that can have an effect on a core with these features."""
     names = all_events_of(features)
     kinds = frozenset[type](
-        it.type for it in EVENT_KINDS.values() if it.is_basic or it.name in names
+        kind.type for kind in EVENT_KINDS.values() if kind.is_basic or kind.name in names
     )
     return kinds | {WriteCompleted} if ASYNC_DISK in features else kinds
 
 
 class CoreServers(Servers[Message]):
-    """The core, mutant, profile and ignored names of ``setup``, in the shape of its bounds."""
+    """A cluster that runs the core of ``setup``, or its mutant (a deliberately altered core).
+
+    The bounds of ``setup`` give the numbers of servers and voters. ``features`` are turned on; by
+    default, those that ``swarm`` requires.
+    """
 
     takes_any_event = is_transparent = True
 
@@ -124,7 +135,7 @@ class CoreServers(Servers[Message]):
         self.events = events_with(on.union([ASYNC_DISK] if bounds.disk == "async" else []))
 
     def drawn(self, chance: Random) -> CoreServers:
-        """The core with features, sizes and an age for one run."""
+        """The same core with random features, batch sizes and age, for one run."""
         shape = replace(
             self._shape.bounds,
             max_entries=chance.choice((1, 1, 2, 3, 64)),
@@ -141,11 +152,13 @@ class CoreServers(Servers[Message]):
         return CoreServers(replace(self._shape, bounds=shape, age=age), self._swarm, features)
 
     def aged(self, age: ClusterAge | None) -> CoreServers:
-        """Without snapshots, only the term is old: such a core may count on a log from index 1."""
+        """The same servers starting at ``age``. Without snapshots only the term is raised, since
+        such a core may rely on a log that begins at index 1."""
         return CoreServers(replace(self._shape, age=age), self._swarm, self._features)
 
     def scaled(self, scale: Scale) -> CoreServers:
-        """Within the features of its swarm. A command has about four characters."""
+        """The same servers with the sizes of ``scale``, and with its features if the swarm has
+        them. The size limit of a batch allows four characters for each command."""
         swarm, shape, batch = self._swarm, self._shape.bounds, scale.batch
         shape = replace(shape, max_entries=batch, window=scale.window, max_size=4 * batch)
         on = scale.on & swarm.features
@@ -154,19 +167,19 @@ class CoreServers(Servers[Message]):
         return CoreServers(replace(self._shape, bounds=shape), swarm, features)
 
     def simpler(self) -> Sequence[CoreServers]:
-        """The core without one of the features that are on."""
-        return [*self._without_each()]
+        """The variants without one optional feature; first, without any membership changes."""
+        return [*self._simpler_variants()]
 
-    def _without_each(self) -> Iterator[CoreServers]:
+    def _simpler_variants(self) -> Iterator[CoreServers]:
         optional = self._features - self._swarm.required
         groups = [MEMBERSHIP] if optional & MEMBERSHIP else []
-        for names in (*groups, *({each} for each in sorted(optional))):
+        for names in (*groups, *({name} for name in sorted(optional))):
             yield CoreServers(self._shape, self._swarm, self._features - (names & optional))
 
     def restore(
         self, actions: Iterable[Action[EnvironmentEvent, Message]], states: Sequence[NodeState]
     ) -> None:
-        """Nothing: a core is a function of the state."""
+        """Do nothing: a core keeps no state of its own."""
 
     def occur(self, node: NodeId, state: NodeState, event: EnvironmentEvent) -> Stepped[Message]:
         return self._step(node, state, event)
@@ -175,13 +188,14 @@ class CoreServers(Servers[Message]):
         return self._step(message.destination, state, Receive(message))
 
     def _step(self, node: NodeId, state: NodeState, event: ServerEvent) -> Stepped[Message]:
+        """Take one step. It fails if the core raises an exception or misaddresses a message."""
         try:
             (outcome,) = self._node.outcomes(node, state, event)
             has_failed = not all(
-                each.source == node and 1 <= each.destination <= self._count
-                for each in outcome.messages
+                message.source == node and 1 <= message.destination <= self._count
+                for message in outcome.messages
             )
-        except Exception:  # the replay of the run says which
+        except Exception:  # replaying the run reports the exception
             return Stepped(Step(node, state, event, state, ()), (), TOTALITY)
         step = cast(MonitoredStep, Step(node, state, event, outcome.state, outcome.outputs))
         return Stepped(step, outcome.messages, TOTALITY if has_failed else None)

@@ -1,7 +1,13 @@
-"""Details: finer distinctions than a situation makes. They guide a search, and are not reported.
+"""Coverage features that tell a random search whether a step is of a new kind.
 
-Each is a small tuple that begins with its name. Like situations, they are made of what can be
-observed of every implementation, and of the monitor's evidence.
+A step is first classified by its *situation* (`model_check.raft.situations`), such as
+"AppendEntries of the same term at a follower". The *details* here make finer distinctions. The
+search counts them and prefers steps with rare details; they are never checked or reported.
+
+A detail is a small tuple that begins with its name, and holds no term or index. For example,
+``("tail", 2, False, True)`` says that a server has two or more uncommitted entries, has committed
+nothing of its term, and has an entry of its term. Details use only what every implementation shows,
+and `Evidence`: what the checker has inferred from a server's earlier messages.
 """
 
 from __future__ import annotations
@@ -34,7 +40,10 @@ from spec.observation.evidence import Evidence
 def of_server(
     node: NodeId, state: NodeState, evidence: Evidence, led_with: Log | None
 ) -> Iterator[Hashable]:
-    """The details of a server; ``led_with`` is the log with which it last stepped down."""
+    """The details of a server's log, contact with a leader, reads, lease and membership.
+
+    ``led_with`` is the log with which the server last stepped down as leader.
+    """
     role, log, term, committed = state.role, state.log, state.current_term, state.commit_index
     uncommitted = min(log.last_index - committed, 2)
     yield "tail", uncommitted, log.term_at(committed) == term, log.last_term == term
@@ -48,25 +57,32 @@ def of_server(
     elif isinstance(role, Leader) and reads is not None:
         yield (
             "reads",
-            len({each.round for each in reads.pending[-2:]}),
+            len({read.round for read in reads.pending[-2:]}),
             reads.sent > reads.confirmed,
         )
         if lease is not None and reads.confirmed > lease.expired:
             changes = (
-                reads.confirmed <= each for each in (reads.confirmed_at_change, reads.revoked)
+                reads.confirmed <= round_number
+                for round_number in (reads.confirmed_at_change, reads.revoked)
             )
             yield "lease", lease.has_transferred, sum(changes), log.term_at(committed) == term
     if members := members_in(log):
         last = log.configuration_index(log.last_index)
         held = last > log.snapshot_index, log.configuration_index(last - 1) > log.snapshot_index
-        yield "members", _part(node, members), bool(members.outgoing), len(members.voters) == 1
+        yield (
+            "members",
+            _membership_of(node, members),
+            bool(members.outgoing),
+            len(members.voters) == 1,
+        )
         yield "configurations", held, last > committed
         if isinstance(role, Leader) and role.transferee is not None:
-            yield "transferee", _part(role.transferee, members)
+            yield "transferee", _membership_of(role.transferee, members)
 
 
 def of_backlogs(state: NodeState, unapplied: int) -> Iterator[Hashable]:
-    """The details of the work that waits for the disk, and for the apply thread."""
+    """A detail if an outstanding disk write was overtaken: by other entries, a snapshot or a later
+    term. ``unapplied`` is the number of items that wait for the apply thread."""
     log, disk = state.log, disk_of(state)
     if disk is not None and disk.writes:
         durable, written = disk.durable, disk.writes[0].persistent.log
@@ -85,11 +101,12 @@ def of_backlogs(state: NodeState, unapplied: int) -> Iterator[Hashable]:
 
 
 def members_in(log: Log) -> Members | None:
-    """The last configuration of a log whose members can change."""
+    """The last configuration in ``log``; None if the cluster has fixed members."""
     return log.members_at(log.last_index) if log.snapshot_members else None
 
 
-def _part(node: NodeId, members: Members) -> tuple[bool, bool, bool]:
+def _membership_of(node: NodeId, members: Members) -> tuple[bool, bool, bool]:
+    """Whether ``node`` is a voter, an outgoing voter of a joint configuration, and a learner."""
     return node in members.voters, node in members.outgoing, node in members.learners
 
 
@@ -98,8 +115,8 @@ def of_event(
 ) -> tuple[Hashable, ...]:
     """The details of ``event`` at a server whose log names ``members``."""
     if isinstance(event, Receive):
-        sender = "sender", members and _part(event.message.source, members)
-        return sender, _of_message(event.message, state, evidence)
+        sender = "sender", members and _membership_of(event.message.source, members)
+        return sender, _message_detail(event.message, state, evidence)
     if not isinstance(state.role, Leader) or members is None:
         return ()
     match event:
@@ -110,14 +127,16 @@ def of_event(
             changed = min(len(new.voters ^ members.voters), 2)
             return (("change", is_idle and (outgoing, changed, is_settled)),)
         case TransferRequest(target):
-            return (("target", _part(target, members)),)
+            return (("target", _membership_of(target, members)),)
         case Compact(index):
             return (("members of the snapshot", state.log.members_at(index) == members),)
         case _:
             return ()
 
 
-def _of_message(message: Message, state: NodeState, evidence: Evidence) -> Hashable:
+def _message_detail(message: Message, state: NodeState, evidence: Evidence) -> Hashable:
+    """The detail of a message, relative to its receiver: for example, whether an AppendEntries has
+    a higher commit index. None for a kind of message without details."""
     log, committed = state.persistent.log, state.commit_index
     if isinstance(message, AppendEntries):
         first, claimed = message.prev_log_index, message.leader_commit
@@ -139,20 +158,22 @@ def _of_message(message: Message, state: NodeState, evidence: Evidence) -> Hasha
 
 
 def of_followers(node: NodeId, states: Sequence[NodeState], evidence: Evidence) -> list[Hashable]:
-    """How the logs of other servers relate to a leader's, whether or not it knows that. It decides
-    what the leader's next messages will meet."""
+    """The distinct details of how the other servers' logs relate to the log of the leader ``node``.
+
+    The leader may not know these facts, but they decide how its next messages are handled.
+    """
     leader, acknowledged = states[node - 1], dict(evidence.match_index.pairs)
     log, committed = leader.log, leader.commit_index
     term = log.term_at(committed) or 0
     found: dict[Hashable, None] = {}
-    for other, each in enumerate(states, start=1):
+    for other, follower in enumerate(states, start=1):
         if other != node:
-            stored = each.persistent
+            stored = follower.persistent
             detail = (
                 "follower",
                 unmatched(committed, term, stored.log),
                 stored.log.last_index > committed,
-                (each.commit_index < committed) + (each.commit_index < log.snapshot_index),
+                (follower.commit_index < committed) + (follower.commit_index < log.snapshot_index),
                 acknowledged.get(other, 0) < committed,
                 stored.current_term > leader.persistent.current_term,
             )

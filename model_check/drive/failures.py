@@ -1,4 +1,12 @@
-"""How many failed steps a search reports, and how much time it lets them waste."""
+"""Limits on *failures*: steps in which the server under test raises an error, exits or hangs.
+
+A search goes on after a failure. These limits keep it from reporting endless variants of one
+failure, and from spending its time on restarts and timeouts. Time is counted in ordinary steps, so
+that results do not depend on the machine.
+
+A finding is named by a *label*: the violated property or rule, or for a failure `TOTALITY` (the
+property that every step has a result), optionally with a colon and the kind of failure.
+"""
 
 from __future__ import annotations
 
@@ -7,25 +15,28 @@ from collections.abc import Collection
 from model_check.kernel.monitor import TOTALITY
 
 MOST_KINDS = 8
-"""Further kinds are not reported: their texts may differ only by the data in them."""
+"""The maximum number of kinds of failure to report. Their texts may differ only by data."""
 RESTART, HANG = 50, 4_000
-"""A process that has ended, and one that has hung, count as so many steps."""
+"""The cost, in steps, of a process that has exited and of a process that has hung."""
 MOST_WASTE = 10_000
-"""A rung is given up once its failures count as so many steps."""
+"""The total cost of failures, in steps, at which a search is given up."""
 NO_ANSWER = "no answer in"
+"""The start of the kind of failure for a server that hung."""
 TOO_MANY = "servers that hung, or ended their process, too often"
+"""The reason that is reported when a search stops at `MOST_WASTE`."""
 
 
 def is_failure(label: str) -> bool:
-    """Whether a label is that of a failure, and not the name of a property or a rule."""
+    """Whether ``label`` names a failure, and not a property or a rule."""
     return label.partition(":")[0] == TOTALITY
 
 
 def is_known(label: str, known: Collection[str]) -> bool:
-    """Whether a finding with this label need not be reported after the ``known`` ones."""
+    """Whether to leave a finding unreported: its label is among the ``known`` labels, or it is a
+    failure and `MOST_KINDS` failures are known."""
     return label in known or (is_failure(label) and sum(map(is_failure, known)) >= MOST_KINDS)
 
 
 def has_hung(label: str) -> bool:
-    """Whether a label is that of a server that did not answer in time."""
+    """Whether ``label`` names a server that did not answer in time."""
     return label.startswith(f"{TOTALITY}: {NO_ANSWER}")

@@ -1,4 +1,11 @@
-"""Pursuing goals on the servers of a run, with whatever messages they send."""
+"""Steers a simulated cluster towards goals, such as "elect S2" or "commit index 3 with S1".
+
+A fixed list of messages would fit only one implementation. `GoalDriver` instead fires timers, and
+delivers whatever two servers send each other until the goal holds. All other messages stay in
+flight, so a caller can build scenarios such as Figure 8 of the Raft paper.
+
+A *move* is one event, delivery or loss. Times such as ``since`` are positions in the list of moves.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +13,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import Any, Generic
 
-from model_check.drive.run import Run, RunMove, SentMessage
+from model_check.drive.run import Run, RunMove, SentMessage, delivery_of, loss_of
 from model_check.drive.servers import M
 from model_check.drive.stabilize import Stabilized, background_work, never, take_moves
 from raft_ref import (
@@ -35,22 +42,27 @@ from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of
 
 MOST_EXCHANGED = 24
-"""The most steps of one exchange: servers may answer each other for ever."""
+"""The maximum number of moves in one exchange: servers may answer each other for ever."""
 MOST_TIMEOUTS = 8
+"""The maximum number of election timeouts by which a candidate tries to reach a term."""
 MOST_HEARTBEATS = 2
+"""The maximum number of heartbeats by which a leader tries to reach a goal with one follower."""
 
 OF_ELECTIONS = RequestVote, RequestVoteReply, PreVote, PreVoteReply
+"""The message types of elections."""
 OF_LOGS = AppendEntries, AppendEntriesReply, InstallSnapshot
-_STARTS = ElectionTimeout, TimeoutNow
+"""The message types of log replication."""
+_ELECTION_TRIGGERS = ElectionTimeout, TimeoutNow
+"""The event and the message that make a server start an election."""
 
 
 class RunEnded(Exception):
     """A run cannot go on. The function that takes the moves of a `GoalDriver` raises it."""
 
 
-def content(sending: SentMessage[Any]) -> object:
-    """A message in the types of the core; of an unknown kind, its arrival."""
-    return sending.arrival.message if isinstance(sending.arrival, Receive) else sending.arrival
+def content(sent: SentMessage[Any]) -> object:
+    """The message as a `raft_ref` message; if its kind is unknown, the event of its arrival."""
+    return sent.arrival.message if isinstance(sent.arrival, Receive) else sent.arrival
 
 
 def holds(log: Log, other: Log, index: Index) -> bool:
@@ -75,7 +87,7 @@ class GoalDriver(Generic[M]):
 
     @property
     def now(self) -> int:
-        """The place of the next move."""
+        """The position of the next move."""
         return len(self.run.moves)
 
     def state(self, node: NodeId) -> NodeState:
@@ -87,8 +99,8 @@ class GoalDriver(Generic[M]):
         return isinstance(self.state(node).role, Leader)
 
     def others(self, node: NodeId) -> list[NodeId]:
-        """All servers but one."""
-        return [each for each in self.run.nodes if each != node]
+        """All servers except ``node``."""
+        return [other for other in self.run.nodes if other != node]
 
     # --- single moves --------------------------------------------------------------------------
 
@@ -98,31 +110,32 @@ class GoalDriver(Generic[M]):
             self._take(move)
         self._flush_unless_slow(node)
 
-    def is_under_way(self, sending: SentMessage[M]) -> bool:
+    def can_arrive(self, sent: SentMessage[M]) -> bool:
         """Whether a message can arrive, perhaps again."""
-        return self.run.links.is_pending(sending) or sending in self.run.delivered
+        return self.run.links.is_pending(sent) or sent in self.run.delivered
 
-    def deliver(self, sending: SentMessage[M]) -> None:
+    def deliver(self, sent: SentMessage[M]) -> None:
         """Deliver a message. On a link that keeps the order, those before it are lost, or else
         delivered."""
-        run, node = self.run, sending.link[1]
-        while head := run.links.ahead_of(sending):
+        run, node = self.run, sent.link[1]
+        while head := run.links.ahead_of(sent):
             self._take(RunMove(node, None, head, is_loss=run.servers.setup.loss))
-        if self.is_under_way(sending):
-            self._take(RunMove(node, None, sending))
+        if self.can_arrive(sent):
+            self._take(delivery_of(sent))
             self._flush_unless_slow(node)
 
     def write(self, node: NodeId) -> bool:
         """Complete a write, or else apply an entry that waits. Returns whether there was one."""
-        if move := self._work(node):
+        if move := self._next_work(node):
             self._take(move)
         return move is not None
 
-    def _work(self, node: NodeId) -> RunMove[M] | None:
+    def _next_work(self, node: NodeId) -> RunMove[M] | None:
+        """The next write or apply turn of a server; None if it is idle."""
         return next(self.run.work_left([node]), None)
 
     def flush(self, node: NodeId) -> Stabilized:
-        """Complete all writes."""
+        """Complete a server's writes, and let it apply the entries that wait."""
         work = background_work(self.run, [node])
         return take_moves(self.run, work, limit=MOST_EXCHANGED, take=self._take)
 
@@ -133,8 +146,8 @@ class GoalDriver(Generic[M]):
     def make_room(self, node: NodeId, other: NodeId) -> None:
         """Empty the links between two servers, if they drop new messages when they are full."""
         if self.run.network == "fifo" and self.run.servers.setup.loss:
-            for each in [it for it in self.run.pending if {*it.link} == {node, other}]:
-                self._take(RunMove(each.link[1], None, each, is_loss=True))
+            for sent in [sent for sent in self.run.pending if {*sent.link} == {node, other}]:
+                self._take(loss_of(sent))
 
     def exchange(
         self,
@@ -149,42 +162,55 @@ class GoalDriver(Generic[M]):
         """Deliver what two servers have sent each other ``since`` that move, ``until`` a goal is
         reached, ``without`` the messages of some kinds.
 
-        A write is completed only if a message waits for it, or else if ``node`` has had all answers
-        and is not ``hasty``.
+        Writes stay outstanding as long as possible, so that a later crash can lose them. ``other``
+        completes a write only if it owes an answer. Once no message is left, ``node`` completes its
+        writes; if it ``is_hasty``, only while a message to ``other`` waits for them.
         """
-        moves = self._exchanged(node, other, since, without, is_hasty=is_hasty)
-        return take_moves(self.run, moves, limit=MOST_EXCHANGED, until=until, take=self._force)
+        moves = self._exchange_moves(node, other, since, without, is_hasty=is_hasty)
+        return take_moves(
+            self.run, moves, limit=MOST_EXCHANGED, until=until, take=self._take_in_link_order
+        )
 
-    def _force(self, move: RunMove[M]) -> None:
+    def _take_in_link_order(self, move: RunMove[M]) -> None:
+        """Take a move; before a delivery, clear the messages ahead of it on its link."""
         if move.sending is None:
             self._take(move)
         else:
             self.deliver(move.sending)
 
-    def _exchanged(
+    def _exchange_moves(
         self, node: NodeId, other: NodeId, since: int, without: tuple[type, ...], *, is_hasty: bool
     ) -> Iterator[RunMove[M]]:
+        """The moves of `exchange`. ``asked`` is the time of the last delivery, if ``other`` got
+        it."""
         links, asked = ((node, other), (other, node)), None
         while True:
-            for it in self.run.links.oldest_first():
-                if it.origin >= since and it.link in links and not isinstance(content(it), without):
-                    asked = self.now if it.link[1] == other else None
-                    yield RunMove(it.link[1], None, it)
-            answers = (it for it in self.run.pending if it.link == (other, node))
-            if asked is not None and any(each.origin >= asked for each in answers):
+            for sent in self.run.links.oldest_first():
+                if (
+                    sent.origin >= since
+                    and sent.link in links
+                    and not isinstance(content(sent), without)
+                ):
+                    asked = self.now if sent.link[1] == other else None
+                    yield delivery_of(sent)
+            answers = (sent for sent in self.run.pending if sent.link == (other, node))
+            if asked is not None and any(sent.origin >= asked for sent in answers):
                 return
             is_due = asked is not None or self._has_waiting(other, node)
-            work = self._work(other) if is_due else None
+            work = self._next_work(other) if is_due else None
             if work is None and (not is_hasty or self._has_waiting(node, other)):
-                work = self._work(node)
+                work = self._next_work(node)
             if work is None:
                 return
             yield work
 
     def _has_waiting(self, node: NodeId, receiver: NodeId) -> bool:
+        """Whether a message to ``receiver`` waits for a disk write of ``node``."""
         disk = disk_of(self.state(node))
         writes = () if disk is None else disk.writes
-        return any(each.destination == receiver for write in writes for each in write.messages)
+        return any(
+            message.destination == receiver for write in writes for message in write.messages
+        )
 
     # --- elections -----------------------------------------------------------------------------
 
@@ -205,9 +231,13 @@ class GoalDriver(Generic[M]):
         is_patient: bool = True,
         is_hasty: bool = False,
     ) -> None:
-        """Let a candidate ask one voter after the other. If it ``is_patient``, they have lost
-        their leader by then. If it ``is_hasty``, it asks all before it waits for its disk."""
-        since = self._stood(candidate)
+        """Let a candidate exchange election messages with each voter in turn, ``until`` a goal
+        holds.
+
+        With ``is_patient``, each voter first loses contact with its leader. With ``is_hasty``, the
+        candidate asks all voters before its own disk write completes.
+        """
+        since = self._election_start(candidate)
         for turn in range(3):  # pre-votes, votes, and one more for other protocols
             start = self.now
             for voter in voters:
@@ -224,8 +254,8 @@ class GoalDriver(Generic[M]):
     def stand(
         self, candidate: NodeId, voters: Sequence[NodeId], term: Term, *, is_patient: bool = True
     ) -> None:
-        """Let a server time out until it stands in ``term`` or a later one. It gets the pre-votes
-        that it needs from ``voters``; its requests for votes stay under way."""
+        """Let a server time out until it is a candidate in ``term`` or later. It gets the pre-votes
+        that it needs from ``voters``; its requests for votes stay in flight."""
 
         def has_left(term: Term) -> bool:
             return self.state(candidate).current_term > term
@@ -238,7 +268,7 @@ class GoalDriver(Generic[M]):
             start, before = self.now, self.state(candidate).current_term
             self.occur(candidate, ElectionTimeout())
             if not has_left(before):
-                self._count_old(candidate, PreVoteReply, start, before + 1)
+                self._deliver_old_grants(candidate, PreVoteReply, start, before + 1)
                 is_standing = partial(has_left, before)
                 self.gather(candidate, voters, is_standing, is_patient=is_patient, is_hasty=True)
             is_follower = isinstance(self.state(candidate).role, Follower)
@@ -258,47 +288,52 @@ class GoalDriver(Generic[M]):
         if isinstance(state.role, Follower):
             return
         start = self.now
-        self._count_old(candidate, RequestVoteReply, self._stood(candidate), state.current_term)
+        self._deliver_old_grants(
+            candidate, RequestVoteReply, self._election_start(candidate), state.current_term
+        )
         if self.now > start and not self.leads(candidate):
             self.flush(candidate)  # its own vote may count only then
         self.gather(candidate, voters, partial(self.leads, candidate), is_patient=is_patient)
 
     def canvass(self, candidate: NodeId, voters: Sequence[NodeId]) -> None:
-        """Let ``voters`` answer a candidate. Their votes stay under way."""
-        since = self._stood(candidate)
+        """Let ``voters`` answer a candidate. Their votes stay in flight."""
+        since = self._election_start(candidate)
         for voter in voters:
             self.end_contact(voter)
             self.exchange(candidate, voter, since, without=(*OF_LOGS, RequestVoteReply))
 
-    def _stood(self, node: NodeId) -> int:
-        """The place of the last move that may have made a server a candidate."""
-        for place in reversed(range(self.now)):
-            at, event, sending, _ = self.run.moves[place]
-            if at == node and isinstance(content(sending) if sending else event, _STARTS):
-                return place
+    def _election_start(self, node: NodeId) -> int:
+        """The position of the last move that may have made a server a candidate."""
+        for position in reversed(range(self.now)):
+            server, event, sent, _ = self.run.moves[position]
+            if server == node and isinstance(content(sent) if sent else event, _ELECTION_TRIGGERS):
+                return position
         return 0
 
-    def _count_old(
+    def _deliver_old_grants(
         self, node: NodeId, kind: type[RequestVoteReply | PreVoteReply], before: int, term: Term
     ) -> None:
-        """Deliver the grants for ``term`` that were sent ``before`` that move."""
-        for each in [*self.run.pending, *self.run.delivered]:
-            reply = content(each)
+        """Deliver to ``node`` the votes or pre-votes for ``term`` granted ``before`` that move."""
+        for sent in [*self.run.pending, *self.run.delivered]:
+            reply = content(sent)
             is_grant = isinstance(reply, kind) and reply.vote_granted and reply.term == term
-            if is_grant and each.origin < before and each.link[1] == node and not self.leads(node):
-                self.deliver(each)
+            if is_grant and sent.origin < before and sent.link[1] == node and not self.leads(node):
+                self.deliver(sent)
 
     # --- logs ----------------------------------------------------------------------------------
 
     def talk(self, leader: NodeId, follower: NodeId, until: Callable[[], bool]) -> None:
-        """Let a leader and a follower exchange messages, with heartbeats if need be."""
+        """Let a leader replicate to a follower ``until`` a goal holds, with heartbeats if
+        needed."""
 
         def is_over() -> bool:
             return until() or not self.leads(leader)
 
         term = self.state(leader).current_term
-        current = (it for it in self.run.pending if getattr(content(it), "term", None) == term)
-        since = next((each.origin for each in current), self.now)
+        current = (
+            sent for sent in self.run.pending if getattr(content(sent), "term", None) == term
+        )
+        since = next((sent.origin for sent in current), self.now)
         self.exchange(leader, follower, since, is_over, OF_ELECTIONS)
         for _ in range(MOST_HEARTBEATS):
             before = self.state(follower)
@@ -315,7 +350,7 @@ class GoalDriver(Generic[M]):
         return holds(self.state(follower).log, self.state(leader).log, index)
 
     def replicate(self, leader: NodeId, follower: NodeId, index: Index) -> None:
-        """Let a follower store the entries up to ``index``. Its last answer stays under way."""
+        """Let a follower store the entries up to ``index``. Its last answer stays in flight."""
         self.talk(leader, follower, lambda: self.has(follower, leader, index))
 
     def commit(self, leader: NodeId, followers: Sequence[NodeId], index: Index) -> None:

@@ -1,6 +1,12 @@
-"""The network of one run: the messages that are under way, held back, or delivered.
+"""The simulated network of one run: the messages that are in flight, held back, or delivered.
 
-Sending or removing a message does not scan the others, of which a burst leaves thousands.
+A *link* is a pair of sender and receiver. There are three kinds of network:
+
+- ``fifo``: each link keeps the order, and drops new messages while it is full.
+- ``once``: messages arrive in any order, at most once. Equal messages in flight are merged.
+- ``replayable``: messages arrive in any order, and a delivered message may arrive again.
+
+Sending or removing a message does not scan the others, since there may be thousands.
 """
 
 from __future__ import annotations
@@ -19,17 +25,18 @@ from spec.observation.events import ObservedEvent
 
 @dataclass(eq=False, slots=True)
 class SentMessage(Generic[M]):
-    """One sending of a message."""
+    """One transmission of a message. It compares by identity, so a retransmission is distinct."""
 
     message: M
     arrival: ObservedEvent
+    """The event that the checker observes when the message is delivered."""
     link: tuple[NodeId, NodeId]
     origin: int
-    """The place of the move that sent it."""
+    """The position, among the moves of the run, of the move that sent the message."""
 
 
 class RunLinks(Generic[M]):
-    """The links of a ``network``. One that keeps the order holds ``capacity`` messages.
+    """All links of a ``network``. A FIFO link holds at most ``capacity`` messages.
 
     Only its methods may change its lists, and they do so in place.
     """
@@ -37,11 +44,12 @@ class RunLinks(Generic[M]):
     def __init__(self, network: NetworkName, capacity: int) -> None:
         self._network, self._capacity = network, capacity
         self.pending: list[SentMessage[M]] = []
-        """The messages under way, the oldest first."""
+        """The messages in flight, the oldest first."""
         self.delayed: list[SentMessage[M]] = []
-        """The messages that were held back."""
+        """The messages that were held back, as by a partition. They may arrive much later."""
         self.delivered: list[SentMessage[M]] = []
-        """On a replayable network, those that may arrive again."""
+        """The delivered messages, which may arrive again. Empty unless the network is
+        replayable."""
         self.overflows: list[tuple[NodeId, NodeId]] = []
         """For each message that was lost because its link was full, that link."""
         # A message gets the next rank as it joins a list, so bisection finds it there.
@@ -65,105 +73,109 @@ class RunLinks(Generic[M]):
         other._contents = self._contents.copy()
         return other
 
-    def is_pending(self, sending: SentMessage[M]) -> bool:
-        """Whether a message is under way."""
-        return sending in self._pending_ranks
+    def is_pending(self, sent: SentMessage[M]) -> bool:
+        """Whether a message is in flight."""
+        return sent in self._pending_ranks
 
-    def is_delayed(self, sending: SentMessage[M]) -> bool:
+    def is_delayed(self, sent: SentMessage[M]) -> bool:
         """Whether a message is held back."""
-        return sending in self._delayed_ranks
+        return sent in self._delayed_ranks
 
-    def ahead_of(self, sending: SentMessage[M]) -> SentMessage[M] | None:
-        """The first of the messages that must leave the link before ``sending`` can arrive."""
-        if self._network != "fifo" or sending not in self._pending_ranks:
+    def ahead_of(self, sent: SentMessage[M]) -> SentMessage[M] | None:
+        """The first of the messages that must leave the link before ``sent`` can arrive."""
+        if self._network != "fifo" or sent not in self._pending_ranks:
             return None
-        head = self._queues[sending.link][0]
-        return None if head is sending else head
+        head = self._queues[sent.link][0]
+        return None if head is sent else head
 
     def deliverable(self) -> list[SentMessage[M]]:
-        """The pending messages that no other one is ahead of, the oldest first."""
+        """The messages that can arrive next, oldest first: on FIFO links, only the head of each."""
         if self._network != "fifo":
             return self.pending
         heads = [queue[0] for queue in self._queues.values()]
         return sorted(heads, key=self._pending_ranks.__getitem__)
 
     def oldest_first(self, after: int = 0) -> Iterator[SentMessage[M]]:
-        """Each pending message once, also while messages are sent and removed."""
+        """Yield each pending message with a rank above ``after``, oldest first. The caller may send
+        and remove messages meanwhile; new messages are yielded too."""
         pending, rank_of = self.pending, self._pending_ranks.__getitem__
-        while (place := bisect_right(pending, after, key=rank_of)) < len(pending):
-            after = rank_of(pending[place])
-            yield pending[place]
+        while (position := bisect_right(pending, after, key=rank_of)) < len(pending):
+            after = rank_of(pending[position])
+            yield pending[position]
 
-    def send(self, sending: SentMessage[M]) -> bool:
-        """Put a message under way. False if its link is full, or already has it ``once``."""
+    def send(self, sent: SentMessage[M]) -> bool:
+        """Put a message in flight. Returns False if it is dropped: its FIFO link is full, or a
+        ``once`` network already has an equal message."""
         if self._network == "fifo":
-            if len(self._queues.get(sending.link, ())) >= self._capacity:
-                self.overflows.append(sending.link)
+            if len(self._queues.get(sent.link, ())) >= self._capacity:
+                self.overflows.append(sent.link)
                 return False
-            self._queues.setdefault(sending.link, []).append(sending)
+            self._queues.setdefault(sent.link, []).append(sent)
         elif self._network == "once":
-            if sending.message in self._contents:
+            if sent.message in self._contents:
                 return False
-            self._contents.add(sending.message)
-        self._pending_ranks[sending] = self._last_rank = self._last_rank + 1
-        self.pending.append(sending)
+            self._contents.add(sent.message)
+        self._pending_ranks[sent] = self._last_rank = self._last_rank + 1
+        self.pending.append(sent)
         return True
 
-    def consume(self, sending: SentMessage[M]) -> None:
+    def consume(self, sent: SentMessage[M]) -> None:
         """Note that a move has delivered or lost a message."""
-        if self._remove(sending) and self._network == "replayable":
-            self.delivered.append(sending)
+        if self._remove(sent) and self._network == "replayable":
+            self.delivered.append(sent)
 
-    def discard(self, sendings: Iterable[SentMessage[M]]) -> None:
+    def discard(self, messages: Iterable[SentMessage[M]]) -> None:
         """Forget messages that will never arrive. If links keep the order, a loss needs a move."""
-        for sending in [*sendings]:
-            self._remove(sending)
+        for sent in [*messages]:
+            self._remove(sent)
 
     def disconnect(self, node: NodeId) -> None:
         """Empty the links of a server that has crashed, if they keep the order."""
-        self.discard(it for link, queue in self._queues.items() if node in link for it in queue)
+        self.discard(sent for link, queue in self._queues.items() if node in link for sent in queue)
 
-    def hold_back(self, sending: SentMessage[M]) -> None:
+    def hold_back(self, sent: SentMessage[M]) -> None:
         """Take a pending message out of a network that does not keep the order, for later."""
-        _delete(sending, self.pending, self._pending_ranks)
-        self._delayed_ranks[sending] = self._last_rank = self._last_rank + 1
-        self.delayed.append(sending)
+        _delete(sent, self.pending, self._pending_ranks)
+        self._delayed_ranks[sent] = self._last_rank = self._last_rank + 1
+        self.delayed.append(sent)
 
     def hold_back_on(self, links: frozenset[tuple[NodeId, NodeId]]) -> None:
         """Hold back all pending messages of these links. A repeated call looks only at new ones."""
         swept, rank = self._swept
-        for sending in self.oldest_first(rank if swept is links else 0):
-            if sending.link in links:
-                self.hold_back(sending)
+        for sent in self.oldest_first(rank if swept is links else 0):
+            if sent.link in links:
+                self.hold_back(sent)
         self._swept = links, self._last_rank
 
     def release(self, count: int) -> None:
-        """Let the last messages that were held back be under way again."""
-        for sending in self.delayed[max(0, len(self.delayed) - count) :]:
-            _delete(sending, self.delayed, self._delayed_ranks)
-            self._pending_ranks[sending] = self._last_rank = self._last_rank + 1
-            self.pending.append(sending)
+        """Put the last ``count`` held-back messages in flight again."""
+        for sent in self.delayed[max(0, len(self.delayed) - count) :]:
+            _delete(sent, self.delayed, self._delayed_ranks)
+            self._pending_ranks[sent] = self._last_rank = self._last_rank + 1
+            self.pending.append(sent)
 
-    def _remove(self, sending: SentMessage[M]) -> bool:
-        if sending in self._pending_ranks:
-            _delete(sending, self.pending, self._pending_ranks)
-        elif sending in self._delayed_ranks:
-            _delete(sending, self.delayed, self._delayed_ranks)
+    def _remove(self, sent: SentMessage[M]) -> bool:
+        """Remove a pending or held-back message. Returns False if it is neither."""
+        if sent in self._pending_ranks:
+            _delete(sent, self.pending, self._pending_ranks)
+        elif sent in self._delayed_ranks:
+            _delete(sent, self.delayed, self._delayed_ranks)
         else:
             return False
         if self._network == "fifo":
-            queue = self._queues[sending.link]
-            queue.remove(sending)  # it is the first
+            queue = self._queues[sent.link]
+            queue.remove(sent)  # it is the first
             if not queue:
-                del self._queues[sending.link]
+                del self._queues[sent.link]
         elif self._network == "once":
-            self._contents.remove(sending.message)
+            self._contents.remove(sent.message)
         return True
 
 
 def _delete(
-    sending: SentMessage[M], queue: list[SentMessage[M]], ranks: dict[SentMessage[M], int]
+    sent: SentMessage[M], queue: list[SentMessage[M]], ranks: dict[SentMessage[M], int]
 ) -> None:
-    is_first = queue[0] is sending
-    del queue[0 if is_first else bisect_left(queue, ranks[sending], key=ranks.__getitem__)]
-    del ranks[sending]
+    """Delete a message from ``ranks``, and from ``queue``, which is sorted by rank."""
+    is_first = queue[0] is sent
+    del queue[0 if is_first else bisect_left(queue, ranks[sent], key=ranks.__getitem__)]
+    del ranks[sent]

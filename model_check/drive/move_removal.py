@@ -1,9 +1,15 @@
-"""Taking a guided run again without some of its moves.
+"""Replays a failing run without some of its moves, to see whether the same violation remains.
 
-Without one move, the messages of the later ones have other terms and indexes. So a delivery names
-its message not by its contents, but by the move that sent it. If that move is gone, the newest
-message of the same kind on the link takes its place. A *literal* attempt does not adapt the moves:
-it skips those that have become impossible.
+This is the test step of shrinking a counterexample; `model_check.drive.shorten` chooses which
+*moves* (events, deliveries and losses) to leave out.
+
+Without one move, later messages have other terms and indexes: without the first of two timeouts,
+the RequestVote of term 2 has term 1. So a delivery identifies its message by the move that sent it,
+not by its contents. If that move is gone, the newest message of the same kind on the link takes its
+place. A *literal* attempt adapts nothing, and skips the moves that have become impossible.
+
+A run may end in a *stall*: a lack of progress in a final fault-free (*healing*) phase. That phase
+is not replayed, but run anew.
 """
 
 from __future__ import annotations
@@ -19,10 +25,11 @@ from model_check.drive.servers import M, Servers
 from raft_ref import NodeId, NodeState, ReadRequest, Receive
 
 DENSE = 100
-"""An attempt can go on from any of so many last moves, without taking earlier ones again."""
+"""The number of final moves that each have a checkpoint, from which an attempt can resume. It is
+also the length above which a burst of repeated moves counts as long."""
 
 _Sent: TypeAlias = Mapping[int, Sequence[SentMessage[M]]]
-"""By the place of a move in the old run, the messages that it has sent in the new one."""
+"""The messages that each move has sent in the new run, by the move's position in the old run."""
 
 
 def moves_before_healing(run: Run[M]) -> list[RunMove[M]]:
@@ -32,27 +39,30 @@ def moves_before_healing(run: Run[M]) -> list[RunMove[M]]:
 
 @dataclass
 class _TakenRun(Generic[M]):
-    """The states before each move of a run, the messages of each, and copies before some."""
+    """The record of a replay: the states before each move, the messages that each move sent, and
+    checkpoints (``prefixes``), which are copies of the run before some moves."""
 
     states: list[tuple[NodeState, ...]] = field(default_factory=list)
     sent: list[Sequence[SentMessage[M]]] = field(default_factory=list)
     prefixes: dict[int, Run[M]] = field(default_factory=dict)
 
-    def add(self, run: Run[M], *, is_kept: bool) -> None:
-        if is_kept:
+    def add(self, run: Run[M], *, has_checkpoint: bool) -> None:
+        if has_checkpoint:
             self.prefixes[len(self.states)] = run.copy()
         self.states.append((*run.states,))
 
-    def up_to(self, place: int) -> _TakenRun[M]:
-        """The part before the last copy that is not after ``place``."""
-        prefixes = {at: each for at, each in self.prefixes.items() if at <= place}
+    def up_to(self, position: int) -> _TakenRun[M]:
+        """The record up to the last checkpoint at or before ``position``."""
+        prefixes = {start: prefix for start, prefix in self.prefixes.items() if start <= position}
         end = max(prefixes, default=0)
         return _TakenRun(self.states[:end], self.sent[:end], prefixes)
 
 
 class MoveRemoval(Generic[M]):
-    """Takes the shortest run so far again. Each method gives None unless the new run has the same
-    violation. ``before_each`` is called before each move; for ``trusts_fingerprints``, see `heal`.
+    """Replays variants of the shortest run so far. An attempt returns the new run if it has the
+    same violation, and otherwise None.
+
+    ``before_each`` is called before each move. For ``trusts_fingerprints``, see `heal`.
     """
 
     def __init__(self, before_each: Callable[[], None], *, trusts_fingerprints: bool) -> None:
@@ -64,54 +74,59 @@ class MoveRemoval(Generic[M]):
         self._bursts: tuple[Run[M] | None, list[Burst]] = None, []
 
     def bursts(self, run: Run[M]) -> list[Burst]:
-        """Those before the move or the healing phase that shows the violation."""
+        """The repeated blocks of moves before the move or phase that shows the violation."""
         if self._bursts[0] is not run:
             moves = run.moves[: run.stall.begins if run.stall else -1]
-            self._bursts = run, bursts_in(each.action for each in moves)
+            self._bursts = run, bursts_in(move.action for move in moves)
         return self._bursts[1]
 
     def on(self, servers: Servers[M], run: Run[M]) -> Run[M] | None:
         """The same moves on other servers."""
-        return self._take(run, servers, (), is_literal=True)
+        return self._replay(run, servers, (), is_literal=True)
 
     def without(
-        self, run: Run[M], places: Collection[int], *, is_literal: bool = False
+        self, run: Run[M], positions: Collection[int], *, is_literal: bool = False
     ) -> Run[M] | None:
-        """``run`` without the moves at ``places``."""
-        return self._take(run, run.servers, places, is_literal=is_literal)
+        """``run`` without the moves at ``positions``."""
+        return self._replay(run, run.servers, positions, is_literal=is_literal)
 
     def with_a_feature_less(self, run: Run[M]) -> Run[M] | None:
-        """``run`` on simpler servers."""
-        tried = (self._take(run, each, ()) for each in run.servers.simpler())
+        """``run`` with one feature turned off: the first that the violation does not need."""
+        tried = (self._replay(run, servers, ()) for servers in run.servers.simpler())
         return next(filter(None, tried), None)
 
     def with_a_server_more(self, run: Run[M]) -> Run[M] | None:
-        """``run`` with one more server in its healing phase."""
+        """``run`` with one server fewer that stays down during its fault-free phase."""
         down = frozenset[NodeId]() if run.stall is None else run.stall.down
-        tried = (self._take(run, run.servers, (), revived=each) for each in sorted(down))
+        tried = (self._replay(run, run.servers, (), revived=node) for node in sorted(down))
         return next(filter(None, tried), None)
 
     def irrelevant(self, run: Run[M], nodes: Collection[NodeId]) -> set[int]:
-        """The places of the moves that have no influence on the last move of ``run``, nor on the
-        last states of ``nodes``. It must be the run that was returned last."""
+        """The positions of the moves that influence neither the last move nor the states of
+        ``nodes``.
+
+        This is a backward slice. A move is relevant if it sent a relevant message, changed a server
+        with a later relevant move, or cleared a FIFO link for a relevant message. ``run`` must be
+        the run that was returned last.
+        """
         found, origins, links, observed = set(), set(), set(), {*nodes}
         states = self._last.states
-        for place, (node, _, sending, _) in reversed([*enumerate(moves_before_healing(run))]):
+        for position, (node, _, sent, _) in reversed([*enumerate(moves_before_healing(run))]):
             if not (
-                place >= len(states) - 1
-                or place in origins
-                or (node in observed and states[place] != states[place + 1])
-                or (sending is not None and run.network == "fifo" and sending.link in links)
+                position >= len(states) - 1
+                or position in origins
+                or (node in observed and states[position] != states[position + 1])
+                or (sent is not None and run.network == "fifo" and sent.link in links)
             ):
-                found.add(place)
+                found.add(position)
                 continue
             observed.add(node)
-            if sending is not None:
-                origins.add(sending.origin)
-                links.add(sending.link)
+            if sent is not None:
+                origins.add(sent.origin)
+                links.add(sent.link)
         return found
 
-    def _take(
+    def _replay(
         self,
         old: Run[M],
         servers: Servers[M],
@@ -120,97 +135,124 @@ class MoveRemoval(Generic[M]):
         *,
         is_literal: bool = False,
     ) -> Run[M] | None:
-        """The other moves on ``servers``, which must be fewer if any was left out. The server that
-        is ``revived`` takes part in the healing phase."""
+        """Replay ``old`` on ``servers``, ``without`` some moves, from the nearest checkpoint.
+
+        The result may not be longer, and must be shorter if a move was left out. The ``revived``
+        server, if any, takes part in the fault-free phase.
+        """
         first = min([*without, len(self._last.states) - 1]) if without and self._last.states else 0
         taken = self._last.up_to(first)
         shared, moves = len(taken.states), moves_before_healing(old)
         run = (self._last.prefixes[shared] if shared else Run(servers, only=old.violated)).resume()
         sent = dict(enumerate(taken.sent))
-        starts = {each.start for each in self.bursts(old) if len(each.places) > DENSE}
-        for place in (each for each in range(shared, len(moves)) if each not in without):
+        max_length = len(moves) - 1 if without else len(moves)
+        starts = {burst.start for burst in self.bursts(old) if len(burst.places) > DENSE}
+        for position in range(shared, len(moves)):
+            if position in without:
+                continue
             self._before_each()
-            if place in starts and self._has_other_role(run, moves[place].node, place):
+            if position in starts and self._has_other_role(run, moves[position].node, position):
                 return None  # the whole burst would be in vain
-            adapted = _same if is_literal or place < first else _similar
-            for each in adapted(run, moves[place], sent):
-                taken.add(run, is_kept=_is_kept(place, len(moves)))
-                run.take(each)
+            adapted = _literal_moves if is_literal or position < first else _adapted_moves
+            for move in adapted(run, moves[position], sent):
+                taken.add(run, has_checkpoint=_has_checkpoint(position, len(moves)))
+                run.take(move)
                 taken.sent.append(run.sent)
-                sent[place] = run.sent
+                sent[position] = run.sent
                 self.steps += 1
                 if run.violated is not None:
-                    is_longer = len(run.moves) > len(moves) - bool(without)
-                    return None if is_longer else self._if_like(old, run, taken)
-        if old.stall is None or len(run.moves) > len(moves) - bool(without):
+                    is_longer = len(run.moves) > max_length
+                    return None if is_longer else self._accept_if_same_violation(old, run, taken)
+        if old.stall is None or len(run.moves) > max_length:
             return None
         down, trusts = old.stall.down - {revived}, self._trusts_fingerprints
         healing = heal(run, down, trusts_fingerprints=trusts, before_each=self._before_each)
         self.steps += healing.steps
-        taken.add(run, is_kept=True)
-        return self._if_like(old, healing.run, taken)
+        taken.add(run, has_checkpoint=True)
+        return self._accept_if_same_violation(old, healing.run, taken)
 
-    def _has_other_role(self, run: Run[M], node: NodeId, place: int) -> bool:
-        before, role = self._last.states[place : place + 1], run.states[node - 1].role
-        return any(type(each[node - 1].role) is not type(role) for each in before)
+    def _has_other_role(self, run: Run[M], node: NodeId, position: int) -> bool:
+        """Whether ``node`` has another role in ``run`` than at ``position`` in the last good
+        run."""
+        before, role = self._last.states[position : position + 1], run.states[node - 1].role
+        return any(type(states[node - 1].role) is not type(role) for states in before)
 
-    def _if_like(self, old: Run[M], run: Run[M], taken: _TakenRun[M]) -> Run[M] | None:
+    def _accept_if_same_violation(
+        self, old: Run[M], run: Run[M], taken: _TakenRun[M]
+    ) -> Run[M] | None:
+        """Record and return ``run`` if it has the violation of ``old``, and no baseline accepts
+        it."""
         if run.label != old.label or run.is_known():
             return None
         self._last = taken
         return run
 
 
-def _is_kept(place: int, length: int) -> bool:
-    """Copies before all moves of a long run would take quadratic memory."""
-    return length <= 4 * DENSE or place >= length - DENSE or not place % (2 * length // DENSE)
+def _has_checkpoint(position: int, length: int) -> bool:
+    """Whether to keep a checkpoint before this move. A checkpoint before every move would take
+    quadratic memory, so a run of 1,000 moves has them at every 20th move, and at the last 100."""
+    return length <= 4 * DENSE or position >= length - DENSE or not position % (2 * length // DENSE)
 
 
-def _similar(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[RunMove[M]]:
-    """The moves of ``run`` for a move of another run."""
+def _adapted_moves(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[RunMove[M]]:
+    """The moves that stand in for ``move`` of the old run, adapted to the state of ``run``."""
     if (wanted := move.sending) is None:
         assert move.event is not None
         return run.moves_for(move.node, move.event)
     kind = kind_of_message(wanted)
-    return _closest(
-        run, move, sent, lambda it: run.network == "fifo" or kind_of_message(it) == kind
+    return _closest_delivery(
+        run,
+        move,
+        sent,
+        lambda candidate: run.network == "fifo" or kind_of_message(candidate) == kind,
     )
 
 
-def _same(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[RunMove[M]]:
-    """As `_similar`, but only with the same action."""
+def _literal_moves(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[RunMove[M]]:
+    """``move`` with exactly the same event or message, if that is possible in ``run``."""
     node, event, wanted, _ = move
     if wanted is not None:
-        yield from _closest(run, move, sent, lambda it: it.message == wanted.message)
+        yield from _closest_delivery(
+            run, move, sent, lambda candidate: candidate.message == wanted.message
+        )
     elif isinstance(event, ReadRequest):
         if event.id not in run.servers.reads(run.states[node - 1]).pending:
             yield move
-    elif next(_similar(run, move, sent), None) == move:
+    elif next(_adapted_moves(run, move, sent), None) == move:
         yield move
 
 
-def _closest(
+def _closest_delivery(
     run: Run[M], move: RunMove[M], sent: _Sent[M], fits: Callable[[SentMessage[M]], bool]
 ) -> Iterator[RunMove[M]]:
+    """The delivery or loss of the message that best replaces the message of ``move``, if any
+    ``fits``.
+
+    Messages from the same originating move come first. Then an equal message is preferred, then a
+    message that is still in flight, and then the newest.
+    """
     wanted, links = move.sending, run.links
     assert wanted is not None
 
-    def among(sendings: Iterable[SentMessage[M]]) -> list[SentMessage[M]]:
-        return [each for each in sendings if each.link == wanted.link and fits(each)]
+    def among(messages: Iterable[SentMessage[M]]) -> list[SentMessage[M]]:
+        return [
+            candidate for candidate in messages if candidate.link == wanted.link and fits(candidate)
+        ]
 
-    def merit(each: SentMessage[M]) -> tuple[bool, bool, int]:
-        return each.message == wanted.message, links.is_pending(each), each.origin
+    def preference(candidate: SentMessage[M]) -> tuple[bool, bool, int]:
+        return candidate.message == wanted.message, links.is_pending(candidate), candidate.origin
 
     possible = among(
-        each
-        for each in sent.get(wanted.origin, ())
-        if run.network == "replayable" or (links.is_pending(each) and not links.ahead_of(each))
+        candidate
+        for candidate in sent.get(wanted.origin, ())
+        if run.network == "replayable"
+        or (links.is_pending(candidate) and not links.ahead_of(candidate))
     ) or among((*run.delivered, *run.deliverable()))
     if possible:
-        yield RunMove(move.node, None, max(possible, key=merit), move.is_loss)
+        yield RunMove(move.node, None, max(possible, key=preference), move.is_loss)
 
 
-def kind_of_message(sending: SentMessage[M]) -> object:
-    """Its class; for an unknown kind, its arrival."""
-    arrival = sending.arrival
+def kind_of_message(sent: SentMessage[M]) -> object:
+    """The class of a message; if its kind is unknown, the event of its arrival."""
+    arrival = sent.arrival
     return type(arrival.message) if isinstance(arrival, Receive) else arrival

@@ -1,4 +1,9 @@
-"""How rare a step is, among those that a search has taken."""
+"""Counts the kinds of steps that a random search has taken, so that it can prefer rare kinds.
+
+A step is classified by its *situation*, such as "RequestVote of a later term at a leader", and by
+several finer *details*, such as "the sender is a learner". See `model_check.raft.situations` and
+`model_check.drive.details`.
+"""
 
 from __future__ import annotations
 
@@ -13,15 +18,23 @@ from model_check.raft.situations import Detailed
 _T = TypeVar("_T")
 
 _NUMBERS = defaultdict[Hashable, int](count().__next__)
+"""The number of each detail, assigned when it is first seen."""
 
 
 def numbered(details: Iterable[Hashable]) -> tuple[int, ...]:
-    """A number for each detail. That is worth it for those which are looked up many times."""
+    """The details as interned integers, which hash faster when they are looked up many times."""
     return tuple(map(_NUMBERS.__getitem__, details))
 
 
 def rarest(moves: Iterable[_T], frequency: Callable[[_T], float], below: float = inf) -> _T | None:
-    """The first of the rarest moves, if it is ``below`` a limit. A new one ends the search."""
+    """The first move with the lowest ``frequency``; None unless that is ``below`` the limit.
+
+    After a move with the frequency 0, no further frequency is computed.
+
+    >>> frequency = {"timeout": 7, "restart": 2, "read": 2}
+    >>> rarest(frequency, frequency.get), rarest(frequency, frequency.get, below=2)
+    ('restart', None)
+    """
     found = None
     for move in moves:
         if below and (seen := frequency(move)) < below:
@@ -30,10 +43,12 @@ def rarest(moves: Iterable[_T], frequency: Callable[[_T], float], below: float =
 
 
 class Rarity:
-    """Counts each situation together with each of its details, one at a time.
+    """Counts how often each detail has occurred in each situation.
 
-    The combinations of all details are too many: nearly every step would be the first of its kind.
-    What is pending counts as one detail.
+    Details are counted separately: with all their combinations, nearly every step would be the
+    first of its kind. So after steps with the details (a, b) and (a, c), a step with (b, c) has the
+    count 1, and a step with (a, d) the count 0. The last field of a situation, the server's pending
+    work, counts as one more detail.
     """
 
     def __init__(self) -> None:
@@ -44,8 +59,8 @@ class Rarity:
         situation, details = step
         counts = self._counts[situation[:4]]
         least = counts[situation.pending]
-        for each in details:
-            if (found := counts[each]) < least:
+        for detail in details:
+            if (found := counts[detail]) < least:
                 least = found
         return least
 
@@ -53,5 +68,5 @@ class Rarity:
         """Count a step."""
         situation, details = step
         counts = self._counts[situation[:4]]
-        for each in (situation.pending, *details):
-            counts[each] += 1
+        for detail in (situation.pending, *details):
+            counts[detail] += 1

@@ -1,4 +1,9 @@
-"""The requests of a run so far. Its healing phase demands the answers that are still due."""
+"""Records what clients and operators have asked of the cluster during a simulated run.
+
+A run may end with a fault-free phase, in which the cluster must make progress. That phase uses this
+record to know which answers are still due, and which snapshots may have been lost. The run itself
+uses it to number fresh commands.
+"""
 
 from __future__ import annotations
 
@@ -31,15 +36,17 @@ class RequestRecord(Generic[M]):
 
     def __init__(self) -> None:
         self.snapshots: dict[tuple[NodeId, NodeId], SentMessage[M]] = {}
-        """By link, the last snapshot that was sent; without any, the last unknown message."""
+        """The last snapshot sent on each link (sender, receiver). Until there is one, the last
+        message of an unknown kind, which may be a library's own form of snapshot."""
         self.rounds_begun: dict[tuple[NodeId, ReadId], Term | None] = {}
-        """For each read, the term in which its leader sent a new round for it, if it did."""
+        """For each read, the term in which the leader sent a new round of heartbeats to confirm it;
+        None if the request caused no new round."""
         self.unanswered: set[tuple[NodeId, ReadId]] = set()
         """The reads that have been neither answered nor refused, nor ended by a crash."""
         self.last_command = 0
-        """The highest number among its commands v1, v2, ..."""
+        """The highest number among the commands v1, v2, ... that clients have sent."""
         self.accepted: frozenset[type] = frozenset()
-        """The classes of an operator's requests that have had an effect."""
+        """Which of `ChangeRequest` and `TransferRequest` have ever changed a server's state."""
 
     def copy(self) -> RequestRecord[M]:
         """The same record, for another continuation of the run."""
@@ -61,23 +68,29 @@ class RequestRecord(Generic[M]):
         if not self.unanswered:
             return
         if isinstance(step.event, Restart):
-            self.unanswered = {each for each in self.unanswered if each[0] != step.node}
-        for each in step.outputs:
-            if isinstance(each, (ReadReady, ReadLost)):
-                self.unanswered -= {(step.node, each.id)}
+            self.unanswered = {(node, read) for node, read in self.unanswered if node != step.node}
+        for output in step.outputs:
+            if isinstance(output, (ReadReady, ReadLost)):
+                self.unanswered -= {(step.node, output.id)}
 
     def _term_of_round(self, step: MonitoredStep, servers: Servers[M]) -> Term | None:
+        """The term of the new round of heartbeats that ``step`` sends; None if it sends none."""
         earlier = servers.reads(step.before).round
-        sent = (each.message for each in step.outputs if isinstance(each, Send))
+        sent = (output.message for output in step.outputs if isinstance(output, Send))
         return next(
-            (it.term for it in sent if isinstance(it, LeaderRequest) and it.round > earlier), None
+            (
+                message.term
+                for message in sent
+                if isinstance(message, LeaderRequest) and message.round > earlier
+            ),
+            None,
         )
 
-    def note_sending(self, sending: SentMessage[M]) -> None:
+    def note_sent(self, sent: SentMessage[M]) -> None:
         """Record a message if it may be a snapshot, even if its link loses it."""
-        link, arrival = sending.link, sending.arrival
+        link, arrival = sent.link, sent.arrival
         if isinstance(arrival, Receive):
             if isinstance(arrival.message, InstallSnapshot):
-                self.snapshots[link] = sending
-        elif not isinstance(self.snapshots.get(link, sending).arrival, Receive):
-            self.snapshots[link] = sending
+                self.snapshots[link] = sent
+        elif not isinstance(self.snapshots.get(link, sent).arrival, Receive):
+            self.snapshots[link] = sent

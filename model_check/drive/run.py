@@ -1,4 +1,11 @@
-"""A run in progress: the servers' states, the messages under way, and the moves so far."""
+"""One execution of a simulated cluster: the servers' states, the messages, and the moves so far.
+
+A *move* is an event at a server, or the delivery or loss of a message. A search asks
+`Run.moves_for` and `Run.deliverable` what is possible, and executes its choice with `Run.take`. The
+server's reaction, a *step*, is checked against the *properties* (safety conditions on the cluster)
+and the *rules* (conditions on one step of one server). A run can be copied, to try several
+continuations.
+"""
 
 from __future__ import annotations
 
@@ -42,23 +49,25 @@ from spec.properties import RaftStep
 from spec.rules import RULES_BY_ID
 
 _CLOCKS, _IDS = BoundedClockDrift(), UniqueIds()
+"""The assumptions that limit which events may occur: a lease expires before the timers of the
+followers that granted it, and (if the servers require it) a removed server is never added again."""
 
 NEW_COMMAND = ClientRequest("v?")
-"""`Run.moves_for` turns it into the next of the commands v1, v2, ... that the run has not had."""
+"""A placeholder for a fresh command. `Run.moves_for` replaces it with the next of v1, v2, ..."""
 
 
 class RunMove(NamedTuple, Generic[M]):
-    """An action of a run."""
+    """An event at ``node``, or else the delivery or loss of a message to ``node``."""
 
     node: NodeId
     event: EnvironmentEvent | None
     sending: SentMessage[M] | None = None
-    """Without an event: the message that is delivered or lost."""
+    """The message that is delivered or lost; None if the move is an event."""
     is_loss: bool = False
 
     @property
     def action(self) -> Action[EnvironmentEvent, M]:
-        """The move as the kernel's systems take it."""
+        """The move as an action of the model checker, which is independent of this run."""
         if self.sending is None:
             assert self.event is not None
             return Occur(self.node, self.event)
@@ -109,19 +118,21 @@ class Run(Generic[M]):
         self.moves: list[RunMove[M]] = []
         self._connect(RunLinks(servers.setup.network, servers.setup.max_in_flight))
         self.sent: Sequence[SentMessage[M]] = ()
-        """The messages that the last move has put under way."""
+        """The messages that the last move has put in flight."""
         checks = servers.checks if only is None else servers.checks.only(only)
         kind = RunChecker if only is None or only in RULES_BY_ID else PropertyChecker
         self.judge = kind(checks, servers.initial)
+        """The checker of the steps, with what it remembers of this run."""
         self.violated: str | None = None
+        """The name of the violated property or rule; `TOTALITY` if a server has failed."""
         self.failure: str | None = None
-        """The label of the failure in which it ends."""
+        """The kind of failure, if the run ends with a server that raised, crashed or hung."""
         self.is_judged = only not in (PROGRESS, TOTALITY)
-        """Whether its steps are checked. A stall or a failure shows without that."""
+        """Whether steps are checked. A lack of progress or a failed server shows without checks."""
         self.checks_answers = False
         """Whether the answers to clients are checked even if nothing else is."""
         self.stall: Stall | None = None
-        """How a healing phase at its end has failed."""
+        """The lack of progress that a fault-free phase at the end of the run has found."""
         self.requests: RequestRecord[M] = RequestRecord()
         self.network = servers.setup.network
         self._observers: dict[type[RunObserver], Any] = {}
@@ -129,6 +140,7 @@ class Run(Generic[M]):
         self._removed = _IDS.initial()
 
     def _connect(self, links: RunLinks[M]) -> None:
+        """Use ``links`` as the network, and expose its lists of messages."""
         self.links: RunLinks[M] = links
         self.pending: Sequence[SentMessage[M]] = links.pending
         self.delayed: Sequence[SentMessage[M]] = links.delayed
@@ -143,24 +155,25 @@ class Run(Generic[M]):
     ) -> Run[M]:
         """The run of ``actions``, up to the first that is impossible or violates ``only``."""
         run = cls(servers, only).resume()
-        sent = defaultdict[M, deque[SentMessage[M]]](deque)
+        copies = defaultdict[M, deque[SentMessage[M]]](deque)
         for action in takewhile(lambda _: run.violated is None, actions):
             if isinstance(action, Occur):
                 run.take(RunMove(action.node, action.event))
-            elif sending := run._first_possible(sent[action.message]):
-                run.take(RunMove(sending.link[1], None, sending, isinstance(action, Lose)))
+            elif oldest := run._first_possible(copies[action.message]):
+                run.take(loss_of(oldest) if isinstance(action, Lose) else delivery_of(oldest))
             else:
                 break
-            for each in run.sent:
-                sent[each.message].append(each)
+            for sent in run.sent:
+                copies[sent.message].append(sent)
         return run
 
-    def _first_possible(self, alike: deque[SentMessage[M]]) -> SentMessage[M] | None:
-        """The first of these that is pending, or else one that can arrive again. Those before it
-        are removed."""
-        while len(alike) > (self.network == "replayable") and not self.links.is_pending(alike[0]):
-            alike.popleft()
-        return alike[0] if alike else None
+    def _first_possible(self, copies: deque[SentMessage[M]]) -> SentMessage[M] | None:
+        """The oldest of these copies of one message that is in flight; on a replayable network,
+        otherwise the last copy, which can arrive again. Older copies leave the queue."""
+        kept = 1 if self.network == "replayable" else 0
+        while len(copies) > kept and not self.links.is_pending(copies[0]):
+            copies.popleft()
+        return copies[0] if copies else None
 
     @property
     def nodes(self) -> range:
@@ -169,23 +182,25 @@ class Run(Generic[M]):
 
     @property
     def label(self) -> str:
-        """The name of what it violates, with the kind of a failure."""
+        """The name of the violation, or the kind of failure; empty if there is neither."""
         return self.failure or self.violated or ""
 
     @property
     def ending(self) -> Signature | None:
-        """The signature of the failure or the stall in which it ends."""
+        """The identity of the failure or stall that ends the run, for comparison with a
+        baseline."""
         if self.failure is not None:
             return self.judge.known.of_failure(self.failure)
         return None if self.stall is None else self.judge.known.of_stall(self.stall)
 
     def is_known(self) -> bool:
-        """Whether the baseline accepts its `ending`."""
+        """Whether the baseline, the user's list of accepted findings, includes the `ending`."""
         known = self.judge.known
         return bool(known.baseline) and (end := self.ending) is not None and known.accepts(end)
 
     def observer(self, kind: type[_Observer]) -> _Observer:
-        """Its observer of this kind, which sees all steps after the first call, also in copies."""
+        """The run's observer of this class. It sees all steps after the first call, in copies
+        too."""
         if kind not in self._observers:
             self._observers[kind] = kind(self)
         observer: _Observer = self._observers[kind]
@@ -203,48 +218,58 @@ class Run(Generic[M]):
         other.states, other.moves = [*self.states], [*self.moves]
         other._connect(self.links.copy())
         other.judge = self.judge.copy()
-        other._observers = {kind: each.copy() for kind, each in self._observers.items()}
+        other._observers = {kind: observer.copy() for kind, observer in self._observers.items()}
         other.requests = self.requests.copy()
         return other
 
     def resume(self) -> Run[M]:
         """A copy that can take steps, until another run on the same servers is resumed."""
-        self.servers.restore((each.action for each in self.moves), self.states)
+        self.servers.restore((move.action for move in self.moves), self.states)
         return self.copy()
 
     # --- what can happen -----------------------------------------------------------------------
 
     def deliverable(self) -> list[SentMessage[M]]:
-        """The pending messages that no other one is ahead of. Do not change the list."""
+        """The messages in flight that can arrive next. Do not change the list."""
         return self.links.deliverable()
 
     def moves_for(self, node: NodeId, event: EnvironmentEvent) -> Iterator[RunMove[M]]:
-        """The moves that come closest to ``event``: none if it cannot occur, and first the expiries
-        of leases if bounded clock drift demands them. Take each before asking for the next."""
+        """The moves that cause ``event`` at ``node``, adapted to its state; none if it cannot
+        occur.
+
+        Under bounded clock drift, a follower's timer fires only after the leases that it granted
+        have expired, so those expiries come first. Take each move before asking for the next.
+        """
         if event is NEW_COMMAND:
             event = ClientRequest(f"v{self.requests.last_command + 1}")
-        possible = self._nearest(node, event) if type(event) in self.servers.events else None
+        possible = self._adapted(node, event) if type(event) in self.servers.events else None
         if possible is None:
             return
         if self._timers is not None and isinstance(event, ContactLost | ElectionTimeout):
-            last = dict(sorted(each[1:] for each in self._timers.received if each[0] == node))
+            last_rounds = dict(
+                sorted(receipt[1:] for receipt in self._timers.received if receipt[0] == node)
+            )
             for leader, state in enumerate(self.states, start=1):
-                if state.current_term in last:
-                    yield from self.moves_for(leader, LeaseExpired(last[state.current_term]))
-            if any(each[0] == node for each in self._timers.received):
+                if state.current_term in last_rounds:
+                    yield from self.moves_for(leader, LeaseExpired(last_rounds[state.current_term]))
+            if any(receipt[0] == node for receipt in self._timers.received):
                 return
         yield RunMove(node, possible)
 
     def work_left(self, nodes: Iterable[NodeId]) -> Iterator[RunMove[M]]:
-        """The next move of each disk and of each thread that applies, at these servers."""
+        """The next move of each busy disk and apply thread at these servers."""
         for node in nodes:
             if self._is_writing(node):
                 yield RunMove(node, WriteCompleted())
             if self.servers.backlog(self.states[node - 1]):
                 yield RunMove(node, ApplyTurn())
 
-    def _nearest(self, node: NodeId, event: EnvironmentEvent) -> EnvironmentEvent | None:
-        """See `model_check.oracle.foreign.step.can_occur`."""
+    def _adapted(self, node: NodeId, event: EnvironmentEvent) -> EnvironmentEvent | None:
+        """``event`` with an argument that is valid at ``node``; None if it cannot occur there.
+
+        For example, ``Compact(9)`` becomes ``Compact(5)`` if the log ends at index 5, and a read
+        gets an unused id. The conditions are those of `model_check.oracle.foreign.step.can_occur`.
+        """
         state = self.states[node - 1]
         match event:
             case Compact(index):
@@ -275,19 +300,20 @@ class Run(Generic[M]):
 
     def take(self, move: RunMove[M]) -> MonitoredStep | None:
         """Take a move that is possible. Returns its step; None for a loss, or if a server fails."""
-        node, event, sending, is_loss = move
+        node, event, sent, is_loss = move
         state = self.states[node - 1]
         self.moves.append(move)
         self.sent = ()
-        if sending is None:
+        if sent is None:
             assert event is not None
             if isinstance(event, Restart):
                 self.links.disconnect(node)
             return self._record(self.servers.occur(node, state, event))
-        self.links.consume(sending)
-        return None if is_loss else self._record(self.servers.deliver(state, sending.message))
+        self.links.consume(sent)
+        return None if is_loss else self._record(self.servers.deliver(state, sent.message))
 
     def _record(self, stepped: Stepped[M]) -> MonitoredStep | None:
+        """Store the new state, send the messages, notify the observers, and check the step."""
         step = stepped.step
         self.judge.known.add(step)
         if stepped.failure is not None:
@@ -296,7 +322,7 @@ class Run(Generic[M]):
         if step.after is not step.before:
             self.states[step.node - 1] = step.after
         if stepped.messages:
-            self.sent = [*filter(self.links.send, map(self._sending, stepped.messages))]
+            self.sent = [*filter(self.links.send, map(self._track, stepped.messages))]
         if self._timers is not None and (fact := _CLOCKS.fact(cast(RaftStep, step))):
             self._timers = _CLOCKS.remember(self._timers, fact)
         if self.servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step))):
@@ -310,11 +336,12 @@ class Run(Generic[M]):
             self.violated = self.judge.wrong_answer(step)
         return step
 
-    def _sending(self, message: M) -> SentMessage[M]:
+    def _track(self, message: M) -> SentMessage[M]:
+        """Wrap an outgoing message with its link and origin, and note it in `requests`."""
         link, arrival = (message.source, message.destination), self.servers.arrival(message)
-        sending = SentMessage(message, arrival, link, len(self.moves) - 1)
-        self.requests.note_sending(sending)
-        return sending
+        sent = SentMessage(message, arrival, link, len(self.moves) - 1)
+        self.requests.note_sent(sent)
+        return sent
 
     def _is_writing(self, node: NodeId) -> bool:
         disk = disk_of(self.states[node - 1])

@@ -1,4 +1,9 @@
-"""Checking one run, step by step, against all properties and rules."""
+"""Checks one simulated run, step by step, against all properties and rules.
+
+A *property* is a safety condition on the cluster, such as Election Safety. A *rule* is a condition
+on one step of one server, such as "vote at most once in a term". A broken rule is not reported if
+the *baseline*, the user's list of known findings, accepts it.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +30,14 @@ class RunChecker:
     def __init__(self, checks: Checks, initial: tuple[NodeState, ...]) -> None:
         self._properties = checks.properties
         self._memories = {
-            each: each.initial() for each in checks.properties if isinstance(each, HistoryProperty)
+            prop: prop.initial() for prop in checks.properties if isinstance(prop, HistoryProperty)
         }
+        """For each property of the whole history, what it remembers of the steps so far."""
         self.rules = checks.monitor(initial, checks.checker)
         self.known = BaselineMonitor(checks.baseline, len(initial))
 
     def copy(self) -> RunChecker:
-        """A judge that knows the same, for another continuation of the run."""
+        """An independent checker in the same state, for another continuation of the run."""
         other = shallow_copy(self)
         other._memories, other.rules = {**self._memories}, self.rules.copy()
         other.known = self.known.copy()
@@ -46,7 +52,8 @@ class RunChecker:
         return next(iter(self._broken_rules(step)), None)
 
     def wrong_answer(self, step: MonitoredStep) -> str | None:
-        """As `violated`, but only for `ANSWERS`, which is the last property if it is checked."""
+        """As `violated`, but checks only the answers to clients. That property, `ANSWERS`, is the
+        last of the properties if it is enabled."""
         item = self._properties[-1] if self._properties else None
         if not isinstance(item, ClientAnswers) or not (fact := item.fact(cast("RaftStep", step))):
             return None
@@ -59,7 +66,8 @@ class RunChecker:
         return [rule.id for rule, how in broken if not self.known.accepts_breach(rule, how)]
 
     def _violated_properties(self, step: MonitoredStep, states: Sequence[NodeState]) -> list[str]:
-        """All that the step violates, for a run that goes on. They are not checked any more."""
+        """The names of all properties that ``step`` violates, for a run that continues after a
+        violation. These properties are not checked again."""
         changes, names = changes_in(cast("RaftStep", step)), []
         while changes:
             memories = {**self._memories}
@@ -68,14 +76,15 @@ class RunChecker:
             names.append(name)
             self._memories = memories  # the properties after it have not seen the step
             done = (name, ANSWERS) if name in SPOILS_ANSWERS else (name,)
-            self._properties = tuple(each for each in self._properties if each.name not in done)
+            self._properties = tuple(prop for prop in self._properties if prop.name not in done)
         return names
 
     def _violated_property(
         self, taken: MonitoredStep, changes: Changes, states: Sequence[NodeState]
     ) -> str | None:
+        """The name of the first violated property, among those that ``changes`` can affect."""
         step = cast("RaftStep", from_durable_state(taken))
-        of_histories, of_steps, of_pairs = _affected(self._properties, changes)
+        of_histories, of_steps, of_pairs = _affected_properties(self._properties, changes)
         for history in of_histories:
             if (fact := history.fact(step)) is not None:
                 known = self._memories[history]
@@ -101,22 +110,26 @@ class RunChecker:
 
 
 class PropertyChecker(RunChecker):
-    """Checks no rule, and so need not collect evidence, which takes most of the time."""
+    """A checker of properties alone. It is faster: tracking what rules need takes most of the
+    time."""
 
     def _broken_rules(self, step: MonitoredStep) -> list[str]:
         return []
 
 
-class _ByForm(NamedTuple):
+class _PropertyGroups(NamedTuple):
+    """Properties, grouped by what they examine: the history, one step, or two servers' states."""
+
     of_histories: list[HistoryProperty[Any, Any, Any, Hashable, Hashable]]
     of_steps: list[StepProperty[Any, Any, Any]]
     of_pairs: list[PairProperty[Any, Hashable]]
 
 
 @lru_cache(maxsize=1 << 12)
-def _affected(properties: tuple[Property, ...], changes: Changes) -> _ByForm:
-    found = _ByForm([], [], [])
-    for item in (each for each in properties if is_affected(each, changes)):
+def _affected_properties(properties: tuple[Property, ...], changes: Changes) -> _PropertyGroups:
+    """The properties that observe something among ``changes``."""
+    found = _PropertyGroups([], [], [])
+    for item in (prop for prop in properties if is_affected(prop, changes)):
         if isinstance(item, StepProperty):
             found.of_steps.append(item)
         elif isinstance(item, PairProperty):

@@ -1,4 +1,10 @@
-"""The servers on which runs are taken, whatever implements them."""
+"""The interface through which simulated runs drive a Raft implementation, one step at a time.
+
+`Servers` is implemented for a *core* (a pure step function such as `raft_ref.step`), and for an
+*adapter* (a process that wraps another implementation). A run keeps the states and the network
+itself. Searches also ask for variants of the cluster: with other features, larger batches, or
+another *age*, which is the term and log index at which it starts.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +46,8 @@ M = TypeVar("M", bound=RoutedMessage)
 
 
 class ServerReads(Protocol):
-    """The reads and rounds of a server. They determine which events can happen next."""
+    """A server's pending reads, and its *rounds*: the numbered heartbeats by which a leader
+    confirms that it still leads. They determine which reads and lease expiries can happen next."""
 
     @property
     def pending(self) -> Set[int]:
@@ -60,19 +67,23 @@ class Stepped(NamedTuple, Generic[M]):
 
     step: MonitoredStep
     messages: tuple[M, ...]
-    """Those that leave the server."""
+    """The messages that leave the server in this step."""
     failure: str | None = None
-    """If the server has failed, the label of that; see `model_check.oracle.foreign.failures`."""
+    """The kind of failure, if the server has failed; see `model_check.oracle.foreign.failures`."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Checks:
-    """The rules and properties that each step must obey, and the milestones that it may reach."""
+    """Everything that is evaluated on each step of a run."""
 
     checker: RuleChecker
+    """The checker of the rules, which are conditions on one step of one server."""
     properties: tuple[Property, ...]
+    """The safety conditions on the whole cluster."""
     milestones: tuple[RaftMilestone, ...]
+    """The events that measure coverage, such as a commit."""
     baseline: Baseline = ()
+    """The known findings that the user has accepted."""
     monitor: type[RunMonitor] = RunMonitor
 
     def only(self, name: str) -> Checks:
@@ -80,19 +91,21 @@ class Checks:
         return replace(
             self,
             checker=replace(self.checker, ignored=frozenset(RULES_BY_ID) - {name}),
-            properties=tuple(each for each in self.properties if each.name == name),
+            properties=tuple(prop for prop in self.properties if prop.name == name),
         )
 
 
 class Scale(NamedTuple):
-    """The settings that a large run asks for."""
+    """The settings for a run with very many entries. Features in neither set stay as they are."""
 
     batch: int
+    """The maximum number of entries in one AppendEntries."""
     window: int
-    """Both in entries."""
+    """The maximum number of unacknowledged entries for each follower."""
     on: frozenset[str]
+    """The features to turn on."""
     off: frozenset[str]
-    """Features; those in neither set stay as they are."""
+    """The features to turn off."""
 
 
 class Servers(ABC, Generic[M]):
@@ -103,21 +116,22 @@ class Servers(ABC, Generic[M]):
     checks: Checks
     initial: tuple[NodeState, ...]
     events: frozenset[type]
-    """The classes of the events that it takes."""
+    """The classes of the events that the servers support."""
     takes_any_event = False
-    """Whether it also takes those that the adapter protocol rules out."""
+    """Whether the servers also accept events that the adapter protocol rules out."""
     has_unique_ids = False
     """Whether a server that was removed must never be added again."""
     is_transparent = False
-    """Whether its states show everything, and it leaves nothing to a caller, as with a core."""
+    """Whether this is a core: its states hide nothing, and it leaves no work to an application."""
 
     @property
     def waste(self) -> int:
-        """The time that failures have taken so far, in steps."""
+        """The time lost so far to servers that crashed or hung, as an equivalent number of
+        steps."""
         return 0
 
     def drawn(self, chance: Random) -> Servers[M]:
-        """The servers for a new run; with other features and age, if these can be chosen."""
+        """The servers for a new run, with random features and age if these can be chosen."""
         return self
 
     def scaled(self, scale: Scale) -> Servers[M]:
@@ -125,21 +139,25 @@ class Servers(ABC, Generic[M]):
         return self
 
     def aged(self, age: ClusterAge | None) -> Servers[M] | None:
-        """The same servers in a cluster of this age; None if they cannot begin there. They end
-        with these. Afterwards, a run on either must be resumed."""
+        """The same servers starting at ``age``; None if they cannot start there.
+
+        The result is closed together with ``self``. Afterwards, a run on either must be resumed.
+        """
         return self if age == self.setup.age else None
 
     def simpler(self) -> Sequence[Servers[M]]:
-        """The same servers with one feature less, if that can be chosen."""
+        """The variants of these servers with one feature turned off, if features can be chosen."""
         return ()
 
     def memoized(self) -> Servers[M] | None:
-        """The same servers, but faster on steps that they have taken before, and wrong if their
-        states omit something. None if no such are faster. They end with these."""
+        """A variant that caches steps by state; None if a cache would not be faster.
+
+        Its results are wrong if the reported states omit something. It is closed with ``self``.
+        """
         return None
 
     def backlog(self, state: NodeState) -> int:
-        """The number of items that wait for the thread of a server that applies."""
+        """The number of items that wait for a server's apply thread."""
         return 0
 
     def allows_sole_voter(self, state: NodeState) -> bool:
@@ -147,7 +165,7 @@ class Servers(ABC, Generic[M]):
         return disk_of(state) is None
 
     def close(self) -> None:
-        """End the servers."""
+        """Release the resources of the servers, such as an adapter's process."""
 
     @abstractmethod
     def restore(

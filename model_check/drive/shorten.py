@@ -1,7 +1,12 @@
-"""Shortening a guided run: the order in which moves are left out.
+"""Shrinks a random run that shows a violation to a short counterexample (delta debugging).
 
-The result is *1-minimal*: without any one move, the violation is gone, whether the later moves stay
-as they are or are adapted (`retaking`). A burst counts as one move, and its laps are bisected.
+This module decides which *moves* (events and deliveries) to try leaving out, from large pieces to
+single moves. `MoveRemoval` replays each attempt, which succeeds if the same violation remains.
+Features are turned off too, and `AgeReduction` lowers the starting term and index.
+
+The result is *1-minimal*: without any one move the violation is gone, whether the later moves are
+replayed literally or adapted to the gap. A *burst*, a block of moves that repeats many times,
+counts as one move, and its number of repetitions is bisected.
 """
 
 from __future__ import annotations
@@ -23,22 +28,23 @@ from model_check.kernel.shortening import Shortening, shorten
 from raft_ref import ElectionTimeout
 
 LONG = 60
-"""Behind an adapter, a run of more moves is costly to take, so the cheap removals come first."""
+"""The length above which a run with bursts, or on an adapter's process, is costly to replay."""
 FOR_ELECTIONS = 3_000
 """The steps after which the removal of whole elections from a costly run pauses. The number of
 attempts is quadratic in that of the elections."""
 MOST_HANGS = 30
-"""Shortening is given up once failures have taken as long as this many step timeouts."""
+"""The time that failing servers may waste before shortening is given up, in step timeouts."""
 LARGE, FOR_LARGE = 150, 10_000
-"""It is also given up after so many steps, while bursts have more than `LARGE` moves."""
+"""The number of moves in bursts above which a run is large, and the budget of steps for shortening
+it while it stays large."""
 
 
 def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
-    """``run`` without moves and features, until no single one can be left out, and in as young a
-    cluster as possible.
+    """``run`` with as few moves and features, and as low a starting term and index, as possible.
 
-    At the deadline, or on an interrupt, it is returned as it is then. If its progress stops, moves
-    before its healing phase are left out, and the rest is healed anew.
+    At the deadline, or on an interrupt, the shortest run so far is returned. If the violation is a
+    lack of progress in a final fault-free phase, only moves before that phase are left out, and the
+    phase is run again for each attempt.
     """
     return shortened_within(run, deadline or Deadline())[0]
 
@@ -57,17 +63,19 @@ def shortened_within(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool]:
 
 
 def _with_fewest_moves(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool]:
-    if (recalled := _shortened_from_memory(run, deadline)) is None:
+    """The shortest run at the same age, and whether it is minimal. Cached steps are tried first."""
+    if (cached := _shortened_with_cache(run, deadline)) is None:
         return _Shortener(run, deadline).result(_Shortener.coarse_to_fine)
-    shortest, is_minimal = recalled
+    shortest, is_minimal = cached
     if not is_minimal:
-        return recalled
-    # If fingerprints omit something, the memory may have rejected a removal that is possible.
+        return cached
+    # If fingerprints omit something, the cache may have rejected a removal that is possible.
     return _Shortener(shortest, deadline).result(_Shortener.single_moves)
 
 
-def _shortened_from_memory(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool] | None:
-    """Shorten ``run`` on `Servers.memoized`. None unless its own servers repeat the result."""
+def _shortened_with_cache(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool] | None:
+    """Shorten ``run`` on servers that cache steps by the fingerprint of a state. None if there is
+    no such cache, or if the real servers do not reproduce the result."""
     try:
         if deadline.ended or (memoized := run.servers.memoized()) is None:
             return None
@@ -88,11 +96,11 @@ def _shortened_from_memory(run: Run[M], deadline: Deadline) -> tuple[Run[M], boo
 
 
 class _TooCostly(Exception):
-    pass
+    """Shortening has used up its budget of steps."""
 
 
 class _Shortener(Generic[M]):
-    """The orders of removal. Each private method returns whether it has removed something."""
+    """Tries removals on one run. Each ``_remove`` method returns whether the run became shorter."""
 
     _shortening: Shortening[Run[M]]
 
@@ -102,7 +110,7 @@ class _Shortener(Generic[M]):
         self._first: Run[M] = run
         self._deadline = deadline
         self._most_waste = run.servers.waste + MOST_HANGS * HANG
-        self._retaking: MoveRemoval[M] = MoveRemoval(
+        self._removal: MoveRemoval[M] = MoveRemoval(
             self._before_move, trusts_fingerprints=trusts_fingerprints
         )
 
@@ -111,10 +119,10 @@ class _Shortener(Generic[M]):
 
         def begin(shortening: Shortening[Run[M]]) -> None:
             self._shortening = shortening
-            shortening.accept(self._retaking.on(self._run.servers, self._run))
+            shortening.accept(self._removal.on(self._run.servers, self._run))
             order(self)
 
-        without, deadline = self._retaking.without, self._deadline
+        without, deadline = self._removal.without, self._deadline
         try:
             shortest = shorten(self._first, without, begin, length=_length, deadline=deadline)
         except _TooCostly:
@@ -122,35 +130,35 @@ class _Shortener(Generic[M]):
         return shortest, deadline.ended is None
 
     def coarse_to_fine(self) -> None:
-        """Whole elections, ever smaller pieces, and then all kinds of removals until none works."""
-        shortening, retaking = self._shortening, self._retaking
-        self._laps()
-        self._irrelevant_moves()
+        """Remove whole elections, then ever smaller pieces, then anything until nothing works."""
+        shortening, removal = self._shortening, self._removal
+        self._remove_repetitions()
+        self._remove_irrelevant_moves()
         if self._is_large:
-            # Few attempts are left. A fallback may need the members to be fixed, which is tried
-            # first; and the moves after a burst are the cheap ones.
-            shortening.accept(retaking.with_a_feature_less(self._run))
-            self._pieces(1)
-            self._laps()
-        self._elections()
+            # Few attempts are left. Fixed members are tried first, since an allowed deviation
+            # may apply only with them. The moves after a burst are the cheapest to remove.
+            shortening.accept(removal.with_a_feature_less(self._run))
+            self._remove_pieces(1)
+            self._remove_repetitions()
+        self._remove_elections()
         size = len(self._units) // 4
         while size > 1:
-            self._pieces(size)
-            self._irrelevant_moves()
+            self._remove_pieces(size)
+            self._remove_irrelevant_moves()
             size = min(size, len(self._units)) // 2
         while (
-            self._servers() | self._elections() | self._pieces(1)
-            or shortening.accept(retaking.with_a_feature_less(self._run))
-            or shortening.accept(retaking.with_a_server_more(self._run))
-            or self._laps()
-            or self._pieces(2)
-            or self._pieces(1, is_literal=True)
+            self._remove_servers() | self._remove_elections() | self._remove_pieces(1)
+            or shortening.accept(removal.with_a_feature_less(self._run))
+            or shortening.accept(removal.with_a_server_more(self._run))
+            or self._remove_repetitions()
+            or self._remove_pieces(2)
+            or self._remove_pieces(1, is_literal=True)
         ):
-            self._irrelevant_moves()
+            self._remove_irrelevant_moves()
 
     def single_moves(self) -> None:
-        """For a run that is probably minimal."""
-        if self._pieces(1, is_literal=True):
+        """Verify that no single move can be removed; if one can, shorten the run in full."""
+        if self._remove_pieces(1, is_literal=True):
             self.coarse_to_fine()
 
     @property
@@ -159,15 +167,16 @@ class _Shortener(Generic[M]):
 
     @property
     def _bursts(self) -> list[Burst]:
-        return self._retaking.bursts(self._run)
+        return self._removal.bursts(self._run)
 
     @property
     def _units(self) -> list[Burst]:
+        """The run divided into bursts and single moves."""
         return units(self._shortening.length, self._bursts)
 
     @property
     def _is_large(self) -> bool:
-        return sum(len(each.places) for each in self._bursts) > LARGE
+        return sum(len(burst.places) for burst in self._bursts) > LARGE
 
     @property
     def _is_costly(self) -> bool:
@@ -176,33 +185,37 @@ class _Shortener(Generic[M]):
 
     def _before_move(self) -> None:
         self._deadline.check()
-        is_spent = self._retaking.steps > FOR_LARGE and self._is_large
+        is_spent = self._removal.steps > FOR_LARGE and self._is_large
         if is_spent or self._first.servers.waste >= self._most_waste:
             raise _TooCostly
 
-    def _leave_out(self, places: Collection[int], *, is_literal: bool = False) -> bool:
-        return bool(places) and self._shortening.accept(
-            self._retaking.without(self._run, places, is_literal=is_literal)
+    def _leave_out(self, positions: Collection[int], *, is_literal: bool = False) -> bool:
+        """Try the run without the moves at ``positions``. Returns whether the result was kept."""
+        return bool(positions) and self._shortening.accept(
+            self._removal.without(self._run, positions, is_literal=is_literal)
         )
 
-    def _irrelevant_moves(self) -> bool:
-        """A broken rule or a failure depends on one server; other violations may depend on all."""
+    def _remove_irrelevant_moves(self) -> bool:
+        """In a costly run, remove at once all moves that did not influence the last step. If that
+        fails, keep those that influenced any server: a property may depend on all servers."""
         run = self._run
         return self._is_costly and any(
-            self._leave_out(self._retaking.irrelevant(run, nodes)) for nodes in ((), run.nodes)
+            self._leave_out(self._removal.irrelevant(run, nodes)) for nodes in ((), run.nodes)
         )
 
-    def _elections(self) -> bool:
-        """A piece that begins or ends within an election rarely leaves a run that makes sense."""
-        before, retaking = self._shortening.length, self._retaking
+    def _remove_elections(self) -> bool:
+        """Remove stretches from one election timeout to another. A piece that begins or ends within
+        an election rarely leaves a run that makes sense."""
+        before, removal = self._shortening.length, self._removal
         while True:
-            until = retaking.steps + FOR_ELECTIONS if self._is_costly else inf
+            until = removal.steps + FOR_ELECTIONS if self._is_costly else inf
             pieces = _between_timeouts(self._run, self._units)
-            if not any(self._leave_out(each) for each in pieces if retaking.steps < until):
+            if not any(self._leave_out(piece) for piece in pieces if removal.steps < until):
                 return self._shortening.length < before
 
-    def _pieces(self, size: int, *, is_literal: bool = False) -> bool:
-        """Each piece of this size, the last one first."""
+    def _remove_pieces(self, size: int, *, is_literal: bool = False) -> bool:
+        """Try to remove each piece of ``size`` consecutive units, from the end of the run
+        backwards."""
         before, parts = self._shortening.length, self._units
         start = len(parts) - 1 - size
         while start > -size:
@@ -212,44 +225,54 @@ class _Shortener(Generic[M]):
             start = min(start, len(parts) - 1) - (size if size > 2 else 1)
         return self._shortening.length < before
 
-    def _laps(self) -> bool:
-        """The last laps of each burst, the last burst first; then the same move of every lap."""
+    def _remove_repetitions(self) -> bool:
+        """Bisect the number of repetitions of each burst, the last burst first.
+
+        If a bug needs 65 of 100 commands, this tries 0, 50, 75, 62, ... and ends at 65. If no burst
+        shrinks, it tries to remove the same move from every repetition.
+        """
         before = end = self._shortening.length
-        while earlier := [each for each in self._bursts if each.start < end]:
-            burst, too_few, laps = earlier[-1], -1, 0
-            while too_few < laps < burst.laps:
-                if self._leave_out(burst.after(laps)):
-                    burst = burst._replace(laps=laps)
+        while earlier := [burst for burst in self._bursts if burst.start < end]:
+            burst, too_few, count = earlier[-1], -1, 0
+            while too_few < count < burst.laps:
+                if self._leave_out(burst.after(count)):
+                    burst = burst._replace(laps=count)
                 else:
-                    too_few = laps
-                laps = (too_few + burst.laps) // 2
+                    too_few = count
+                count = (too_few + burst.laps) // 2
             end = burst.start
         if self._shortening.length < before:
             return True
-        columns = (it.places[at :: it.period] for it in self._bursts for at in range(it.period))
+        columns = (
+            burst.places[offset :: burst.period]
+            for burst in self._bursts
+            for offset in range(burst.period)
+        )
         return not self._is_large and any(map(self._leave_out, columns))
 
-    def _servers(self) -> bool:
-        """All moves of each server."""
+    def _remove_servers(self) -> bool:
+        """Try to remove all moves of one server, for each server."""
         before = self._shortening.length
         for node in self._run.nodes:
             moves = moves_before_healing(self._run)
-            self._leave_out({place for place, move in enumerate(moves) if move.node == node})
+            self._leave_out({position for position, move in enumerate(moves) if move.node == node})
         return self._shortening.length < before
 
 
 def _length(run: Run[M]) -> int:
-    """The last move stays, since it shows the violation. A healing phase counts as that move."""
+    """The number of moves of a run; a final fault-free phase counts as one move."""
     return len(run.moves) if run.stall is None else run.stall.begins + 1
 
 
 def _between_timeouts(run: Run[M], parts: list[Burst]) -> Iterator[range]:
-    """The places from one election timeout to a later one, the longest piece first."""
+    """The positions from one election timeout to a later one, the longest piece first."""
     moves = moves_before_healing(run)
-    starts = (each.start for each in parts if 0 < each.start < len(moves))
-    cuts = [0, *(at for at in starts if moves[at].event == ElectionTimeout())]
+    starts = (part.start for part in parts if 0 < part.start < len(moves))
+    cuts = [0, *(position for position in starts if moves[position].event == ElectionTimeout())]
     for distance in range(len(cuts) - 1, 0, -1):
         for start, end in zip(cuts, cuts[distance:], strict=False):
             # The timers that prepare the later election stay, if they are needed.
-            timers = takewhile(lambda at: moves[at].event is not None, range(end - 1, start, -1))
+            timers = takewhile(
+                lambda position: moves[position].event is not None, range(end - 1, start, -1)
+            )
             yield range(start, min([end, *timers]))

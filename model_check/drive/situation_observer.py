@@ -1,4 +1,10 @@
-"""The `situations` and `details` of the moves of one run, for choosers that prefer rare ones."""
+"""Classifies the possible moves of a run, so that a random search can prefer rare kinds of steps.
+
+A move (an event or a delivery) is classified by its *situation*, such as "RequestVote of a later
+term at a leader", and by finer *details*, such as "the sender is a learner".
+`model_check.raft.situations` and `model_check.drive.details` define both. A search compares many
+moves before each step, so this module caches the results until a step invalidates them.
+"""
 
 from __future__ import annotations
 
@@ -17,62 +23,64 @@ from spec.observation.events import ObservedEvent
 
 
 def stance_at(run: Run[Any], node: NodeId) -> ServerStateClass:
-    """The stance of a server."""
+    """The state class of a server: its role, and the kinds of work that are pending at it."""
     state = run.states[node - 1]
     return state_class_of(state, has_reads=bool(run.servers.reads(state).pending))
 
 
 class SituationObserver(RunObserver):
-    """Keeps the stances and details of the servers until a step changes them."""
+    """Follows the steps of one run, and caches the classification of its servers and messages."""
 
     def __init__(self, run: Run[Any]) -> None:
-        self.stances = [stance_at(run, node) for node in run.nodes]
+        self.state_classes = [stance_at(run, node) for node in run.nodes]
+        """The role and the pending work of each server; server 1 is at index 0."""
         self._led_with: dict[NodeId, Log] = {}
         """The log with which each server has last stepped down as leader."""
         self._details: dict[NodeId, tuple[Members | None, tuple[Hashable, ...]]] = {}
-        """The members in the log of a server, and its details, once they have been needed."""
-        self._of_followers: dict[NodeId, tuple[Hashable, ...]] = {}
-        """Likewise for a leader, the details of its followers; they last until the next step."""
-        self._of_moves: list[dict[Hashable, Detailed]] = [{} for _ in run.nodes]
-        """By server, the situations of the deliveries that were weighed since its last step."""
+        """The cached configuration and details of each server, until its state changes."""
+        self._follower_details: dict[NodeId, tuple[Hashable, ...]] = {}
+        """For each leader, the cached details of its followers, until any server takes a step."""
+        self._deliveries: list[dict[Hashable, Detailed]] = [{} for _ in run.nodes]
+        """For each server, the cached classification of messages to it, until its next step."""
 
     def copy(self) -> SituationObserver:
         """An observer that knows the same."""
         other = shallow_copy(self)
-        other.stances, other._of_followers = [*self.stances], {}
+        other.state_classes, other._follower_details = [*self.state_classes], {}
         other._led_with, other._details = {**self._led_with}, {**self._details}
-        other._of_moves = [*self._of_moves]
+        other._deliveries = [*self._deliveries]
         return other
 
     def notice(self, run: Run[Any], step: MonitoredStep) -> None:
         """Forget the details that ``step`` has outdated."""
-        self._of_followers.clear()
-        self._of_moves[step.node - 1] = {}
+        self._follower_details.clear()
+        self._deliveries[step.node - 1] = {}
         if step.after is not step.before:
-            self.stances[step.node - 1] = stance_at(run, step.node)
+            self.state_classes[step.node - 1] = stance_at(run, step.node)
             if isinstance(step.before.role, Leader) and not isinstance(step.after.role, Leader):
                 self._led_with[step.node] = step.before.log
             self._details.pop(step.node, None)
 
     def of_move(self, run: Run[Any], move: RunMove[Any]) -> Detailed:
-        """The situation of the step that ``move`` would cause."""
-        node, event, sending, _ = move
-        if sending is not None:
-            known = self._of_moves[node - 1]
-            if sending not in known:
-                known[sending] = self.of_event(run, node, sending.arrival)
-            return known[sending]
+        """The situation and details of the step that ``move`` would cause. An event at a leader
+        also gets the details of the followers, which the leader's messages will reach."""
+        node, event, sent, _ = move
+        if sent is not None:
+            known = self._deliveries[node - 1]
+            if sent not in known:
+                known[sent] = self.of_event(run, node, sent.arrival)
+            return known[sent]
         assert event is not None
         situation, own = self.of_event(run, node, event)
         if situation.role != "leader":
             return situation, own
-        if node not in self._of_followers:
+        if node not in self._follower_details:
             found = details.of_followers(node, run.states, run.judge.rules.evidence(node))
-            self._of_followers[node] = numbered(found)
-        return situation, own + self._of_followers[node]
+            self._follower_details[node] = numbered(found)
+        return situation, own + self._follower_details[node]
 
     def of_event(self, run: Run[Any], node: NodeId, event: ObservedEvent) -> Detailed:
-        """The situation of ``event`` at a server."""
+        """The situation and details of ``event`` at a server."""
         state, evidence = run.states[node - 1], run.judge.rules.evidence(node)
         if node not in self._details:
             own = [*details.of_server(node, state, evidence, self._led_with.get(node))]
@@ -83,4 +91,4 @@ class SituationObserver(RunObserver):
             self._details[node] = details.members_in(state.log), numbered(own)
         members, of_server = self._details[node]
         of_event = details.of_event(state, evidence, members, event)
-        return situation_of(self.stances[node - 1], state, event), of_server + of_event
+        return situation_of(self.state_classes[node - 1], state, event), of_server + of_event

@@ -1,4 +1,12 @@
-"""Situations: what a step is about, without its numbers and names.
+"""Classifies the steps of a Raft server, to measure coverage and to steer random searches.
+
+The class of a step is its *situation*: the server's role, the kind of event, and how the event's
+term and index relate to the server's, without concrete numbers or server ids.
+
+>>> state = NodeState()
+>>> request = RequestVote(source=2, destination=1, term=7, last_log_index=0, last_log_term=0)
+>>> print(situation_of(state_class_of(state, has_reads=False), state, Receive(request)))
+RequestVote (later term, equal log) at follower
 
 A situation depends only on the state before a step and on its event. So it is known before the step
 is taken, and means the same for every implementation.
@@ -39,7 +47,7 @@ from spec.observation.observed_step import first_conflict
 
 
 class Situation(NamedTuple):
-    """An abstraction of one step."""
+    """The class of a step: what happens to a server in what kind of state."""
 
     role: str
     event: str
@@ -48,7 +56,8 @@ class Situation(NamedTuple):
     entry: str
     """How the entry that the event names relates to the server's log; or the kind of a change."""
     pending: tuple[str, ...]
-    """Which of these the server has: read, change, transfer, write, snapshot."""
+    """What the server has: a waiting ``read``, an uncommitted membership ``change``, a leadership
+    ``transfer``, an outstanding disk ``write``, a ``snapshot``."""
 
     def __str__(self) -> str:
         relations = ", ".join(filter(None, (self.term and f"{self.term} term", self.entry)))
@@ -56,12 +65,12 @@ class Situation(NamedTuple):
         return f"{self.event}{f' ({relations})' if relations else ''} at {self.role}{pending}"
 
     def includes(self, other: Situation) -> bool:
-        """Whether it is ``other``, perhaps with more that is pending."""
+        """Whether this situation equals ``other``, except that it may have more `pending` items."""
         return self[:4] == other[:4] and {*self.pending} >= {*other.pending}
 
 
 Detailed: TypeAlias = tuple[Situation, tuple[Hashable, ...]]
-"""A situation with its `model_check.drive.details`."""
+"""A situation with the finer distinctions of `model_check.drive.details`."""
 
 
 class ServerStateClass(NamedTuple):
@@ -72,29 +81,32 @@ class ServerStateClass(NamedTuple):
 
 
 def state_class_of(state: NodeState, *, has_reads: bool) -> ServerStateClass:
-    """The stance of a server; ``has_reads`` says whether reads wait at it."""
+    """The role and the pending work of a server; ``has_reads`` says whether reads wait at it."""
     role, log, committed, disk = state.role, state.log, state.commit_index, disk_of(state)
     has_change = bool(log.snapshot_members) and log.configuration_index(log.last_index) > committed
     transfers = isinstance(role, Leader) and role.transferee is not None
     writes = disk is not None and bool(disk.writes)
-    return _stance(
+    return _interned_state_class(
         role_name(role), has_reads, has_change, transfers, writes, log.snapshot_index > 0
     )
 
 
 @cache
-def _stance(role: str, *has: bool) -> ServerStateClass:
+def _interned_state_class(role: str, *has: bool) -> ServerStateClass:
+    """The shared instance for a role, and for one flag for each kind of pending work."""
     return ServerStateClass(
         role, tuple(compress(("read", "change", "transfer", "write", "snapshot"), has))
     )
 
 
-def situation_of(stance: ServerStateClass, state: NodeState, event: ObservedEvent) -> Situation:
+def situation_of(
+    state_class: ServerStateClass, state: NodeState, event: ObservedEvent
+) -> Situation:
     """The situation of ``event`` at a server in ``state``."""
     term = entry = ""
     if isinstance(event, Receive):
         message, own = event.message, state.persistent.current_term
-        name, entry = _of_message(message, state)
+        name, entry = _classify_message(message, state)
         term = "same" if message.term == own else "later" if message.term > own else "earlier"
     else:
         name = event.kind if isinstance(event, UnknownMessage) else type(event).__name__
@@ -102,23 +114,25 @@ def situation_of(stance: ServerStateClass, state: NodeState, event: ObservedEven
             is_committed = event.index <= state.commit_index
             entry = end_of(event.index, state.log) if is_committed else "uncommitted"
         elif isinstance(event, ChangeRequest) and not isinstance(state.role, (Follower, Candidate)):
-            entry = _of_change(state.log.members_at(state.log.last_index), event.members)
-    return _situation(stance.role, name, term, entry, stance.pending)
+            entry = _classify_change(state.log.members_at(state.log.last_index), event.members)
+    return _situation(state_class.role, name, term, entry, state_class.pending)
 
 
 _situation = lru_cache(maxsize=1 << 14)(Situation)
+"""The constructor of `Situation`, cached since it is called for every step."""
 
 
-def _of_message(message: Message, state: NodeState) -> tuple[str, str]:
+def _classify_message(message: Message, state: NodeState) -> tuple[str, str]:
+    """The `Situation.event` and `Situation.entry` of a message to a server in ``state``."""
     name, log = type(message).__name__, state.persistent.log
     if isinstance(message, AppendEntries):
-        return name if message.entries else "heartbeat", _of_entries(message, log)
+        return name if message.entries else "heartbeat", _classify_entries(message, log)
     if isinstance(message, AppendEntriesReply):
         if not message.success:
             return "rejection", ""
-        return "acknowledgement", _of_acknowledged(message.match_index, state)
+        return "acknowledgement", _classify_acknowledgement(message.match_index, state)
     if isinstance(message, (RequestVote, PreVote)):
-        return name, _of_candidate(message.last_log_term, message.last_log_index, log)
+        return name, _classify_candidate_log(message.last_log_term, message.last_log_index, log)
     if isinstance(message, (RequestVoteReply, PreVoteReply)):
         return name, "granted" if message.vote_granted else "refused"
     if isinstance(message, InstallSnapshot):
@@ -145,7 +159,8 @@ def end_of(index: Index, log: Log) -> str:
     return "within the log" if index < last else "extends the log"
 
 
-def _of_entries(request: AppendEntries, log: Log) -> str:
+def _classify_entries(request: AppendEntries, log: Log) -> str:
+    """How a request fits the receiver's log: why it does not match, or else where it ends."""
     if why := unmatched(request.prev_log_index, request.prev_log_term, log):
         return why
     if request.entries and first_conflict(log, request) is not None:
@@ -153,7 +168,8 @@ def _of_entries(request: AppendEntries, log: Log) -> str:
     return end_of(request.prev_log_index + len(request.entries), log)
 
 
-def _of_acknowledged(index: Index, state: NodeState) -> str:
+def _classify_acknowledgement(index: Index, state: NodeState) -> str:
+    """How an acknowledged index relates to a leader's log; empty at other servers."""
     if not isinstance(state.role, Leader):
         return ""
     if index <= state.commit_index:
@@ -165,7 +181,8 @@ def _of_acknowledged(index: Index, state: NodeState) -> str:
     )
 
 
-def _of_candidate(term: Term, index: Index, log: Log) -> str:
+def _classify_candidate_log(term: Term, index: Index, log: Log) -> str:
+    """How a candidate's log, with this last term and index, compares with the voter's ``log``."""
     last_term, last_index = log.last_term, log.last_index
     if (term, index) == (last_term, last_index):
         return "equal log"
@@ -174,7 +191,8 @@ def _of_candidate(term: Term, index: Index, log: Log) -> str:
     return "older log" if index <= last_index else "older but longer log"
 
 
-def _of_change(old: Members | None, new: Members) -> str:
+def _classify_change(old: Members | None, new: Members) -> str:
+    """The kind of the membership change from ``old`` to ``new``."""
     if old is None or new.outgoing:
         return "joint"
     if old.voters == new.voters:

@@ -102,7 +102,7 @@ def test_moves_without_influence_are_known_without_an_attempt(forgotten_vote):
 
 
 def test_the_servers_try_the_removals_that_the_memory_has_rejected(forgotten_vote, monkeypatch):
-    monkeypatch.setattr(shortening, "_shortened_from_memory", lambda run, _: (run, True))
+    monkeypatch.setattr(shortening, "_shortened_with_cache", lambda run, _: (run, True))
     assert len(shortening.shortened(forgotten_vote).moves) == 2
 
 

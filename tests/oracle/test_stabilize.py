@@ -9,7 +9,7 @@ import pytest
 from model_check.drive.links import RunLinks, SentMessage
 from model_check.drive.run import Run, RunMove
 from model_check.drive.situation_observer import SituationObserver
-from model_check.drive.stabilize import Stabilized, stabilize, take_moves
+from model_check.drive.stabilize import Stabilized, stabilize, stabilizing, take_moves
 from raft_ref import ElectionTimeout, Leader, Restart
 from tests.oracle.test_guided import core
 
@@ -42,6 +42,14 @@ def test_it_ends_at_its_goal():
     assert (end, len(run.moves)) == (Stabilized.REACHED, 3)
 
 
+def test_rejected_work_stays_undone():
+    run = standing(["async_disk"])
+    moves = stabilizing(run, run.nodes, only_work=lambda move: move.node != 3)
+    assert take_moves(run, moves, limit=50) is Stabilized.QUIET
+    assert isinstance(run.states[0].role, Leader)
+    assert [move.node for move in run.work_left(run.nodes)] == [3]
+
+
 def test_no_move_follows_a_violation():
     run = standing(core="tests.oracle.test_stateful:forgetful")
     assert take_moves(run, [RunMove(1, Restart()), TIMEOUT], limit=9) is Stabilized.VIOLATED
@@ -68,8 +76,8 @@ def test_a_copy_has_observers_of_its_own():
     run = Run(core(()))
     observer, copy = run.observer(SituationObserver), run.copy()
     run.take(TIMEOUT)
-    assert observer.stances[0].role == "candidate"
-    assert copy.observer(SituationObserver).stances[0].role == "follower"
+    assert observer.state_classes[0].role == "candidate"
+    assert copy.observer(SituationObserver).state_classes[0].role == "follower"
 
 
 def test_links_agree_with_plain_lists():

@@ -1,5 +1,9 @@
-"""Ways to choose the next moves of a run.
+"""Strategies that choose what happens next in a simulated cluster: events, deliveries and faults.
 
-The `environment` draws faults and `requests` by its `rates`, and aims them at the moments after a
-server has promised or decided something. With `backlogs`, disks and apply threads pause.
+- `environment` chooses at random, with the probabilities of `rates` and the events of `requests`.
+  It aims faults at the moment after a server has voted, acknowledged or committed.
+- `backlogs` adds scenarios in which a disk or an apply thread pauses.
+- `bursts` repeats one event many times, and `sizes` draws how often.
+- `scripted` performs scripts of `actions`; `loads` has the scripts that make runs large.
+- `phases` builds random runs from a few leader terms, each kind around one feature of Raft.
 """

@@ -1,4 +1,9 @@
-"""Bursts within ordinary runs, where they meet any fault, feature and age."""
+"""Generates *bursts* in random runs: one event, repeated many times in a row at one server.
+
+For example, a leader that has just accepted a command gets 64 more. That fills queues and batches,
+in the midst of whatever faults and features the run has. The functions yield *moves* (events at
+servers); the caller takes each before it asks for the next.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,8 @@ from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import MonitoredStep
 
 MOST_WAITING = 16
-"""The writes, and the messages that wait for them, beyond which a burst lets the disk work."""
+"""The length of a disk's queue (writes, and messages that wait for them) above which a burst lets a
+write complete."""
 _SHARES: dict[type, float] = {
     ClientRequest: 1,
     ReadRequest: 0.7,
@@ -25,7 +31,10 @@ _SHARES: dict[type, float] = {
 
 
 def burst_event(step: MonitoredStep, chance: Random) -> EnvironmentEvent | None:
-    """Perhaps the event of ``step``, unless the server has refused it."""
+    """The event of ``step``, if a random draw makes it the start of a burst; otherwise None.
+
+    An event that has had no effect on a non-leader never starts a burst.
+    """
     event = step.event
     if not isinstance(event, ClientRequest | ReadRequest | Restart | HeartbeatTimeout):
         return None
@@ -36,19 +45,23 @@ def burst_event(step: MonitoredStep, chance: Random) -> EnvironmentEvent | None:
 
 
 def queued(run: Run[M], node: int, event: EnvironmentEvent) -> Iterator[RunMove[M]]:
-    """One event of a burst. A disk that groups its writes need not complete a write for it."""
+    """The moves for one event of a burst: the event, and a completed write if the disk's queue is
+    longer than `MOST_WAITING`. A disk that groups its writes may never need that."""
     yield from run.moves_for(node, event)
     disk = disk_of(run.states[node - 1])
-    if disk and sum(1 + len(each.messages) for each in disk.writes) > MOST_WAITING:
+    if disk and sum(1 + len(write.messages) for write in disk.writes) > MOST_WAITING:
         yield from run.moves_for(node, WriteCompleted())
 
 
 def burst_moves(run: Run[M], node: int, event: EnvironmentEvent, size: int) -> Iterator[RunMove[M]]:
-    """``size`` events at a server. Only the last messages stay under way, if the network allows it:
-    the others would take up the rest of the run."""
+    """The moves that cause ``event`` at a server ``size`` times.
+
+    All but the last few resulting messages are then held back, unless links are FIFO: delivering
+    them would take up the rest of the run.
+    """
     start = len(run.moves)
     for _ in range(size):
         yield from queued(run, node, event)
     if run.network != "fifo":
-        for sending in [each for each in run.pending if each.origin >= start][: -len(run.nodes)]:
-            run.links.hold_back(sending)
+        for sent in [sent for sent in run.pending if sent.origin >= start][: -len(run.nodes)]:
+            run.links.hold_back(sent)

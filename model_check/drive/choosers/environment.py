@@ -1,7 +1,13 @@
-"""The environment of a run: the network, clients, timers and faults, as a stream of moves.
+"""Plays the network, clients, timers and faults of a simulated Raft cluster, at random.
 
-Left alone, it delivers messages and elects a leader whenever there is none, so that a run makes
-progress. The `Rates` say how often it does something else.
+`Environment` yields *moves*: events at servers, and deliveries or losses of messages. By default it
+delivers messages, and elects a leader whenever there is none, so that the run makes progress. The
+`Rates` say how often it does something else. Two heuristics make bugs likelier:
+
+- Faults are aimed at critical *moments*. For example, a server restarts right after it has granted
+  a vote, which shows whether the vote was durable.
+- Rare steps are preferred. The search counts steps by *situation*, such as "InstallSnapshot of an
+  earlier term at a candidate". Of several drawn moves, that with the lowest count is chosen.
 """
 
 from __future__ import annotations
@@ -12,7 +18,7 @@ from itertools import accumulate, permutations
 from random import Random
 from typing import Generic, Self
 
-from model_check.drive.choosers.rates import AimedMoment, Happening, Rates, Reaction
+from model_check.drive.choosers.rates import AimedMoment, EnvironmentActivity, Rates, Reaction
 from model_check.drive.choosers.requests import KINDS, random_event
 from model_check.drive.rarity import rarest
 from model_check.drive.run import Run, RunMove, SentMessage, delivery_of, loss_of
@@ -42,18 +48,22 @@ from spec.observation.changed import shallow_copy
 CHOICES = 10
 """The number of moves that are drawn when the rarest is to be taken."""
 LONGEST_TAIL = 6
-"""A server with so many uncommitted entries rarely gets a request: more only cost time."""
+"""The number of uncommitted entries from which a server rarely gets a command: more only cost
+time."""
 RARE = 2
-"""A step whose situation has occurred less often is worth interrupting a run for."""
+"""The count below which a situation is rare, so that its step comes before the ordinary choices."""
 RESENT, MOST_RESENT = 0.3, 6
-"""The chance that old messages are resent after a read begins, and their number."""
+"""The chance that old messages are resent after a read begins, and their maximum number."""
 
-_OF_LEADERS = "heartbeat", "read", "compact", "change", "transfer"
+_LEADER_EVENTS = "heartbeat", "read", "compact", "change", "transfer"
+"""The kinds of events among which a rare step of a leader is sought."""
 
 
 class Environment(Generic[M]):
-    """Chooses the moves of ``run``; ``frequency`` says how often a situation like that of a move
-    has occurred."""
+    """Chooses the moves of ``run``. The caller takes them, and reports each step to `notice`.
+
+    ``frequency`` returns how often the search has seen the situation that a move would cause.
+    """
 
     def __init__(
         self,
@@ -63,70 +73,77 @@ class Environment(Generic[M]):
         frequency: Callable[[Run[M], RunMove[M]], float],
     ) -> None:
         self.run: Run[M] = run
-        self._stances = run.observer(SituationObserver).stances
+        self._state_classes = run.observer(SituationObserver).state_classes
         self._chance = chance
         self._frequency: Callable[[Run[M], RunMove[M]], float] = frequency
         self._features = run.servers.checks.checker.features
         events = run.servers.events
         self._kinds = {
-            name: [each for each in kinds if each in events] for name, kinds in KINDS.items()
+            name: [kind for kind in kinds if kind in events] for name, kinds in KINDS.items()
         }
         self._cut: frozenset[tuple[NodeId, NodeId]] = frozenset()
         """The links that deliver nothing."""
         self._aimed: tuple[NodeId, Reaction] | None = None
+        """The planned reaction to a critical moment, and the server at which it is aimed."""
         self._watched: NodeId | None = None
-        """The server that has just had a moment, or taken a rare step."""
+        """The server at which to look for a rare step next."""
         self._resent: tuple[SentMessage[M], ...] = ()
         """Delivered messages that arrive again next."""
         self._paused: RunMove[M] | None = None
-        """The move of a disk or an apply thread that does not happen for now."""
+        """The move of a paused disk or apply thread, which is not chosen. Subclasses set it."""
         self._failed_elections = 0
         self.set_rates(rates)
 
     @property
     def is_in_episode(self) -> bool:
-        """Whether the run should go on, since its last moves have only prepared later ones."""
+        """Whether a scenario of several moves is unfinished, so that the run should not end yet."""
         return False
 
     def set_rates(self, rates: Rates) -> None:
         """Go on with other rates."""
         self._rates = rates
-        self._happenings = [name for name in rates.weights if self._kinds.get(name, True)]
-        self._weights = [*accumulate(rates.weights[name] for name in self._happenings)]
+        self._activities = [name for name in rates.weights if self._kinds.get(name, True)]
+        self._weights = [*accumulate(rates.weights[name] for name in self._activities)]
 
     def with_run(self, run: Run[M]) -> Self:
-        """The same partitions and rates, for a copy of the run."""
+        """A copy of this environment, with its partitions and rates, for a copy of the run."""
         other = shallow_copy(self)
-        other.run, other._stances = run, run.observer(SituationObserver).stances
+        other.run, other._state_classes = run, run.observer(SituationObserver).state_classes
         return other
 
     def moves(self) -> Iterator[RunMove[M]]:
         """The next few moves; perhaps none. Take each before asking for the next."""
         run, rates, draw = self.run, self._rates, self._chance.random
-        if (planned := self._planned()) is not None:
+        if (planned := self._planned_moves()) is not None:
             return planned
-        writing = [node for node, each in enumerate(self._stances, 1) if "write" in each.pending]
+        writing = [
+            node for node, state in enumerate(self._state_classes, 1) if "write" in state.pending
+        ]
         if self._paused:
-            writing = [n for n in writing if RunMove(n, WriteCompleted()) != self._paused]
+            writing = [node for node in writing if RunMove(node, WriteCompleted()) != self._paused]
         if writing and draw() < rates.writing:
             return run.moves_for(self._chance.choice(writing), WriteCompleted())
-        # A thread that applies is slower than a disk, so that it lags through elections.
+        # An apply thread is slower than a disk, so that it lags through elections.
         if ApplyTurn in run.servers.events and draw() < rates.writing**2:
-            lagging = [n for n, each in enumerate(run.states, 1) if run.servers.backlog(each)]
-            if lagging := [n for n in lagging if RunMove(n, ApplyTurn()) != self._paused]:
+            lagging = [
+                node for node, state in enumerate(run.states, 1) if run.servers.backlog(state)
+            ]
+            if lagging := [node for node in lagging if RunMove(node, ApplyTurn()) != self._paused]:
                 return run.moves_for(self._chance.choice(lagging), ApplyTurn())
-        under_way = self._under_way()
-        if under_way and draw() < rates.delivery:
+        deliverable = self._deliverable()
+        if deliverable and draw() < rates.delivery:
             is_oldest = draw() >= rates.reordering
-            sending = under_way[0] if is_oldest else self._chance.choice(under_way)
-            return self._delay([sending]) if draw() < rates.delay else iter([delivery_of(sending)])
-        if not under_way and writing and draw() < rates.delivery:
+            sent = deliverable[0] if is_oldest else self._chance.choice(deliverable)
+            return self._delay([sent]) if draw() < rates.delay else iter([delivery_of(sent)])
+        if not deliverable and writing and draw() < rates.delivery:
             return run.moves_for(self._chance.choice(writing), WriteCompleted())
-        if not under_way and self._leader() is None and draw() < 0.7:
+        if not deliverable and self._leader() is None and draw() < 0.7:
             return self._elect()
-        return self._happen(self._chance.choices(self._happenings, cum_weights=self._weights)[0])
+        return self._activity_moves(
+            self._chance.choices(self._activities, cum_weights=self._weights)[0]
+        )
 
-    def _planned(self) -> Iterator[RunMove[M]] | None:
+    def _planned_moves(self) -> Iterator[RunMove[M]] | None:
         """The moves that `notice` has prepared, if any."""
         if self._resent:
             resent, self._resent = self._resent, ()
@@ -141,17 +158,20 @@ class Environment(Generic[M]):
         return None
 
     def notice(self, step: MonitoredStep, count: float) -> None:
-        """Aim the next move at the server of ``step``, if it has done something for that. Steps
-        like it have occurred ``count`` times before."""
+        """Perhaps plan a fault or a rare step at the server that has just taken ``step``.
+
+        ``count`` is the number of earlier steps in the same situation.
+        """
         if step.after is step.before:
             return
         if isinstance(step.event, ReadRequest) and isinstance(step.after.role, Leader):
-            self._resend(step.node)
+            self._plan_resending(step.node)
         moments = [*self._moments(step)]
         if (moments or count < RARE) and self._chance.random() < self._rates.curiosity:
             self._watched = step.node
         for moment in moments:
-            self._failed_elections *= moment != "elected"
+            if moment == "elected":
+                self._failed_elections = 0
             probability, reactions = self._rates.aims.get(moment, (0, []))
             if probability and self._chance.random() < probability:
                 self._aimed = step.node, self._chance.choice(reactions)
@@ -161,8 +181,9 @@ class Environment(Generic[M]):
                 self._aimed = step.node, "request"
 
     def _moments(self, step: MonitoredStep) -> Iterator[AimedMoment]:
+        """The critical things that the server has done in ``step``."""
         before, after = step.before, step.after
-        leads, pending = isinstance(after.role, Leader), self._stances[step.node - 1].pending
+        leads, pending = isinstance(after.role, Leader), self._state_classes[step.node - 1].pending
         old, new = before.persistent, after.persistent
         if new.voted_for not in (None, step.node, old.voted_for):
             yield "granted"
@@ -183,7 +204,8 @@ class Environment(Generic[M]):
 
     # --- events --------------------------------------------------------------------------------
 
-    def _happen(self, name: Happening) -> Iterator[RunMove[M]]:
+    def _activity_moves(self, name: EnvironmentActivity) -> Iterator[RunMove[M]]:
+        """The moves of one activity. A partition begins and ends without a move."""
         match name:
             case "election":
                 yield from self._elect()
@@ -192,16 +214,23 @@ class Environment(Generic[M]):
             case "heal":
                 self._heal()
             case "old_message":
-                yield from self._rarest(self._old_messages(CHOICES))
+                yield from self._moves_for_rarest(self._old_messages(CHOICES))
             case "rarest":
-                names = [each for each in self._happenings if each in KINDS]
-                events = map(self._drawn, self._chance.choices(names, k=CHOICES) if names else ())
-                yield from self._rarest([*filter(None, events), *self._old_messages(CHOICES)])
+                names = [activity for activity in self._activities if activity in KINDS]
+                events = map(
+                    self._draw_event, self._chance.choices(names, k=CHOICES) if names else ()
+                )
+                yield from self._moves_for_rarest(
+                    [*filter(None, events), *self._old_messages(CHOICES)]
+                )
             case _:
-                yield from self._rarest(filter(None, [self._drawn(name)]))
+                yield from self._moves_for_rarest(filter(None, [self._draw_event(name)]))
 
-    def _drawn(self, name: str, node: NodeId | None = None) -> RunMove[M] | None:
-        """An event of the rate ``name``; by default at a server where it is likely to matter."""
+    def _draw_event(self, name: str, node: NodeId | None = None) -> RunMove[M] | None:
+        """A random event among ``KINDS[name]``; None if it is unsupported or pointless.
+
+        Without ``node``, it goes where it is likely to matter: a command mostly to a leader.
+        """
         run, chance = self.run, self._chance
         if not self._kinds[name]:
             return None
@@ -218,35 +247,35 @@ class Environment(Generic[M]):
         if name == "request" and is_full and chance.random() < 0.8:
             return None
         event = random_event(kind, state, run.nodes, self._features, chance)
-        return (
-            None
-            if kind is TransferRequest and event == TransferRequest(node)
-            else RunMove(node, event)
-        )
+        if kind is TransferRequest and event == TransferRequest(node):
+            return None
+        return RunMove(node, event)
 
     def _rare_move(self, node: NodeId) -> RunMove[M] | None:
         """The rarest of the messages that ``node`` has just sent, of some events and old messages
         there, and of another server's timeout; None unless it is `RARE`."""
         run, chance = self.run, self._chance
-        leads = self._stances[node - 1].role == "leader"
-        names = _OF_LEADERS if leads else ("compact", "restart")
+        leads = self._state_classes[node - 1].role == "leader"
+        names = _LEADER_EVENTS if leads else ("compact", "restart")
         last = len(run.moves) - 1
-        moves = [delivery_of(it) for it in self._under_way() if it.origin == last]
-        moves += filter(None, (self._drawn(name, node) for name in names))
-        old = [each for each in (*run.delivered, *run.delayed) if each.link[1] == node]
-        for some in (old, old[-12:]) if old else ():
-            moves += map(delivery_of, chance.choices(some, k=3))
-        if not leads and (others := [each for each in run.nodes if each != node]):
+        moves = [delivery_of(sent) for sent in self._deliverable() if sent.origin == last]
+        moves += filter(None, (self._draw_event(name, node) for name in names))
+        old = [sent for sent in (*run.delivered, *run.delayed) if sent.link[1] == node]
+        for pool in (old, old[-12:]) if old else ():
+            moves += map(delivery_of, chance.choices(pool, k=3))
+        if not leads and (others := [other for other in run.nodes if other != node]):
             moves.append(RunMove(chance.choice(others), ElectionTimeout()))
         return rarest(moves, partial(self._frequency, run), RARE)
 
     def _followed_up(self, rare: RunMove[M]) -> Iterator[RunMove[M]]:
-        """``rare`` if it is possible; then its server is watched, even if it has not changed."""
-        for move in self._rarest([rare]):
+        """Yield ``rare`` if it is possible, and plan to look for another rare step at its
+        server."""
+        for move in self._moves_for_rarest([rare]):
             self._watched = rare.node
             yield move
 
-    def _rarest(self, moves: Iterable[RunMove[M]]) -> Iterator[RunMove[M]]:
+    def _moves_for_rarest(self, moves: Iterable[RunMove[M]]) -> Iterator[RunMove[M]]:
+        """The moves that carry out the rarest of ``moves``; none if that is impossible now."""
         possible = [*moves]
         if len(possible) > 1:
             possible = [rarest(possible, partial(self._frequency, self.run)) or possible[0]]
@@ -254,18 +283,19 @@ class Environment(Generic[M]):
             yield from [move] if move.event is None else self.run.moves_for(move.node, move.event)
 
     def _react(self, node: NodeId, reaction: Reaction) -> Iterator[RunMove[M]]:
-        others = [each for each in self.run.nodes if each != node]
+        """The moves of a reaction at ``node``: an event, delayed messages, or a partition."""
+        others = [other for other in self.run.nodes if other != node]
         if reaction in KINDS:
-            yield from self._rarest(filter(None, [self._drawn(reaction, node)]))
+            yield from self._moves_for_rarest(filter(None, [self._draw_event(reaction, node)]))
         elif reaction == "mute":
-            own = (each for each in self.run.deliverable() if each.link[0] == node)
-            yield from self._delay([each for each in own if self._chance.random() < 0.7])
+            own = (sent for sent in self.run.deliverable() if sent.link[0] == node)
+            yield from self._delay([sent for sent in own if self._chance.random() < 0.7])
         else:
-            self._split([node, *self._chance.sample(others, self._companions())])
+            self._split([node, *self._chance.sample(others, self._draw_companion_count())])
             for _ in range(self._chance.randrange(4) if node in self._leaders() else 0):
                 # What it appends now will conflict with the next leader's log.
                 name = self._chance.choice(("request", "request", "request", "change", "read"))
-                yield from self._rarest(filter(None, [self._drawn(name, node)]))
+                yield from self._moves_for_rarest(filter(None, [self._draw_event(name, node)]))
             if reaction == "depose":
                 yield from self._elect()
 
@@ -273,34 +303,36 @@ class Environment(Generic[M]):
 
     def _leaders(self) -> list[NodeId]:
         """All servers that believe that they lead."""
-        return [node for node, each in enumerate(self._stances, 1) if each.role == "leader"]
+        return [node for node, state in enumerate(self._state_classes, 1) if state.role == "leader"]
 
     def _leader(self) -> NodeId | None:
         """A leader that reaches at least half of the servers, none of which is in a later term."""
         states = self.run.states
         for node in self._leaders():
-            reached = [states[each - 1].current_term for each in self._reached_by(node)]
+            reached = [states[other - 1].current_term for other in self._reached_by(node)]
             if 2 * len(reached) >= len(states) and max(reached) == states[node - 1].current_term:
                 return node
         return None
 
     def _reached_by(self, node: NodeId) -> list[NodeId]:
-        return [each for each in self.run.nodes if (node, each) not in self._cut]
+        """The servers to which ``node`` can send, including itself."""
+        return [other for other in self.run.nodes if (node, other) not in self._cut]
 
     def _elect(self) -> Iterator[RunMove[M]]:
-        """A timeout; mostly at a server that can win, after its voters have lost their leader."""
+        """Start an election: mostly at a server that can win, after its voters have lost contact
+        with their leader. After three elections without a winner, the partition ends."""
         run, chance = self.run, self._chance
         self._failed_elections += 1
         if self._failed_elections > 3:
             self._heal()
         leaders = self._leaders()
-        others = [each for each in run.nodes if each not in leaders]
+        others = [other for other in run.nodes if other not in leaders]
         if not others:
             return
         rivals = chance.sample(others, chance.randint(1, len(others)))
         candidate = max(rivals, key=self._prospects)
         if chance.random() < 0.4:
-            timeouts = (RunMove[M](each, ElectionTimeout()) for each in others)
+            timeouts = (RunMove[M](other, ElectionTimeout()) for other in others)
             candidate = min(timeouts, key=lambda move: self._frequency(run, move)).node
         for node in self._reached_by(candidate) if chance.random() < 0.85 else ():
             for event in self._end_of_contact(node) if node != candidate else ():
@@ -308,22 +340,32 @@ class Environment(Generic[M]):
         yield from run.moves_for(candidate, ElectionTimeout())
 
     def _prospects(self, node: NodeId) -> tuple[bool, bool, int, int]:
+        """A sort key for how likely ``node`` is to win: reaches a majority, votes, has a recent
+        log."""
         log = self.run.states[node - 1].log
         members = log.members_at(log.last_index)
         is_connected = 2 * len(self._reached_by(node)) > len(self.run.states)
         return is_connected, not members or members.is_voter(node), log.last_term, log.last_index
 
     def _end_of_contact(self, node: NodeId) -> list[EnvironmentEvent]:
+        """The timer events after which ``node`` listens to candidates. A leader gets its quorum
+        checks only sometimes, so that stale leaders remain."""
         role, evidence = self.run.states[node - 1].role, self.run.judge.rules.evidence(node)
         if isinstance(role, Leader):  # the first check may still find a quorum
             return [QuorumCheck(), QuorumCheck()] if self._chance.random() < 0.3 else []
         # A server with leases is in contact after a restart, and need not report that.
-        may_be = evidence.in_contact or evidence.leaders or "lease_reads" in self._features
-        return [ContactLost()] if isinstance(role, Follower) and (role.in_contact or may_be) else []
+        may_be_in_contact = (
+            evidence.in_contact or evidence.leaders or "lease_reads" in self._features
+        )
+        return (
+            [ContactLost()]
+            if isinstance(role, Follower) and (role.in_contact or may_be_in_contact)
+            else []
+        )
 
     # --- the network ---------------------------------------------------------------------------
 
-    def _under_way(self) -> list[SentMessage[M]]:
+    def _deliverable(self) -> list[SentMessage[M]]:
         """The messages that can be delivered. Those on a link that is cut are held back."""
         run = self.run
         if self._cut and run.network == "fifo":
@@ -336,13 +378,13 @@ class Environment(Generic[M]):
         if self._cut and self.run.network != "fifo":
             self.run.links.hold_back_on(self._cut)
 
-    def _delay(self, sendings: list[SentMessage[M]]) -> Iterator[RunMove[M]]:
+    def _delay(self, messages: list[SentMessage[M]]) -> Iterator[RunMove[M]]:
         """Hold these messages back; on links that keep the order, lose them if that is allowed."""
-        for sending in sendings:
+        for sent in messages:
             if self.run.network != "fifo":
-                self.run.links.hold_back(sending)
+                self.run.links.hold_back(sent)
             elif self.run.servers.setup.loss:
-                yield loss_of(sending)
+                yield loss_of(sent)
 
     def _old_messages(self, count: int) -> list[RunMove[M]]:
         """Deliveries of messages that were held back or delivered before, mostly recent ones."""
@@ -352,43 +394,49 @@ class Environment(Generic[M]):
             drawn += chance.choices(old[-chance.choice((6, 20, 60, len(old))) :], k=count // 2)
         return [*map(delivery_of, drawn)]
 
-    def _resend(self, leader: NodeId) -> None:
-        """Perhaps let a follower's request and the messages after it arrive again, in order, as
-        from a transport that reconnects. Single repetitions hardly ever make up a whole exchange.
+    def _plan_resending(self, leader: NodeId) -> None:
+        """Perhaps plan to deliver a follower's ReadIndex and the messages after it again, in order.
+
+        A transport that reconnects does so, and the leader must not take the old acknowledgements
+        for new ones. Independent duplicates would hardly ever make up such a sequence.
         """
         run = self.run
         if run.servers.is_transparent:  # the reads of a core are explored within bounds
             return
-        inbox = [each for each in run.delivered if each.link[1] == leader]
-        arrivals = enumerate(each.arrival for each in inbox)
+        inbox = [sent for sent in run.delivered if sent.link[1] == leader]
+        arrivals = enumerate(sent.arrival for sent in inbox)
         starts = [
-            at
-            for at, it in arrivals
-            if isinstance(it, Receive) and isinstance(it.message, ReadIndex)
+            position
+            for position, arrival in arrivals
+            if isinstance(arrival, Receive) and isinstance(arrival.message, ReadIndex)
         ]
         if starts and self._chance.random() < RESENT:
             self._resent = tuple(inbox[self._chance.choice(starts[-3:]) :][:MOST_RESENT])
 
-    def _companions(self) -> int:
-        """How many servers are cut off together with one; the others remain a majority."""
+    def _draw_companion_count(self) -> int:
+        """A random number of servers to cut off along with a given server, so that the rest remain
+        a majority: 0 of three servers, 0 or 1 of five."""
         return self._chance.randint(0, max(0, (len(self.run.states) - 3) // 2))
 
     def _partition(self) -> None:
+        """Cut random links, or cut off a random minority, perhaps in one direction only."""
         chance, nodes = self._chance, self.run.nodes
         if chance.random() < 0.25:
             self._cut = frozenset(link for link in permutations(nodes, 2) if chance.random() < 0.3)
             return
         first = chance.choice((chance.random() < 0.5 and self._leaders()) or nodes)
-        self._split([first, *chance.sample(nodes, self._companions())])
+        self._split([first, *chance.sample(nodes, self._draw_companion_count())])
         if chance.random() < 0.35:  # it only sends, or only receives
             end = chance.randrange(2)
             self._cut = frozenset(link for link in self._cut if link[end] == first)
 
     def _split(self, side: list[NodeId]) -> None:
+        """Cut exactly the links between ``side`` and the other servers."""
         links = permutations(self.run.nodes, 2)
         self._cut = frozenset(link for link in links if (link[0] in side) != (link[1] in side))
 
     def _heal(self) -> None:
+        """End the partition, perhaps release some held-back messages, and plan a heartbeat."""
         self._cut, self._failed_elections = frozenset(), 0
         if self._chance.random() < 0.25:
             self.run.links.release(self._chance.choice((2, 6, 12)))

@@ -121,14 +121,14 @@ ENTRIES = RunLoad(
             Do.RESTART(HELPER),
             Do.ELECT(HELPER),
         ),
-        # A new leader overwrites the entries: with entries, then with a snapshot.
+        # A new leader overwrites the entries, with its own or with a snapshot.
         (*_DEPOSE, *_REJOIN, Do.RELEASE_NEWEST(FIRST), Do.RESTART(FIRST)),
         (*_DEPOSE, Do.COMPACT(), *_REJOIN, Do.RESTART(FIRST)),
         # A candidate has a much longer log with an older last term.
         (*_DEPOSE, Do.RESTART(FIRST), Do.CONNECT(), Do.ELECT(FIRST), Do.PROPOSE()),
         # A new leader inherits the uncommitted entries.
         (*_INHERIT, Do.READ(), Do.PROPOSE(), *_REJOIN),
-        # A voter, then the leader, restarts with the uncommitted entries.
+        # A voter or the leader restarts with the uncommitted entries.
         (
             Do.SPLIT_QUORUM(),
             Do.REPLICATE(stabilize=False),

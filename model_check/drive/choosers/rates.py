@@ -1,5 +1,9 @@
-"""How often things happen in one run. Each run draws its own rates, and many are zero: a fault that
-is frequent prevents the progress that other bugs need."""
+"""The probabilities with which a random run gets requests, timeouts and faults.
+
+Each run draws its own rates, and many are zero (swarm testing): a frequent fault prevents the
+progress that other bugs need. So one run may have many restarts and no partition, and the next the
+opposite. `model_check.drive.choosers.environment` makes its choices by these rates.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +11,7 @@ from dataclasses import dataclass
 from random import Random
 from typing import Literal, TypeAlias, get_args
 
-Happening: TypeAlias = Literal[
+EnvironmentActivity: TypeAlias = Literal[
     "request",
     "heartbeat",
     "read",
@@ -23,7 +27,14 @@ Happening: TypeAlias = Literal[
     "old_message",
     "rarest",
 ]
-"""An act of the environment other than to deliver the next message or complete a write."""
+"""Something that the environment does, other than delivering the next message or completing a
+write.
+
+``change`` is a membership change, and ``timer`` a timer of an extension. ``timeout`` fires any
+election timer, while ``election`` helps a candidate to win. ``heal`` ends a partition.
+``old_message`` is a late or duplicate delivery. ``rarest`` draws several events and old messages,
+and picks the kind that the search has tried least.
+"""
 
 AimedMoment: TypeAlias = Literal[
     "granted",
@@ -36,7 +47,8 @@ AimedMoment: TypeAlias = Literal[
     "asked",
     "restarted",
 ]
-"""Something that a server has just done. It was *asked* if it has begun a read or a transfer."""
+"""Something that a server has just done, at which a fault can be aimed. It has ``granted`` a vote,
+``changed`` the members, or was ``asked`` for a read or a transfer."""
 
 Reaction: TypeAlias = Literal[
     "restart",
@@ -50,9 +62,13 @@ Reaction: TypeAlias = Literal[
     "change",
     "transfer",
 ]
-"""An act of the environment on a server, right after a moment."""
+"""Something that the environment does to a server right after an `AimedMoment`.
 
-_USUAL: dict[Happening, tuple[float, float]] = {
+``cut_off`` partitions the server from the majority, ``depose`` also starts an election, and
+``mute`` delays most of its messages in flight. The others are events at the server.
+"""
+
+_USUAL_WEIGHTS: dict[EnvironmentActivity, tuple[float, float]] = {
     "request": (6, 0.97),
     "heartbeat": (3, 0.95),
     "read": (3, 0.8),
@@ -68,39 +84,42 @@ _USUAL: dict[Happening, tuple[float, float]] = {
     "old_message": (3, 0.8),
     "rarest": (8, 0.9),
 }
-"""The usual weight of each, and the share of the runs that have it at all."""
+"""For each activity: its usual weight, and the share of the runs that have it at all."""
 
 
-_LEAST: dict[Happening, float] = {"heartbeat": 0.5, "heal": 0.05}
-"""The weights of those without which a run could get stuck, where they are not drawn."""
+_FALLBACK_WEIGHTS: dict[EnvironmentActivity, float] = {"heartbeat": 0.5, "heal": 0.05}
+"""The fallback weights of the activities without which a run could get stuck."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Rates:
     """The rates of one run. All but `weights` are probabilities."""
 
-    weights: dict[Happening, float]
+    weights: dict[EnvironmentActivity, float]
+    """The relative frequency of each activity."""
     delivery: float
-    """That a message which is under way is delivered before anything else happens."""
+    """The probability that a message in flight is picked before any activity."""
     reordering: float
-    """That it is not the oldest one."""
+    """The probability that a random message is picked, instead of the oldest."""
     delay: float
-    """That it is held back instead, perhaps for many terms."""
+    """The probability that the picked message is held back, perhaps for many terms."""
     writing: float
-    """That an outstanding write is completed before anything else happens."""
+    """The probability that an outstanding write completes before anything else happens."""
     burst: float
-    """That a client's request is followed by another one at once."""
+    """The probability that a client's command is followed by another at once."""
     curiosity: float
-    """That after a moment or a rare step, the environment looks for a rare step at that server."""
+    """The probability of looking for a rarely tried step at a server, right after it has had an
+    `AimedMoment` or taken a rare step."""
     aims: dict[AimedMoment, tuple[float, list[Reaction]]]
-    """For some moments: the probability of a reaction, and the reactions to choose from."""
+    """For some moments: the probability of a reaction, and the reactions to choose from. With
+    ``{"granted": (0.3, ["restart"])}``, a server restarts after 30% of its votes."""
 
 
 def draw_rates(chance: Random) -> Rates:
-    """Rates for a run."""
+    """Random rates for one run."""
     weights = {
         name: weight * chance.choice((0.3, 1, 1, 3))
-        for name, (weight, share) in _USUAL.items()
+        for name, (weight, share) in _USUAL_WEIGHTS.items()
         if chance.random() < share
     }
     aimed_share = chance.choice((0.15, 0.35, 0.7))
@@ -110,7 +129,7 @@ def draw_rates(chance: Random) -> Rates:
         if chance.random() < aimed_share
     }
     return Rates(
-        weights=_LEAST | weights,
+        weights=_FALLBACK_WEIGHTS | weights,
         delivery=chance.choice((0.7, 0.85, 0.93, 0.97)),
         reordering=chance.choice((0, 0.1, 0.5)),
         delay=chance.choice((0, 0, 0.03, 0.1, 0.25)),

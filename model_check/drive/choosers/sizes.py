@@ -1,14 +1,17 @@
-"""Sizes on a logarithmic scale. Limits in code are mostly powers of two or ten, and their bugs show
-at the limit, or just beside it."""
+"""Draws sizes for test workloads, such as the number of commands in a row or of entries in a batch.
+
+Limits in code are mostly powers of two or ten, here called *round* sizes, and their bugs show at
+the limit or just beside it. So 63, 64 and 65 are drawn far more often than 50.
+"""
 
 from __future__ import annotations
 
 from random import Random
 
 SMALLEST = 8
-"""Ordinary runs reach the sizes below."""
+"""The smallest round size. Ordinary random runs reach smaller sizes anyway."""
 ROUND_SHARE = 0.7
-"""The share of the drawn sizes that are a round size, or beside one."""
+"""The share of the draws that give a round size, or differ from a round size by 1."""
 
 
 def round_sizes(most: int) -> list[int]:
@@ -18,7 +21,7 @@ def round_sizes(most: int) -> list[int]:
     [8, 10, 16, 32, 64, 100, 128]
     """
     powers = (base**exponent for base in (2, 10) for exponent in range(most.bit_length()))
-    return sorted(each for each in powers if SMALLEST <= each <= most)
+    return sorted(power for power in powers if SMALLEST <= power <= most)
 
 
 def draw_size(chance: Random, most: int) -> int:

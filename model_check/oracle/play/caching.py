@@ -1,7 +1,9 @@
-"""Servers that take each step once, and afterwards recall it by all earlier events at the server.
+"""Caches each server's steps by its event history, to save calls to the implementation under test.
 
-The known runs begin alike, and each is played in several ways. Unlike a fingerprint, a history
-omits nothing. But the servers must be deterministic and share no state, as the self-test checks.
+The implementation runs behind an *adapter*, a separate process. The stored runs of known bugs begin
+alike, and each is played in several ways, so most steps repeat. The cache key is the whole sequence
+of events at a server: unlike a fingerprint of its state, that omits nothing. But the servers must
+be deterministic and share no state, which the adapter's self-test checks.
 """
 
 from __future__ import annotations
@@ -24,54 +26,69 @@ from raft_ref.event_kinds import EnvironmentEvent
 
 @dataclass(eq=False, slots=True)
 class _EventTree:
-    """The events at one server, and the steps that have followed them."""
+    """A node in the trie of one server's histories."""
 
     events: tuple[ForeignEvent, ...] = ()
+    """The history: all events at the server since its start."""
     steps: dict[ForeignEvent, tuple[_EventTree, Stepped[ForeignMessage], ForeignOutcome | None]] = (
         field(default_factory=dict)
     )
+    """For each event that has followed this history: the child node, and the step's results."""
 
 
 class CachingServers(AdapterServers):
-    """A server in the process stays behind while its steps are recalled. It forgets nothing, and
-    so suits only a few short runs."""
+    """Servers that answer known steps from the cache, without advancing the adapter's server.
+
+    On a miss, that server is first brought up to date by replaying its history. The cache is never
+    evicted, so it suits only a few short runs.
+    """
 
     def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
         super()._begin(reader, shortcuts=shortcuts)
-        self._starts = {node: _EventTree() for node in range(1, reader.servers + 1)}
-        self._pasts = {**self._starts}
-        self._in_process: dict[NodeId, _EventTree] = {}
+        self._roots = {node: _EventTree() for node in range(1, reader.servers + 1)}
+        self._histories = {**self._roots}
+        """The history of each server in the current run."""
+        self._in_adapter: dict[NodeId, _EventTree] = {}
+        """The history that each server has really executed in the adapter, where that is known."""
 
     def restore(
         self,
         actions: Iterable[Action[EnvironmentEvent, ForeignMessage]],
         states: Sequence[NodeState],
     ) -> None:
-        """Nothing happens in the process until a step is new."""
-        self._pasts = {**self._starts}
+        """Move to the histories after ``actions``, which must be cached. The adapter is not
+        called."""
+        self._histories = {**self._roots}
         for node, event in filter(None, map(local_event, actions)):
-            self._pasts[node] = self._pasts[node].steps[event][0]
+            self._histories[node] = self._histories[node].steps[event][0]
 
     def _step(
         self, node: NodeId, state: ObservedState, event: ForeignEvent
     ) -> Stepped[ForeignMessage]:
-        past = self._pasts[node]
-        if (known := past.steps.get(event)) is None:
-            others, self._in_process = self._in_process, {}  # unknown after a failure or an error
+        """The result of ``event`` from the cache, or else from the adapter."""
+        history = self._histories[node]
+        if (cached := history.steps.get(event)) is None:
+            others, self._in_adapter = self._in_adapter, {}  # unknown after a failure or an error
             cluster = self._cluster
-            if others.get(node) is not past:
+            if others.get(node) is not history:
                 self.process.resetting(self._age, partial(self._catch_up, node, state))
             stepped = super()._step(node, state, event)
-            known = past.steps[event] = _EventTree((*past.events, event)), stepped, self.outcome
+            cached = history.steps[event] = (
+                _EventTree((*history.events, event)),
+                stepped,
+                self.outcome,
+            )
             if stepped.failure is None:
-                self._in_process = others if cluster is self._cluster else {}
-                self._in_process[node] = known[0]
-        self._pasts[node], stepped, self.outcome = known
+                self._in_adapter = others if cluster is self._cluster else {}
+                self._in_adapter[node] = cached[0]
+        self._histories[node], stepped, self.outcome = cached
         return stepped
 
     def _catch_up(self, node: NodeId, state: ObservedState) -> None:
+        """Reset a server in the adapter, replay its history, and verify that it reaches
+        ``state``."""
         try:
-            *_, reply = self._cluster.perform(node, self._pasts[node].events, from_start=True)
+            *_, reply = self._cluster.perform(node, self._histories[node].events, from_start=True)
         except StepFailed as failed:
             raise failed.as_adapters_fault() from None
         self._require_state(node, state, reply)

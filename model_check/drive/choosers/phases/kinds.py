@@ -1,4 +1,7 @@
-"""The kinds of random runs."""
+"""Maps the name of each kind of random test run to its *chooser*, which generates the run's events.
+
+A kind, a seed and a number identify a run, so it can be reproduced or sent to a worker process.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +21,7 @@ from model_check.drive.servers import M
 RandomKind: TypeAlias = Literal[
     "random", "partitions", "elections", "snapshots", "reads", "membership"
 ]
+"""The part of Raft that a run stresses; ``random`` is a random walk over single steps."""
 
 _CHOOSERS: dict[RandomKind, type[PartitionChooser[Any]]] = {
     "random": WalkChooser,
@@ -31,13 +35,14 @@ _CHOOSERS: dict[RandomKind, type[PartitionChooser[Any]]] = {
 
 @dataclass(frozen=True)
 class SeededRun:
-    """A random run. It depends on no other, so any worker can take it."""
+    """The identity of one random run. It depends on no other run, so any worker can take it."""
 
     kind: RandomKind
     seed: int
     number: int
+    """The position of the run among the runs with this seed."""
 
     def chooser(self, run: Run[M]) -> PartitionChooser[M]:
-        """The chooser of its moves, for a ``run`` that has none yet."""
+        """The seeded chooser that generates this run's moves on ``run``, which has no moves yet."""
         chance = Random(f"{self.seed}, {self.number}")  # noqa: S311 - no secret
         return _CHOOSERS[self.kind](run, chance)

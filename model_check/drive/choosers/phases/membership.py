@@ -1,8 +1,9 @@
-"""Random runs in which the members change.
+"""Generates random test runs that stress membership changes.
 
-In each phase a leader is asked for changes, also for some that it must refuse. A change reaches all
-servers, or only some, whatever their votes: learners, removed servers, or one half of a joint
-configuration. Then servers restart, compact, read and stand for election, members or not.
+A run is a few *phases*, which yield *moves* (events and deliveries) for the caller to execute. In
+each phase a leader is asked for changes, including some that it must refuse. A change reaches all
+servers or a random subset, which may consist of learners, removed servers, or one half of a joint
+configuration. Then servers restart, compact, read and start elections, whether members or not.
 """
 
 from __future__ import annotations
@@ -28,58 +29,66 @@ from raft_ref import (
     TransferTimeout,
 )
 
-_OF_LEADERS = ReadRequest, LeaseExpired, QuorumCheck, TransferRequest, TransferTimeout
+_LEADER_EVENTS = ReadRequest, LeaseExpired, QuorumCheck, TransferRequest, TransferTimeout
+"""The events of other features that a leader may get while a change is uncommitted."""
 
 
 class MembershipChooser(PartitionChooser[M]):
-    """In each phase, a new leader is asked for changes."""
+    """Chooses runs in which each new leader is asked for membership changes."""
 
     phases = 4
     uses_spare_servers = True
 
     def _phase(self) -> ChosenMoves[M]:
+        """Elect a leader, replicate a few changes to most servers, and further changes to only a
+        few."""
         chance, leader = self._chance, (yield from self._new_leader())
         if leader is None:
             return
         if chance.random() < 0.25:  # before it has committed an entry of its term
-            yield from self._change(leader)
-        connected = self._around(leader, 0.85)
+            yield from self._request_change(leader)
+        connected = self._random_group(leader, 0.85)
         yield from self._propose(leader, 0 if self._bounds.noop else 1)
         yield from self._settle(leader, connected)
         for _ in range(chance.randint(0, 2)):
-            yield from self._change(leader)
+            yield from self._request_change(leader)
             yield from self._settle(leader, connected)
         if chance.random() < 0.5:  # the followers learn the commit index
             yield from self._settle(leader, connected)
         for _ in range(chance.choice((0, 1, 1, 1, 2))):
-            yield from self._change(leader)
+            yield from self._request_change(leader)
         yield from self._use_features()
         yield from self._propose(leader, chance.randint(0, 1))
-        yield from self._deliver(self._around(leader, 0.4), chance.randint(0, 4) * len(self._nodes))
+        yield from self._deliver(
+            self._random_group(leader, 0.4), chance.randint(0, 4) * len(self._nodes)
+        )
         for node in self._nodes:
             if chance.random() < 0.2:
                 yield from self._cause(node, Restart())
 
     def _new_leader(self) -> Generator[RunMove[M], None, NodeId | None]:
-        """Elections until one is won; otherwise an earlier leader, if there is one."""
+        """Hold elections until one is won, and return the winner; otherwise an old leader, or
+        None."""
         order: list[NodeId] = self._chance.sample(self._nodes, len(self._nodes))
         for node in order * 2:
             if self._leads(node):
                 continue
-            yield from self._cut_off()
+            yield from self._hold_back_all()
             yield from self._campaign(
-                node, [each for each in self._around(node, 0.8) if each != node]
+                node, [other for other in self._random_group(node, 0.8) if other != node]
             )
             if self._leads(node):
                 return node
         return next(filter(self._leads, order), None)
 
-    def _around(self, node: NodeId, share: float) -> list[NodeId]:
-        """A server, and about this share of the others."""
-        return [each for each in self._nodes if each == node or self._chance.random() < share]
+    def _random_group(self, node: NodeId, share: float) -> list[NodeId]:
+        """``node`` and a random subset of the other servers, each with the probability
+        ``share``."""
+        return [other for other in self._nodes if other == node or self._chance.random() < share]
 
-    def _change(self, leader: NodeId) -> ChosenMoves[M]:
-        """Mostly a change that is adjacent to the last one; sometimes any."""
+    def _request_change(self, leader: NodeId) -> ChosenMoves[M]:
+        """Ask for a change: mostly the valid next step towards a random configuration, and
+        sometimes a jump straight to it, which the leader may have to refuse."""
         chance, log = self._chance, self._state(leader).log
         goal = random_members(self._nodes, chance)
         if self._bounds.membership == "none":
@@ -94,7 +103,7 @@ class MembershipChooser(PartitionChooser[M]):
     def _use_features(self) -> ChosenMoves[M]:
         """A compaction, read, transfer or timer at some of the servers."""
         chance, features = self._chance, self._bounds.features
-        kinds = [it for it in _OF_LEADERS if it in self.run.servers.events]
+        kinds = [kind for kind in _LEADER_EVENTS if kind in self.run.servers.events]
         for node in self._nodes:
             if self._bounds.snapshots and chance.random() < 0.5:
                 yield from self._cause(node, Compact(self._state(node).commit_index))

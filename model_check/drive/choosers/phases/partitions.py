@@ -1,8 +1,12 @@
-"""Random runs in which the network is partitioned again and again.
+"""Generates random test runs in which the network is partitioned again and again.
 
 A uniform random walk rarely completes three elections with entries between them, which most bugs of
 replication need. Here each phase elects a leader among a majority, lets it reach only some of the
 servers, and ends at any moment. So logs diverge, and later leaders must repair them.
+
+The methods yield *moves*: events at servers, and deliveries or losses of messages. The caller takes
+each move before it asks for the next. A partition is implicit: only messages among the
+``connected`` servers are delivered. Subclasses override ``_phase`` to stress other parts of Raft.
 """
 
 from __future__ import annotations
@@ -14,7 +18,7 @@ from itertools import takewhile
 from typing import Generic
 
 from model_check.drive.chooser import ChosenMoves
-from model_check.drive.run import NEW_COMMAND, Run, RunMove, SentMessage
+from model_check.drive.run import NEW_COMMAND, Run, RunMove, SentMessage, delivery_of, loss_of
 from model_check.drive.servers import M
 from model_check.drive.stabilize import any_message, never
 from raft_ref import (
@@ -33,25 +37,27 @@ from spec.extensions.disk.evidence import disk_of
 LATE, REORDERED, CRASH = 0.1, 0.2, 0.03
 """For each delivery, the probabilities that any earlier message arrives before it, that it
 overtakes others, and that a server restarts."""
-IMPATIENT, TORN = 0.1, 0.05
+EARLY_HEARTBEAT, EARLY_CRASH = 0.1, 0.05
 """The probabilities that a heartbeat, or a crash, comes before the next write completes."""
-PATIENCE = 40
-"""The most moves of one exchange for each server: they may answer each other for ever."""
+MAX_EXCHANGE = 40
+"""The limit on the moves of one exchange, per server: servers may answer each other for ever."""
 
 
 class PartitionChooser(Generic[M]):
     """Chooses a whole run among the initial voters. It completes a write only if no message is
-    under way; the caller may complete it earlier."""
+    in flight; the caller may complete it earlier."""
 
     phases = 5
+    """The number of phases in a run."""
     uses_spare_servers = False
+    """Whether servers that are not voters at the start take part."""
 
     def __init__(self, run: Run[M], chance: random.Random) -> None:
         self.run: Run[M] = run
         self._chance, self._bounds = chance, run.servers.setup.bounds
         self._nodes = [*run.nodes][: None if self.uses_spare_servers else self._bounds.voters]
         self.unsupported: list[EnvironmentEvent] = []
-        """The events that it has chosen, and that the servers do not take."""
+        """The events that were chosen, but that the servers do not support."""
 
     def moves(self) -> ChosenMoves[M]:
         """The moves of all phases. Take each before asking for the next."""
@@ -59,12 +65,13 @@ class PartitionChooser(Generic[M]):
             yield from self._phase()
 
     def _phase(self) -> ChosenMoves[M]:
+        """Elect a leader, give it commands, and let it replicate to a random subset for a while."""
         chance, count = self._chance, len(self._nodes)
         leader, others = yield from self._elect()
         for _ in range(chance.randint(1, 2) if self._leads(leader) else 0):
             yield from self._propose(leader, chance.randint(0, 2))
             if chance.random() < 0.5:
-                yield from self._cut_off()
+                yield from self._hold_back_all()
                 yield from self._cause(leader, HeartbeatTimeout())
             reached = chance.sample(others, chance.randrange(count))
             yield from self._deliver({leader, *reached}, chance.randint(1, 10) * len(reached))
@@ -72,11 +79,13 @@ class PartitionChooser(Generic[M]):
     def _elect(
         self, *, avoids_leader: bool = False
     ) -> Generator[RunMove[M], None, tuple[NodeId, list[NodeId]]]:
-        """An election among a bare majority, which may fail; its candidate, and all others."""
+        """Hold an election among a bare majority. Returns the candidate, which may have lost, and
+        all other servers. With ``avoids_leader``, the old leader is left out of it if possible."""
         chance, count = self._chance, len(self._nodes)
 
         def rank(node: NodeId) -> tuple[bool, tuple[int, ...], float]:
-            """A leader does not time out. Without its vote, only the best log can win."""
+            """The sort key of candidates. Leaders come last, since they do not time out. Without
+            the leader's vote, only the most recent log can win."""
             log = self._state(node).log
             return (
                 self._leads(node),
@@ -87,7 +96,7 @@ class PartitionChooser(Generic[M]):
         leader, *others = sorted(self._nodes, key=rank)
         for _ in range(2):  # the first attempt may only bring it up to the current term
             if not self._leads(leader):
-                yield from self._cut_off()
+                yield from self._hold_back_all()
                 voters = others if avoids_leader else chance.sample(others, count // 2)
                 yield from self._campaign(leader, voters[: count // 2])
         return leader, others
@@ -97,6 +106,7 @@ class PartitionChooser(Generic[M]):
             yield from self._cause(leader, NEW_COMMAND)
 
     def _campaign(self, candidate: NodeId, voters: Collection[NodeId]) -> ChosenMoves[M]:
+        """Time out ``candidate``, and deliver messages among it and ``voters`` until it leads."""
         yield from self._end_contacts(voters)
         yield from self._cause(candidate, ElectionTimeout())
         connected = {candidate, *voters}
@@ -110,6 +120,7 @@ class PartitionChooser(Generic[M]):
             yield from self.run.moves_for(voter, ContactLost())
 
     def _cause(self, node: NodeId, event: EnvironmentEvent) -> ChosenMoves[M]:
+        """The moves for an event at a server. An unsupported event has none, and is recorded."""
         if type(event) not in self.run.servers.events:
             self.unsupported.append(event)
         return self.run.moves_for(node, event)
@@ -125,60 +136,74 @@ class PartitionChooser(Generic[M]):
     def _settle(self, leader: NodeId, connected: Collection[NodeId]) -> ChosenMoves[M]:
         """A heartbeat, and all messages between the ``connected`` servers, in order."""
         yield from self._cause(leader, HeartbeatTimeout())
-        for _ in range(PATIENCE * len(connected)):
-            if not (found := (yield from self._released(connected))):
+        for _ in range(MAX_EXCHANGE * len(connected)):
+            if not (found := (yield from self._work_until_deliverable(connected))):
                 return
             yield from self._arrive(found[:1])
 
     def _deliver(
         self, connected: Collection[NodeId], most: int, until: Callable[[], bool] = never
     ) -> ChosenMoves[M]:
-        """At most so many messages between the ``connected`` servers, with faults in between."""
+        """Deliver up to ``most`` messages among the ``connected`` servers, with random duplicates,
+        restarts and reordering."""
         chance = self._chance
         for _ in takewhile(lambda _: not until(), range(most)):
             if chance.random() < LATE:
-                yield from self._repeat(any_message, 1)
+                yield from self._deliver_old(any_message, 1)
             if chance.random() < CRASH:
                 yield from self._cause(chance.choice(self._nodes), Restart())
-            if not (found := (yield from self._released(connected))):
+            if not (found := (yield from self._work_until_deliverable(connected))):
                 return
             is_reordered = chance.random() < REORDERED
             yield from self._arrive([chance.choice(found)] if is_reordered else found[:1])
 
-    def _released(
+    def _work_until_deliverable(
         self, among: Collection[NodeId]
     ) -> Generator[RunMove[M], None, list[SentMessage[M]]]:
-        """Writes and apply turns, until messages can arrive ``among`` these servers; and those."""
+        """Yield writes and apply turns until a message can arrive ``among`` these servers.
+
+        Returns the messages that can then arrive; none if the servers are quiet.
+        """
         run, chance = self.run, self._chance
-        for _ in range(PATIENCE):
-            found = [it for it in run.deliverable() if it.link[0] in among and it.link[1] in among]
+        for _ in range(MAX_EXCHANGE):
+            found = [
+                sent
+                for sent in run.deliverable()
+                if sent.link[0] in among and sent.link[1] in among
+            ]
             if found or not (work := [*run.work_left(among)]):
                 return found
-            if chance.random() < IMPATIENT and (leaders := [*filter(self._leads, among)]):
+            if chance.random() < EARLY_HEARTBEAT and (leaders := [*filter(self._leads, among)]):
                 yield from run.moves_for(chance.choice(leaders), HeartbeatTimeout())
-            elif chance.random() < TORN:
+            elif chance.random() < EARLY_CRASH:
                 yield from run.moves_for(chance.choice(work).node, Restart())
             else:
-                yield chance.choice([it for it in work if self._holds_back(it.node)] or work)
+                yield chance.choice(
+                    [move for move in work if self._has_waiting_message(move.node)] or work
+                )
         return []
 
-    def _holds_back(self, node: NodeId) -> bool:
+    def _has_waiting_message(self, node: NodeId) -> bool:
+        """Whether a message of ``node`` waits for a disk write."""
         disk = disk_of(self._state(node))
-        return disk is not None and any(each.messages for each in disk.writes)
+        return disk is not None and any(write.messages for write in disk.writes)
 
-    def _repeat(self, is_wanted: Callable[[SentMessage[M]], bool], most: int) -> ChosenMoves[M]:
-        """Some of the wanted messages arrive, however long ago they were sent."""
+    def _deliver_old(
+        self, is_wanted: Callable[[SentMessage[M]], bool], most: int
+    ) -> ChosenMoves[M]:
+        """Deliver up to ``most`` random wanted messages, however old, even if they arrived
+        before."""
         run = self.run
         wanted = [*filter(is_wanted, (*run.delivered, *run.delayed, *run.deliverable()))]
         return self._arrive(self._chance.sample(wanted, min(most, len(wanted))))
 
-    def _arrive(self, sendings: Iterable[SentMessage[M]]) -> ChosenMoves[M]:
-        return (RunMove(each.link[1], None, each) for each in sendings)
+    def _arrive(self, messages: Iterable[SentMessage[M]]) -> ChosenMoves[M]:
+        return map(delivery_of, messages)
 
-    def _cut_off(self) -> ChosenMoves[M]:
+    def _hold_back_all(self) -> ChosenMoves[M]:
         """Hold all messages back; on links that keep the order, lose them if that is allowed."""
-        for each in [*self.run.pending]:
+        for sent in [*self.run.pending]:
             if self.run.network != "fifo":
-                self.run.links.hold_back(each)
+                self.run.links.hold_back(sent)
             elif self.run.servers.setup.loss:
-                yield RunMove(each.link[1], None, each, is_loss=True)
+                yield loss_of(sent)

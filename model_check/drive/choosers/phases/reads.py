@@ -1,7 +1,9 @@
-"""Random runs in which clients read where the answer is most likely to be stale.
+"""Generates random test runs in which clients read where the answer is most likely to be stale.
 
 That is at a new leader, which does not know yet what its predecessor has committed; and at a
 deposed one, which then gets old answers to its heartbeats. Clients also ask followers.
+
+A run is a few *phases*. Each yields *moves* (events and deliveries), which the caller executes.
 """
 
 from __future__ import annotations
@@ -27,16 +29,18 @@ from spec.extensions.reads.evidence import ALL_ROUNDS
 
 
 class ReadChooser(PartitionChooser[M]):
-    """In each phase, a leader is elected behind the back of the last one."""
+    """Chooses runs in which each leader is elected without the previous leader learning of it."""
 
     phases = 3
 
     def _phase(self) -> ChosenMoves[M]:
+        """Elect a leader, read there before and after it commits, and then read at other
+        servers."""
         chance, half = self._chance, len(self._nodes) // 2
         leader, others = yield from self._elect(avoids_leader=True)
         connected = {leader, *others[:half]}  # a deposed leader is the last of the others
         if chance.random() < 0.6:
-            yield from self._cut_off()
+            yield from self._hold_back_all()
             yield from self._read(leader, connected)
         for _ in range(chance.randint(1, 2) if self._leads(leader) else 0):
             yield from self._propose(leader, 1)
@@ -53,21 +57,23 @@ class ReadChooser(PartitionChooser[M]):
                 yield from self._read(node, self._nodes if chance.random() < 0.5 else ())
         # Many libraries announce each commit at once, which leaves the next leader no open entry.
         if self._leads(leader) and chance.random() < 0.7:
-            yield from self._cut_off()
+            yield from self._hold_back_all()
             yield from self._propose(leader, 1)
             yield from self._deliver(connected, 2 * half)
 
     def _read(self, node: NodeId, connected: Collection[NodeId]) -> ChosenMoves[M]:
-        """A read, perhaps old answers, and then its own round among the ``connected`` servers."""
+        """Ask ``node`` for a read. Old acknowledgements may arrive, which must not confirm it; then
+        perhaps the messages among the ``connected`` servers, which can."""
         yield from self._cause(node, ReadRequest(0))
-        yield from self._repeat(
-            lambda each: isinstance(content(each), AppendEntriesReply) and each.link[1] == node,
+        yield from self._deliver_old(
+            lambda sent: isinstance(content(sent), AppendEntriesReply) and sent.link[1] == node,
             self._chance.choice((0, 0, 3)),
         )
         yield from self._deliver(connected, self._chance.choice((0, 2, 2)) * len(connected))
 
     def _endanger_lease(self, leader: NodeId, others: list[NodeId]) -> ChosenMoves[M]:
-        """A read after a transfer, after a rival's campaign, or after late answers."""
+        """Read at the leader when it may wrongly trust its lease: after a transfer, after a rival's
+        campaign, or after acknowledgements that arrive once the lease has expired."""
         chance = self._chance
         if self._bounds.transfer and chance.random() < 0.4:
             yield from self._cause(leader, TransferRequest(others[0]))

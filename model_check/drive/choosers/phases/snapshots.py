@@ -1,8 +1,10 @@
-"""Random runs in which followers fall behind a leader that compacts its log.
+"""Generates random test runs in which followers fall behind a leader that compacts its log.
 
 In each phase a leader commits with a bare majority, compacts, and then reaches the others. Their
 logs may be short, conflict with the snapshot, or contain it without the leader knowing. Afterwards,
 old snapshots and entries arrive again. Before an election, all servers may restart.
+
+The methods yield *moves* (events and deliveries). The caller takes each before asking for the next.
 """
 
 from __future__ import annotations
@@ -10,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Collection, Generator
 
 from model_check.drive.chooser import ChosenMoves
-from model_check.drive.choosers.phases.partitions import PATIENCE, PartitionChooser
+from model_check.drive.choosers.phases.partitions import MAX_EXCHANGE, PartitionChooser
 from model_check.drive.goals import content
 from model_check.drive.run import RunMove, SentMessage
 from model_check.drive.servers import M
@@ -25,13 +27,13 @@ from raft_ref import (
 
 
 class SnapshotChooser(PartitionChooser[M]):
-    """In each phase, a leader has to send a snapshot."""
+    """Chooses runs of a few phases, in each of which a leader has to send a snapshot."""
 
     phases = 4
 
     def _phase(self) -> ChosenMoves[M]:
         chance = self._chance
-        leader, others = yield from self._leader()
+        leader, others = yield from self._keep_or_elect_leader()
         if not self._leads(leader):
             return
         half = len(self._nodes) // 2
@@ -43,13 +45,13 @@ class SnapshotChooser(PartitionChooser[M]):
         for node in self._nodes:
             if chance.random() < 0.4:
                 yield from self._compact(node)
-        yield from self._repeat(_is_snapshot, 2)
-        yield from self._repeat(
-            lambda each: isinstance(content(each), AppendEntries) and each.link[0] == leader, 2
+        yield from self._deliver_old(_is_snapshot, 2)
+        yield from self._deliver_old(
+            lambda sent: isinstance(content(sent), AppendEntries) and sent.link[0] == leader, 2
         )
 
-    def _leader(self) -> Generator[RunMove[M], None, tuple[NodeId, list[NodeId]]]:
-        """The same leader, or the candidate of a new election; and all others."""
+    def _keep_or_elect_leader(self) -> Generator[RunMove[M], None, tuple[NodeId, list[NodeId]]]:
+        """Keep the leader, or hold an election. Returns the leader or candidate, and the others."""
         chance = self._chance
         *others, last = sorted(
             self._nodes, key=lambda node: (self._state(node).current_term, self._leads(node))
@@ -68,7 +70,7 @@ class SnapshotChooser(PartitionChooser[M]):
         yield from self._settle(leader, {leader, *ahead})
         yield from self._propose(leader, self._chance.randint(0, 1))
         yield from self._compact(leader)
-        yield from self._cut_off()
+        yield from self._hold_back_all()
         yield from self._cause(leader, HeartbeatTimeout())
         yield from self._deliver(self._nodes, self._chance.randint(2, 5) * len(self._nodes))
         if self._chance.random() < 0.5:  # a snapshot may take many refusals, or many chunks
@@ -77,38 +79,41 @@ class SnapshotChooser(PartitionChooser[M]):
     def _overtake_snapshot(
         self, leader: NodeId, ahead: list[NodeId], behind: list[NodeId]
     ) -> ChosenMoves[M]:
-        """Two entries are reordered on their way to the servers ``behind``, so the leader sends a
-        snapshot of the first. Both entries arrive before it."""
+        """Make a snapshot arrive at servers whose logs already go beyond it.
+
+        Entry n+1 reaches the servers ``behind`` before entry n, so they reject it. The leader has
+        compacted n, and sends a snapshot. Then n arrives, n+1 again if the network can duplicate,
+        and only then the snapshot, which must not discard n+1.
+        """
         yield from self._settle(leader, self._nodes)
         yield from self._propose(leader, 1)
         yield from self._settle(leader, self._nodes)
         yield from self._propose(leader, 1)
-        first = self._sent_to(behind)
-        yield from self._arrive(self._sent_to(ahead))
+        first = self._intercept(behind)
+        yield from self._arrive(self._intercept(ahead))
         yield from self._propose(leader, 1)
-        second = self._sent_to(behind)
-        yield from self._arrive(self._sent_to([leader]))
+        second = self._intercept(behind)
+        yield from self._arrive(self._intercept([leader]))
         yield from self._cause(leader, Compact(self._state(leader).commit_index))
         sent = second
-        for _ in range(PATIENCE):
+        for _ in range(MAX_EXCHANGE):
             if not sent or any(map(_is_snapshot, sent)):
                 break
             yield from self._arrive(sent)  # the leader backs off
-            yield from self._arrive(self._sent_to([leader]))
-            sent = self._sent_to(behind)
-        yield from self._cause(
-            leader, HeartbeatTimeout()
-        )  # some leaders wait for it after a refusal
+            yield from self._arrive(self._intercept([leader]))
+            sent = self._intercept(behind)
+        # After a rejection, some leaders send the snapshot only with the next heartbeat.
+        yield from self._cause(leader, HeartbeatTimeout())
         # Any other message could tell the commit index, and so make the snapshot outdated.
-        sent = [*filter(_is_snapshot, (*sent, *self._sent_to(behind)))]
+        sent = [*filter(_is_snapshot, (*sent, *self._intercept(behind)))]
         again = second if self.run.network == "replayable" else []
         yield from self._arrive([*first, *again, *sent])
 
-    def _sent_to(self, nodes: Collection[NodeId]) -> list[SentMessage[M]]:
-        """The messages in flight to ``nodes``, which are held back."""
-        taken = [each for each in self.run.pending if each.link[1] in nodes]
-        for each in taken:
-            self.run.links.hold_back(each)
+    def _intercept(self, nodes: Collection[NodeId]) -> list[SentMessage[M]]:
+        """Hold back the messages in flight to ``nodes``, and return them for later delivery."""
+        taken = [sent for sent in self.run.pending if sent.link[1] in nodes]
+        for sent in taken:
+            self.run.links.hold_back(sent)
         return taken
 
     def _compact(self, node: NodeId) -> ChosenMoves[M]:
@@ -120,5 +125,5 @@ class SnapshotChooser(PartitionChooser[M]):
             yield from self._cause(node, Compact(self._chance.choice(applied)))
 
 
-def _is_snapshot(sending: SentMessage[M]) -> bool:
-    return isinstance(content(sending), InstallSnapshot)
+def _is_snapshot(sent: SentMessage[M]) -> bool:
+    return isinstance(content(sent), InstallSnapshot)
