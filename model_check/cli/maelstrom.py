@@ -120,7 +120,9 @@ def maelstrom_command(
         corrections=corrections,
     )
     with usable(directory), live_status("starting the nodes") as update:
-        report, history = judge_nodes(plan, deadline_of(max_seconds), update)
+        deadline = deadline_of(max_seconds)
+        result = judge_nodes(plan, deadline, update)
+    report, history = result.report, result.history
     has_stdout = write_json(report, json_path)
     if html_path is not None:
         from model_check.pages.maelstrom import write_maelstrom  # it takes long to import
@@ -129,6 +131,6 @@ def maelstrom_command(
             write_maelstrom(report, history, html_path)
     is_error = report.verdict == "node-failed"
     if has_stdout or is_error:
-        answer = partial(maelstrom_answer, report, history)
+        answer = partial(maelstrom_answer, result, deadline.ended)
         show_lines(answer, maelstrom_lines(report), is_error=is_error)
     return EXIT_CODES[report.verdict]

@@ -91,6 +91,7 @@ def wire_command(
             write_wires(report, html_path)
     is_error = len(wires) == 1 and report.verdict == "malformed"
     if has_stdout or is_error:
-        answer = partial(wire_answer, report, str(fields_path) if fields_path else None)
+        fields = str(fields_path) if fields_path else None
+        answer = partial(wire_answer, report, fields, deadline.ended)
         show_lines(answer, wire_lines(report), is_error=is_error)
     return EXIT_CODES[report.verdict]

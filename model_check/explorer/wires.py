@@ -21,7 +21,7 @@ from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import ForeignSend
 from model_check.oracle.wire.messages import ForeignMessage
-from model_check.wiretap.calls import OF_LEADERS, RESPONSES, TappedReply, TappedRequest
+from model_check.wiretap.calls import LEADER_REQUESTS, RESPONSES, TappedReply, TappedRequest
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.judge import quoted
 from model_check.wiretap.recording import WireRecording
@@ -134,7 +134,7 @@ class _WireActions:
     ) -> _WireAction | None:
         sender, receiver = self._numbers[request.sender], self._numbers[request.receiver]
         event, is_vote = record["e"], request.kind == "vote"
-        is_binding = not request.is_posthumous
+        is_binding = not request.is_after_crash
         reply = self._wire.reply_of(record["call"]) if event in ("handled", "return") else None
         if reply is None and event not in ("send", "deliver"):
             return None
@@ -151,7 +151,7 @@ class _WireActions:
             server = message.destination
             return _WireAction(server, Deliver(message), "", self._states[server], [shown])
         server, state = message.source, self._states[message.source]
-        if reply is None and is_binding and (is_vote or request.kind in OF_LEADERS):
+        if reply is None and is_binding and (is_vote or request.kind in LEADER_REQUESTS):
             role: RoleName = "candidate" if is_vote else "leader"
             state = self._shown(server, request.term, role, server)
         elif reply is None and is_binding and request.kind in RESPONSES - {"pre-vote grant"}:

@@ -1,23 +1,31 @@
-"""Judges an unchanged Raft by its recorded messages, its *wire*: ``raft-ref wire``.
+"""Checks an unmodified Raft implementation from a recording of its messages: ``raft-ref wire``.
 
-It estimates no states. It collects what each message promises, and looks for one that contradicts
-it. `judge.judge_wire` takes records and returns the verdict.
+Such a recording is called a *wire*. It shows no server's state, so the checks look for messages
+that contradict each other. For example, a follower acknowledges entry 7, and with no other leader
+in between asks for votes with a log that ends at entry 5: it has lost entries. The entry point is
+`judge.check_wire`, which takes the records and returns the verdict.
 
-- `format` and `files`: the records, and how they are found in a file.
-- `names` and `shapes`: which field means what. `corrections` is the file of ``--fields``.
-- `recording`: the first pass, from records to `calls`. It reads `messages`, also `one_way` ones,
-  their `entries` and `configurations`, and the `roster` of servers. `origins` finds where indexes
-  begin, and `starts` puts early records in their place.
-- `storage`: keeps the memory level.
-- `logs`: the tree of all entries that leaders have shown, and which were `carried`.
-  `membership` has their `voters`.
-- `knowledge`: the most that each server can know of commits.
-- `all_checks`: the second pass, through `elections`, `pre_votes`, `commits`, `completeness`,
-  `promises` and `losses`. `checks` has the names and reasons of the rules, and `late_start` what
-  may precede the wire.
-- `hints`: what may explain a run in which nothing commits.
-- `judge`, `report` and `text`: the verdict, as JSON, and for a terminal.
-- `lab`: records and judges a solution of the Raft lab.
-- `maelstrom`: runs nodes that speak Maelstrom's protocol, and records their wire.
-- `proxy`: records the wire of a running cluster of etcd.
+The first pass, `recording`, translates the implementation's messages into those of Figure 2:
+
+- `format` defines the records, `files` reads them, and `starts` puts early records in order.
+- `names` and `shapes` recognise fields by name. `corrections` holds the user's overrides.
+- `messages`, `one_way`, `entries` and `configurations` parse values into the types of `calls`.
+- `roster` tracks the servers. `origins` infers whether indexes begin at 0 or at 1.
+- `storage` moves older data to a temporary file, so that long recordings fit in memory.
+
+The second pass, `all_checks`, replays the translated events:
+
+- `logs` and `carried` reconstruct the leaders' logs, and `membership` and `voters` the quorums.
+- `knowledge` computes the highest commit index that each server can know of.
+- `elections`, `pre_votes`, `commits`, `completeness`, `promises` and `losses` check Raft's rules.
+  `checks` explains the rules, and collects the violations.
+- `late_start` allows for messages that were sent before the recording began.
+- `hints` suggests why a run commits nothing.
+
+`report`, `text` and `answer` present the verdict. These packages make recordings:
+
+- `lab` runs a solution of the Raft lab of MIT's course 6.5840.
+- `threaded` runs a library that has its own threads and timers.
+- `maelstrom` runs nodes that speak the protocol of Jepsen's Maelstrom.
+- `proxy` relays the traffic of a running etcd cluster.
 """

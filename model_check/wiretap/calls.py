@@ -1,4 +1,13 @@
-"""Requests and replies in the terms of Figure 2, with the numbers that the wire has."""
+"""The parsed form of recorded Raft messages, in the terms of Figure 2.
+
+Implementations name their fields differently. The reader of a recording translates each message
+into one of these *tapped* types, and the checks see nothing else. Terms and indexes keep the
+implementation's own numbering.
+
+A *call* is one delivery of a request. In a *one-way* protocol such as etcd's, calls have no
+replies: a response is a message of its own. Throughout, ``line`` is a line number in the recording,
+``time`` is in milliseconds, and ``life`` numbers one run of a server, from a start to a crash.
+"""
 
 from __future__ import annotations
 
@@ -9,45 +18,53 @@ from msgspec import Struct
 from model_check.wiretap.format import ServerLabel
 
 NO_TERM: Final = -(1 << 62)
-"""Below every term, wherever an implementation begins to count."""
+"""The value of an absent term or index. It is below any real value, even a negative one."""
 
-OF_LEADERS: Final = frozenset({"append", "heartbeat", "snapshot"})
+LEADER_REQUESTS: Final = frozenset({"append", "heartbeat", "snapshot"})
+"""The kinds of requests that only a leader sends."""
 RESPONSES: Final = frozenset(
     {"grant", "refusal", "pre-vote grant", "pre-vote refusal", "ack", "rejection", "response"}
 )
-"""The one-way messages that answer. A `response` shows nothing but its sender's term."""
+"""The kinds of one-way responses. `grant` and `refusal` answer a RequestVote, and `ack` and
+`rejection` an AppendEntries. A `response` shows nothing but its sender's term."""
 
 EntryPlace: TypeAlias = tuple[int, int]
 """The index and the term of an entry."""
 
 
 class _Tapped(Struct, array_like=True, gc=False):
-    pass
+    """The base of the parsed types, which are packed as arrays when they move to a temporary
+    file."""
 
 
 class TappedRequest(_Tapped, tag=6):
     """A request, or a one-way response."""
 
     kind: str
-    """`vote`, `pre-vote`, `transfer` for a TimeoutNow, or one of `OF_LEADERS` or `RESPONSES`."""
+    """The kind of message: `vote`, `pre-vote`, `transfer` for a TimeoutNow, or one of
+    `LEADER_REQUESTS` or `RESPONSES`."""
     method: str
     line: int
     time: float | None
     sender: ServerLabel
     life: int
     receiver: ServerLabel
-    is_posthumous: bool
-    """Whether it left after its sender's crash. It may allow a step, but proves nothing."""
+    is_after_crash: bool
+    """Whether it was sent after its sender's recorded crash, by a thread that was still running. It
+    can justify what its receiver does, but is no evidence against its sender."""
     term: int
     index: int
-    """That of the entry that it names: the last, previous, last included or acknowledged."""
+    """The index that it names: lastLogIndex, prevLogIndex, lastIncludedIndex, or in a response the
+    acknowledged or rejected index."""
     index_term: int
+    """The term of the entry at `index`."""
     commit: int | None
     has_commit_term: bool
-    """Whether it names the committed entry, so that the receiver can confirm it by itself."""
+    """Whether it also has the term of the committed entry, so that the receiver can compare that
+    entry with its own log."""
     snapshot_index: int | None
     runs: tuple[tuple[int, int], ...]
-    """Its entries, as runs of item numbers."""
+    """Its entries, as inclusive ranges of their numbers in the `EntryTable`."""
     end: int
     """The index of its last entry; ``index`` if it has none."""
     end_term: int
@@ -70,17 +87,18 @@ class TappedReply(_Tapped, tag=1):
     call: TappedCall
     line: int
     is_binding: bool
-    """Whether it is held against its server: it is not after a crash, and surely of this call."""
+    """Whether it is evidence against its server: the server had not crashed, and the reply
+    certainly belongs to this call."""
     term: int
-    """A lower bound of the term of the server: many reply with the term from before the request."""
+    """A lower bound of the server's term: many servers reply with their term before the request."""
     success: bool
     is_plain: bool
-    """Whether no further flag or number qualifies its success."""
+    """Whether a success covers the whole request: no other flag or number may restrict it."""
     match_index: int | None
     next_index: int | None
     commit: int | None
     stated: int
-    """Its highest number that may be an index that the server holds; `NO_TERM` if it has none."""
+    """The highest number in the reply that may be an index in the server's log, or `NO_TERM`."""
 
 
 class TappedApply(_Tapped, tag=3):
@@ -99,7 +117,7 @@ class UnansweredCall(_Tapped, tag=2):
 
 
 class TappedStart(_Tapped, tag=4):
-    """A server starts."""
+    """A start or a restart of a server."""
 
     server: ServerLabel
     life: int
@@ -108,33 +126,36 @@ class TappedStart(_Tapped, tag=4):
 
 
 class MemberChange(Struct, array_like=True, gc=False, frozen=True):
-    """A configuration, or a change of one. Servers have the names or ids of the entry."""
+    """A whole configuration, or a change to the previous one. Servers are named as in the entry."""
 
     voters: tuple[str, ...] | None = None
-    """None if it is a change."""
+    """All voters of the new configuration; None if only the `steps` are given."""
     outgoing: tuple[str, ...] = ()
+    """The old voters of a joint configuration."""
     steps: tuple[tuple[str, str], ...] = ()
-    """Each server that it changes, and what that becomes: `voter`, `learner` or `removed`."""
+    """Each changed server with its new status: `voter`, `learner` or `removed`."""
     enters_joint: bool = False
     leaves_joint: bool = False
     is_known: bool = True
+    """False if the entry changes the membership in a way that could not be read."""
 
 
 class TappedItem(_Tapped):
-    """An element of a list, read as an entry of a log."""
+    """An element of a list in a request, parsed as a log entry."""
 
     value: Any
     problem: str = ""
-    """Why it is no entry, if it is none."""
+    """The reason why it cannot be read as an entry; empty if it can."""
     term: int = NO_TERM
     command: Any = None
-    """None if it has none, or if it is not known."""
+    """The client's command; None if there is none, or if its field was not recognised."""
     own_index: int | None = None
+    """The index that the entry states for itself, if any."""
     change: MemberChange | None = None
 
 
 class TappedReturn(_Tapped, tag=5):
-    """A reply arrives."""
+    """The arrival of a call's reply at the sender of the request."""
 
     call: int
     line: int
@@ -142,5 +163,5 @@ class TappedReturn(_Tapped, tag=5):
 
 DELIVER, HANDLED = range(2)
 TappedEvent: TypeAlias = int | TappedRequest | TappedReturn | TappedApply | TappedStart
-"""A number is one of these two moments, plus twice the number of its call. That packs several
-times faster than a pair."""
+"""An event that the checks replay. An integer is ``2 * call + DELIVER`` for the start of a handler,
+or ``2 * call + HANDLED`` for its end. An integer packs several times faster than a pair."""

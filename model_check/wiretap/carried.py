@@ -1,14 +1,22 @@
-"""Which entries of a term the requests of a wire have carried."""
+"""A compact set of the log indexes whose entries recorded AppendEntries have carried.
+
+There is one set for each term. The checks of quorums use it to find entries that a leader has, but
+that the recording never shows: such an entry may be a membership change.
+"""
 
 from __future__ import annotations
 
 from model_check.wiretap.calls import NO_TERM
 
-_MOST_SKIPS = 64
+_MAX_GAPS = 64
+"""The maximum number of gaps that a set stores, which bounds its memory."""
 
 
 class CarriedIndexes:
-    """A set of indexes that mostly rise. If it has many skips, it takes some indexes as missing.
+    """A set of indexes, stored as the highest index and the gaps below it.
+
+    Beyond `_MAX_GAPS`, some added indexes count as missing. That only makes the checks more
+    cautious.
 
     >>> carried = CarriedIndexes()
     >>> for index in (1, 2, 5, 3):
@@ -19,23 +27,23 @@ class CarriedIndexes:
 
     def __init__(self) -> None:
         self.highest = NO_TERM
-        self._skipped: list[range] = []
+        self._gaps: list[range] = []
 
     def add(self, index: int) -> None:
-        """A request carries the entry at ``index``."""
+        """Add ``index``: open a gap if it jumps ahead, or split the gap that contains it."""
         if index > self.highest:
             if index > self.highest + 1:
-                is_full = len(self._skipped) >= _MOST_SKIPS
-                start = self._skipped.pop().start if is_full else self.highest + 1
-                self._skipped.append(range(start, index))
+                is_full = len(self._gaps) >= _MAX_GAPS
+                start = self._gaps.pop().start if is_full else self.highest + 1
+                self._gaps.append(range(start, index))
             self.highest = index
-        elif skip := next((each for each in self._skipped if index in each), None):
-            parts = [it for it in (range(skip.start, index), range(index + 1, skip.stop)) if it]
-            if len(self._skipped) + len(parts) <= _MOST_SKIPS + 1:
-                at = self._skipped.index(skip)
-                self._skipped[at : at + 1] = parts
+        elif gap := next((missing for missing in self._gaps if index in missing), None):
+            parts = [part for part in (range(gap.start, index), range(index + 1, gap.stop)) if part]
+            if len(self._gaps) + len(parts) <= _MAX_GAPS + 1:
+                position = self._gaps.index(gap)
+                self._gaps[position : position + 1] = parts
 
     def lacks(self, first: int, last: int) -> bool:
-        """Whether an index from ``first`` to ``last`` has not been carried."""
-        skips = (each.start <= last and first < each.stop for each in self._skipped)
-        return last > self.highest or any(skips)
+        """Return whether any index from ``first`` to ``last``, inclusive, is missing."""
+        overlaps = (gap.start <= last and first < gap.stop for gap in self._gaps)
+        return last > self.highest or any(overlaps)

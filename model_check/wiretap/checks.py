@@ -1,4 +1,9 @@
-"""The checks of a wire, each with its rule of the specification, and its reason."""
+"""Explains the rules that are checked on a recording of Raft messages, and collects violations.
+
+Such a recording is called a *wire*. The checks are in other modules, and all report to one
+`WireFindings`. A check that sees a possible violation, but lacks the evidence to prove it,
+*withholds* it, which makes the verdict inconclusive.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +11,10 @@ from collections.abc import Mapping
 from typing import Literal, NamedTuple, TypeAlias
 
 Citation: TypeAlias = tuple[int, str]
-"""The number of a line, and what it shows."""
+"""A piece of evidence: a line number in the recording, and a remark on what that line shows."""
+
+ELECTION_REMARK = "it stands for election"
+"""The remark in a citation of the RequestVote with which a server starts an election."""
 
 _MOST_NOTES = 10
 _OR_MISSTATES = "The server has lost entries, or misstates its log"
@@ -68,15 +76,16 @@ REASONS: Mapping[str, str] = {
     "COMMIT-CONFIRMED": "A follower commits only up to the last entry that a request has matched "
     "with the leader's log (§5.3, Figure 2). Its later entries may be those of another leader.",
 }
-"""By the name of a rule or a property of the specification: two sentences."""
+"""The explanation that users see with a violation, by the name of the rule or property: what it
+requires, and what goes wrong without it."""
 
-WithheldTopic: TypeAlias = Literal["quorums", "hidden-change", "promises", "start"]
+WithheldTopic: TypeAlias = Literal["quorums", "hidden-change", "replaced-entry", "start"]
 """The kind of evidence that a check lacks: who the voters are, whether they have changed without a
 message that shows it, whether an acknowledged entry was replaced, or what preceded the wire."""
 
 
-class WireBreach(NamedTuple):
-    """A rule that the wire breaks."""
+class WireViolation(NamedTuple):
+    """A violation of a rule, with the lines of the recording that prove it."""
 
     rule: str
     key: str
@@ -88,12 +97,13 @@ class WireBreach(NamedTuple):
 
 
 class WireFindings:
-    """The first breach of each rule, and the evidence that the checks have set aside."""
+    """The earliest violation of each rule, the withheld possible violations, and notes for the
+    user."""
 
     def __init__(self) -> None:
-        self.breaches: dict[str, WireBreach] = {}
+        self.violations: dict[str, WireViolation] = {}
         self.withheld: dict[WithheldTopic, str] = {}
-        """By topic, the first reason why something that may be a violation was not judged."""
+        """By topic, the first reason why a possible violation could not be decided."""
         self.notes: dict[str, None] = {}
 
     def add(
@@ -105,18 +115,23 @@ class WireFindings:
         key: str,
         alternative: str = "",
     ) -> None:
-        """Note a breach at ``line``, unless the rule is broken earlier. ``key`` is the stable name
-        of this way to break the rule; baselines store it, so it never changes."""
-        if rule not in self.breaches or line < self.breaches[rule].line:
-            by_line = dict(each for each in reversed(citations) if each and each[0])
+        """Record a violation at ``line``, unless the same rule is violated earlier.
+
+        ``key`` is the stable name of this way to break the rule; baselines store it, so it never
+        changes. Citations that are None or have line 0 are dropped. A line that is cited twice
+        keeps its first remark.
+        """
+        if rule not in self.violations or line < self.violations[rule].line:
+            by_line = dict(citation for citation in reversed(citations) if citation and citation[0])
             cited = tuple(sorted(by_line.items()))
-            self.breaches[rule] = WireBreach(rule, key, line, summary, cited, alternative)
+            self.violations[rule] = WireViolation(rule, key, line, summary, cited, alternative)
 
     def withhold(self, topic: WithheldTopic, reason: str) -> None:
-        """Make the verdict `inconclusive`, unless there is a breach."""
+        """Record missing evidence. The verdict becomes `inconclusive`, unless a violation is
+        proved."""
         self.withheld.setdefault(topic, reason)
 
     def note(self, text: str) -> None:
-        """Tell the user of something that hides no violation."""
+        """Record a remark for the user that does not affect the verdict."""
         if len(self.notes) < _MOST_NOTES:
             self.notes[text] = None

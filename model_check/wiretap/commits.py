@@ -1,4 +1,15 @@
-"""The rules of committing and applying (§5.3, §5.4): no server claims more than it can know."""
+"""Checks that no server commits, applies or acknowledges more than its messages justify (§5.3,
+§5.4).
+
+The input is a *wire*: a recording of a cluster's messages. `ClusterKnowledge` computes the most
+that each server can know from the messages that have reached it. This module reports a server that
+goes beyond that bound. For example, a leader of three servers sends leaderCommit=5, although no
+follower has acknowledged more than index 4 to it: COMMIT-QUORUM.
+
+Nothing is reported if the missing evidence may predate the recording (`LateStart`), or if the
+voters are uncertain (`Membership`). Fields may number entries differently; adding
+``origins.FIELD.least`` converts an index to the lowest prevLogIndex that it can mean.
+"""
 
 from __future__ import annotations
 
@@ -27,57 +38,73 @@ _VERBS: dict[_CommitSign, str] = {
 
 
 class CommitChecks:
-    """Checks commit indexes and applied commands against `knowledge`."""
+    """Checks commit indexes, acknowledgements and applied commands, in the order of the
+    recording."""
 
     def __init__(
         self,
         wire: WireRecording,
         tree: EntryTree,
         members: Membership,
-        past: LateStart | None,
+        late_start: LateStart | None,
         findings: WireFindings,
     ) -> None:
         self._origins, self._tree, self._members = wire.origins, tree, members
-        self._servers, self._past, self._findings = wire.servers, past, findings
+        self._servers, self._late_start, self._findings = wire.servers, late_start, findings
         self._is_one_way = wire.messages.is_one_way
-        self.knowledge = knowledge = ClusterKnowledge(wire, tree, members, past)
+        self.knowledge = knowledge = ClusterKnowledge(wire, tree, members, late_start)
         self._known, self._progress = knowledge.known, knowledge.progress
         self._may_be_half = members.share == HALF and len(members.at(0, 0).everyone) % 2 == 0
+        """Whether exactly half of the voters may commit, and the user has not been told of such a
+        commit yet."""
         self._applied: PackedTable[tuple[Any, int]] = PackedTable(tuple[Any, int])
+        """By index, the first command that any server applied, and its line."""
 
     def send(self, request: TappedRequest) -> None:
-        """A leader's request leaves."""
-        own, origins = self._known[request.sender], self._origins
-        if request.term > own.led:
-            own.led = request.term
+        """Check the index that a leader's request shows as committed, by leaderCommit or a
+        snapshot."""
+        known, origins = self._known[request.sender], self._origins
+        if request.term > known.led:
+            known.led = request.term
         if request.commit is not None:
             index = request.commit + origins.commit.least
-            self._commits(request.sender, request.term, index, request.line, "announce")
+            self._check_commit(request.sender, request.term, index, request.line, "announce")
         if request.kind == "snapshot":
             index = request.index + origins.snapshot.least
-            self._commits(request.sender, request.term, index, request.line, "snapshot")
+            self._check_commit(request.sender, request.term, index, request.line, "snapshot")
 
     def acknowledges(self, ack: TappedRequest) -> bool:
-        """A one-way acknowledgement leaves. Returns whether its server can hold that much."""
-        own, term, index = self._known[ack.sender], ack.term, ack.index
+        """Check a one-way acknowledgement, such as etcd's MsgAppResp. Return whether it is
+        justified.
+
+        For example, a follower that was only sent entries up to 4, and knows of no later commit,
+        must not acknowledge index 6.
+        """
+        known, term, index = self._known[ack.sender], ack.term, ack.index
         most = self.knowledge.responds(ack)
         if index <= most or self._may_know(ack.sender, term, index, ack.line):
             self.knowledge.holds(ack)
             return True
-        reached = own.matched_line, f"the furthest request that has reached server {ack.sender}"
+        reached = known.matched_line, f"the furthest request that has reached server {ack.sender}"
         self._findings.add(
             "ACK-CONFIRMED",
             ack.line,
             f"server {ack.sender} acknowledges index {index}, but no request of term {term} that "
             "has reached it goes that far",
             (ack.line, f"it acknowledges index {index}"),
-            reached if own.matched_line else (self._first_line(term), "its leader's first request"),
+            reached
+            if known.matched_line
+            else (self._first_line(term), "its leader's first request"),
             key="ack-index",
         )
         return False
 
     def apply(self, applied: TappedApply, terms: ShownTerms) -> None:
-        """A server that has shown ``terms`` applies a command."""
+        """Check that an applied command is the same on all servers, and is known to be committed.
+
+        ``terms`` has the terms in the server's messages. If the server leads the latest of them,
+        and was not told of this commit, it has committed the index itself.
+        """
         server, line = applied.server, applied.line
         block = self._applied[applied.index >> BLOCK_BITS]
         command, earlier = block.setdefault(applied.index, (applied.command, line))
@@ -91,111 +118,152 @@ class CommitChecks:
                 (line, "another command"),
                 key="applied-command",
             )
-        own, index = self._known[server], applied.index + self._origins.apply.least
-        if index > own.told and own.led >= terms.shown[0] > NO_TERM:
+        known, index = self._known[server], applied.index + self._origins.apply.least
+        if index > known.told and known.led >= terms.shown[0] > NO_TERM:
             # A sole voter may lead a later term, without any message.
-            if server not in self._members.sole_voters or self._tree.term_at(own.led, index):
-                self._commits(server, own.led, index, line, "apply")
-        elif own.confirmed < index > own.justified and (
-            self.knowledge.known_to_all < index > self.knowledge.confirmed(own)
+            if server not in self._members.sole_voters or self._tree.term_at(known.led, index):
+                self._check_commit(server, known.led, index, line, "apply")
+        elif (
+            index > known.confirmed
+            and index > known.justified
+            and index > self.knowledge.known_to_all
+            and index > self.knowledge.confirmed(known)
         ):
-            self._applied_early(own, applied, index, terms.started)
+            self._report_early_apply(known, applied, index, terms.started)
 
-    def _held(self, term: int, matches: Matches) -> int:
-        return self._members.held(term, matches, self._members.share)
+    def _quorum_index(self, term: int, matches: Matches) -> int:
+        """Return the highest index that a quorum holds, given these match indexes in ``term``."""
+        return self._members.quorum_index(term, matches, self._members.share)
 
     def _first_line(self, term: int) -> int:
+        """Return the line of the first request of the leader of ``term``; 0 if there is none."""
         log = self._tree.leaders.get(term)
         return log.first.line if log else 0
 
-    def _commits(
+    def _check_commit(
         self, server: ServerLabel, term: int, index: int, line: int, sign: _CommitSign
     ) -> None:
+        """Check that ``server``, the leader of ``term``, may treat ``index`` as committed.
+
+        Also record whether the quorum needs the leader's own copy, as when only one of two
+        followers has acknowledged. The leader must then keep the entry across a restart.
+        """
         progress = self._progress[server, term]
         if index <= progress.announced[0] or index <= self._origins.empty:
             return
-        own, members, knowledge = self._known[server], self._members, self.knowledge
+        known, members, knowledge = self._known[server], self._members, self.knowledge
         progress.announced, found = (index, line), self._tree.term_at(term, index)
         if index > knowledge.highest:
             knowledge.highest, knowledge.highest_line = index, line
-        if own.justified < index > own.told and index > knowledge.known_to_all:
-            own.justified = index  # one fault, one finding
+        if index > known.justified and index > known.told and index > knowledge.known_to_all:
+            known.justified = index  # so that later messages do not repeat the finding
             # It may be the sole voter, also by an entry that it has not sent.
             matches = {server: ANY_INDEX} if found and found[0] != term else progress.matches
-            if self._held(term, matches) < index:
+            if self._quorum_index(term, matches) < index:
                 if not self._lacks_evidence(term, index, line):
-                    self._unjustified(server, term, index, line, sign)
+                    self._report_early_commit(server, term, index, line, sign)
                 return
-        if found and found[0] == term and not members.doubt:
-            matches = self._most_matches(server, term) if self._past else progress.matches
-            if members.held(term, matches | {server: NO_TERM}, members.least_share) < index:
+        if found and found[0] == term and not members.inconclusive_reason:
+            matches = self._highest_possible_matches(server, term)
+            if members.quorum_index(term, matches | {server: NO_TERM}, members.least_share) < index:
                 progress.own_copy = (index, term), line
-            if self._may_be_half and own.told < index > members.held(term, matches, MAJORITY):
+            may_need_note = self._may_be_half and index > known.told
+            if may_need_note and index > members.quorum_index(term, matches, MAJORITY):
                 self._may_be_half = False
                 self._findings.note(
                     f"line {line} commits with half of the voters. That is no majority, but safe "
                     "while the members never change"
                 )
 
-    def _most_matches(self, leader: ServerLabel, term: int) -> dict[ServerLabel, int]:
-        """With what may have been acknowledged before the wire."""
-        matches, past = self._progress[leader, term].matches, self._past
-        if past is None or not past.is_older(term):
+    def _highest_possible_matches(self, leader: ServerLabel, term: int) -> dict[ServerLabel, int]:
+        """Return a leader's match indexes, raised by what may have been acknowledged before the
+        recording began."""
+        matches, late_start = self._progress[leader, term].matches, self._late_start
+        if late_start is None or not late_start.may_be_led_before_start(term):
             return matches
-        unseen = past.unseen(term, self._servers)
-        return matches | {it: max(most, matches.get(it, most)) for it, most in unseen.items()}
+        unseen = late_start.unrecorded_matches(term, self._servers)
+        return matches | {
+            server: max(most, matches.get(server, most)) for server, most in unseen.items()
+        }
 
     def _lacks_evidence(self, term: int, index: int, line: int) -> bool:
-        """Whether the wire cannot tell if this index was committed by the leader of ``term``."""
-        members, past = self._members, self._past
-        if past and index <= past.index:
+        """Return whether the recording cannot tell if the leader of ``term`` could commit
+        ``index``.
+
+        Either the voters may differ from the known ones, or the acknowledgements may predate the
+        recording. Unless the entry is clearly that old, the verdict becomes inconclusive.
+        """
+        members, late_start = self._members, self._late_start
+        if late_start and index <= late_start.index:
             return True
         log, found = self._tree.leaders.get(term), self._tree.term_at(term, index)
         matches = self._progress[log.first.sender, term].matches if log else {}
-        is_own, is_short = bool(found and found[0] == term), self._held(term, matches) < index
-        doubt = members.doubt_in(
-            term, lambda it: is_short and it.held(term, matches, it.share) >= index
+        is_own_term, lacks_quorum = (
+            bool(found and found[0] == term),
+            self._quorum_index(term, matches) < index,
         )
-        if is_short and (is_own or found is None) and members.may_hold(term, matches, index):
-            doubt = doubt or "its leader may have appended a change of the members, and not sent it"
-        if doubt:
+        reason = members.inconclusive_reason_in(
+            term,
+            lambda membership: (
+                lacks_quorum and membership.quorum_index(term, matches, membership.share) >= index
+            ),
+        )
+        if (
+            lacks_quorum
+            and (is_own_term or found is None)
+            and members.may_hold(term, matches, index)
+        ):
+            reason = (
+                reason or "its leader may have appended a change of the members, and not sent it"
+            )
+        if reason:
             self._findings.withhold(
-                members.doubt_topic, f"line {line} may commit too early, but {doubt}"
+                members.inconclusive_topic, f"line {line} may commit too early, but {reason}"
             )
             return True
-        if past is None:
+        if late_start is None:
             return False
-        if log and is_own and self._held(term, self._most_matches(log.first.sender, term)) < index:
-            return False
-        return past.excuses(term, index, line)
+        if log and is_own_term:
+            best_matches = self._highest_possible_matches(log.first.sender, term)
+            if self._quorum_index(term, best_matches) < index:
+                return False
+        return late_start.may_predate_recording(term, index, line)
 
     def _may_know(self, server: ServerLabel, term: int, index: int, line: int) -> bool:
-        """Whether a server can know of an index that no recorded message has brought it."""
+        """Return whether a server can know of an index that no recorded message has brought it."""
         # It may have committed alone, as a leader whose requests are still to leave.
         return server in self._members.sole_voters or self._lacks_evidence(term, index, line)
 
-    def _unjustified(
+    def _report_early_commit(
         self, server: ServerLabel, term: int, index: int, line: int, sign: _CommitSign
     ) -> None:
+        """Report an unjustified commit, and cite the acknowledgements that decide the quorum.
+
+        If a majority holds the index but no entry of the leader's term, as in Figure 8, the rule is
+        COMMIT-CURRENT-TERM. Otherwise it is COMMIT-QUORUM.
+        """
         action = f"{_VERBS[sign]} index {index}"
         progress, voters = self._progress[server, term], self._members.at(term, index).everyone
-        held = self._held(term, progress.matches)
+        held = self._quorum_index(term, progress.matches)
         best = sorted(progress.lines, key=progress.matches.__getitem__, reverse=True)
         needed = (len(voters) + 1 + self._members.share) // 2 - (server in voters)
-        shown = [each for each in best if each in voters][max(needed - 2, 0) : needed]
-        shown += [it for it in best if it not in voters and progress.matches[it] >= index]
+        shown = [follower for follower in best if follower in voters][max(needed - 2, 0) : needed]
+        shown += [
+            follower
+            for follower in best
+            if follower not in voters and progress.matches[follower] >= index
+        ]
         does = f"server {server}, leader of term {term}, {action}"
         citations = [(line, f"it {action}")]
         states = "an acknowledgement of" if self._is_one_way else "a request that ends at"
-        for each in shown[:2]:
-            stated, returned = progress.lines[each]
-            whose = f"server {each}{', which is no voter' * (each not in voters)}"
-            citations.append((stated, f"{states} {progress.matches[each]}"))
+        for follower in shown[:2]:
+            stated, returned = progress.lines[follower]
+            whose = f"server {follower}{'' if follower in voters else ', which is no voter'}"
+            citations.append((stated, f"{states} {progress.matches[follower]}"))
             citations.append((returned, f"the highest acknowledgement of {whose}"))
-        if not citations[1:]:
-            leads = (
-                f"it leads, and no acknowledgement{' of a voter' * bool(best)} has arrived since"
-            )
+        if len(citations) == 1:
+            of_voter = " of a voter" if best else ""
+            leads = f"it leads, and no acknowledgement{of_voter} has arrived since"
             citations.append((self._first_line(term), leads))
         if len({cited for cited, _ in citations}) == 1:
             citations.append((self._known[server].told_line, "the highest commit that it heard of"))
@@ -212,12 +280,18 @@ class CommitChecks:
             summary = f"{does}, but a majority has acknowledged {reached} to it in this term"
             self._findings.add("COMMIT-QUORUM", line, summary, *citations, key=f"no-quorum/{sign}")
 
-    def _applied_early(
-        self, own: CommitKnowledge, applied: TappedApply, index: int, started: int
+    def _report_early_apply(
+        self, known: CommitKnowledge, applied: TappedApply, index: int, started: int
     ) -> None:
-        is_told = index <= own.told
-        most = self.knowledge.confirmed(own) if is_told else max(own.told, own.justified)
-        if self._may_know(applied.server, own.newest_term, index, applied.line):
+        """Report a follower that applies an entry too early, unless evidence may be missing.
+
+        For example, it applies index 5. If it has only heard leaderCommit=4, the rule is
+        APPLY-COMMITTED. If it has heard 5, but requests have matched its log only up to 3, the rule
+        is COMMIT-CONFIRMED.
+        """
+        is_told = index <= known.told
+        most = self.knowledge.confirmed(known) if is_told else max(known.told, known.justified)
+        if self._may_know(applied.server, known.newest_term, index, applied.line):
             return
         but = "the requests that it accepted confirm" if is_told else "it can know of"
         self._findings.add(
@@ -225,8 +299,8 @@ class CommitChecks:
             applied.line,
             f"server {applied.server} applies index {index}, but {but} commits only up to {most}",
             (applied.line, f"it applies index {index}"),
-            (own.told_line, "the highest commit index that has reached it"),
-            (own.matched_line, "the furthest request that it has accepted"),
-            None if own.told_line or own.matched_line else (started, "it starts"),
+            (known.told_line, "the highest commit index that has reached it"),
+            (known.matched_line, "the furthest request that it has accepted"),
+            None if known.told_line or known.matched_line else (started, "it starts"),
             key="applied-index",
         )

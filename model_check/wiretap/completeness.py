@@ -1,4 +1,10 @@
-"""Every leader has the entries that were committed in earlier terms (§5.4)."""
+"""Checks Leader Completeness on a recording of messages (a *wire*): every leader has the entries
+that were committed in earlier terms (§5.4).
+
+For example, the leader of term 2 sends leaderCommit=5, and its entry 5 has term 2. The leader of
+term 3 violates the property if its requests show another term at index 5, or if it was elected with
+lastLogIndex=4. The leaders' logs, as far as their requests show them, come from `EntryTree`.
+"""
 
 from __future__ import annotations
 
@@ -21,14 +27,15 @@ class _Commit(NamedTuple):
 def check_completeness(
     wire: WireRecording, tree: EntryTree, knowledge: ClusterKnowledge, findings: WireFindings
 ) -> None:
-    """Compare each leader's log with the highest and with the latest earlier commit."""
+    """Report leaders that lack a committed entry. Each leader's log is compared with two commits of
+    earlier terms: the highest, and the most recent."""
     earlier: list[_Commit] = []
     for term, log in sorted(tree.leaders.items()):
         leader, leads = log.first.sender, log.first.line
-        if log.first.is_posthumous:
+        if log.first.is_after_crash:
             continue
         for commit in earlier:
-            conflict = _other_entry(tree, commit, term)
+            conflict = _conflicting_entry(tree, commit, term)
             if found := conflict or _short_log(wire, tree, commit, term):
                 entry, lacks, evidence = found
                 findings.add(
@@ -42,40 +49,48 @@ def check_completeness(
                 )
         latest = _Commit(*knowledge.progress[leader, term].announced, term)
         if latest.line:
-            earlier = [max([*earlier, latest], key=lambda each: each.highest), latest]
+            earlier = [max([*earlier, latest], key=lambda commit: commit.highest), latest]
 
 
-def _other_entry(tree: EntryTree, commit: _Commit, term: int) -> tuple[str, str, Citation] | None:
-    """Compares the last index that is committed, and that the leader has shown."""
+def _conflicting_entry(
+    tree: EntryTree, commit: _Commit, term: int
+) -> tuple[str, str, Citation] | None:
+    """Look for a conflict at the last committed index that the leader of ``term`` has shown.
+
+    Return the committed entry in words, what the leader has instead, and the evidence; or None.
+    """
     last = tree.last_shown(term)
     index = min(commit.highest, last[0]) if last else commit.highest
     if (found := tree.term_at(term, index)) is None:
         return None
     committed = tree.term_at(commit.leader_term, index)
-    if found[0] == committed[0] if committed else found[0] <= commit.leader_term:
+    # An entry of unknown term cannot be newer than the leader that committed it.
+    may_match = found[0] == committed[0] if committed else found[0] <= commit.leader_term
+    if may_match:
         return None
     run = tree.leaders[term].runs.get(found[0])
     line = run.low_line if run and run.low == index else found[1]
     evidence = line, f"its log has term {found[0]} at index {index}"
-    return _entry(tree, commit, index), f"has term {found[0]} there", evidence
+    return _describe_entry(tree, commit, index), f"has term {found[0]} there", evidence
 
 
 def _short_log(
     wire: WireRecording, tree: EntryTree, commit: _Commit, term: int
 ) -> tuple[str, str, Citation] | None:
-    """A leader need not show an entry, but its RequestVote says where its log ends."""
-    asks = wire.messages.campaigns.get((tree.leaders[term].first.sender, term))
-    if asks is None:
+    """Look for a RequestVote that shows a leader's log ending before the committed entry, in index
+    or in term. The result is like that of `_conflicting_entry`."""
+    vote_request = wire.messages.campaigns.get((tree.leaders[term].first.sender, term))
+    if vote_request is None:
         return None
     committed = tree.term_at(commit.leader_term, commit.highest)
-    is_short = asks.index + wire.origins.last.most < commit.highest
-    if not (is_short or (committed and asks.index_term < committed[0])):
+    is_short = vote_request.index + wire.origins.last.most < commit.highest
+    if not (is_short or (committed and vote_request.index_term < committed[0])):
         return None
-    ends = f"a log that ends with entry {asks.index} of term {asks.index_term}"
-    evidence = asks.line, f"it asks for votes with {ends}"
-    return _entry(tree, commit, commit.highest), f"was elected with {ends}", evidence
+    ends = f"a log that ends with entry {vote_request.index} of term {vote_request.index_term}"
+    evidence = vote_request.line, f"it asks for votes with {ends}"
+    return _describe_entry(tree, commit, commit.highest), f"was elected with {ends}", evidence
 
 
-def _entry(tree: EntryTree, commit: _Commit, index: int) -> str:
+def _describe_entry(tree: EntryTree, commit: _Commit, index: int) -> str:
     found = tree.term_at(commit.leader_term, index)
     return f"entry {index} of term {found[0]}" if found else f"entry {index}"

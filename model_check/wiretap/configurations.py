@@ -1,4 +1,9 @@
-"""Reads the configurations in entries and snapshots (§6)."""
+"""Parses the membership changes in recorded log entries and snapshots (§6).
+
+An implementation either lists all voters, as in ``{"voters": ["a", "b"]}``, or names single
+changes, as etcd does. Both forms become a `MemberChange`, from which the checks work out quorums.
+Field names are compared in their `plain` form: in lower case, and without separators.
+"""
 
 from __future__ import annotations
 
@@ -6,23 +11,26 @@ from collections.abc import Mapping
 from typing import Any
 
 from model_check.wiretap.calls import MemberChange
-from model_check.wiretap.names import OF_MEMBERSHIP
+from model_check.wiretap.names import MEMBERSHIP_FIELD
 from model_check.wiretap.shapes import NotUnderstood
 from raft_ref.files.loggers import plain
 
-_BECOMES = {
+_NEW_STATUS = {
     "addnode": "voter",
     "removenode": "removed",
     "updatenode": "",
     "addlearnernode": "learner",
 }
-"""By the type of a change in etcd, in the order of their numbers: what its server becomes."""
-_TYPES = tuple(_BECOMES)
-_OF_CONFIGURATIONS = ("entryconfchange", "entryconfchangev2", "logconfiguration")
+"""A server's status after each type of change in etcd, in the order of the types' numbers."""
+_TYPES = tuple(_NEW_STATUS)
+_CHANGE_ENTRY_TYPES = ("entryconfchange", "entryconfchangev2", "logconfiguration")
+"""The types of entries that change the membership in etcd raft and in HashiCorp's Raft."""
 
 
 def change_in(entry: Mapping[str, Any], *, has_etcd_types: bool) -> MemberChange | None:
-    """The change of the voters that an entry makes; None if it is an ordinary entry.
+    """Return the membership change that an entry makes; None if it is an ordinary entry.
+
+    With ``has_etcd_types``, the numeric entry types 1 and 2 also mark a change.
 
     >>> change_in({"Term": 2, "Change": "AddNode", "Node": "d"}, has_etcd_types=False).steps
     (('d', 'voter'),)
@@ -30,24 +38,24 @@ def change_in(entry: Mapping[str, Any], *, has_etcd_types: bool) -> MemberChange
     Raises:
         NotUnderstood: if a field that names members has an unknown form.
     """
-    fields = _plain(entry)
+    fields = _with_plain_names(entry)
     for name, value in entry.items():
-        if value and OF_MEMBERSHIP.fullmatch(plain(name)):
+        if value and MEMBERSHIP_FIELD.fullmatch(plain(name)):
             if (found := configuration_in(value)) is None:
                 raise NotUnderstood(f"its field {name} is not understood")
             return found
     kind = fields.get("type", fields.get("entrytype"))
-    is_change = plain(str(kind)) in _OF_CONFIGURATIONS or (has_etcd_types and kind in (1, 2))
+    is_change = plain(str(kind)) in _CHANGE_ENTRY_TYPES or (has_etcd_types and kind in (1, 2))
     if "change" in fields and "node" in fields:
-        return _change([entry], is_joint=False)
+        return _parse_etcd_changes([entry], is_joint=False)
     if is_change and isinstance(changes := fields.get("changes"), list):
-        return _change(changes, is_joint=fields.get("joint") is True)
+        return _parse_etcd_changes(changes, is_joint=fields.get("joint") is True)
     return MemberChange(is_known=False) if is_change else None
 
 
 def configuration_in(value: object) -> MemberChange | None:
-    """The voters in a list, or in an object with ``voters``; None if it has another form."""
-    fields = _plain(value) if isinstance(value, dict) else {"voters": value}
+    """Parse a list of voters, or an object with ``voters``. Return None for any other form."""
+    fields = _with_plain_names(value) if isinstance(value, dict) else {"voters": value}
     outgoing = fields.get("outgoing") or fields.get("votersoutgoing") or []
     halves: tuple[Any, Any] = fields.get("voters"), outgoing
     if not all(isinstance(half, list) and all(map(_is_name, half)) for half in halves):
@@ -56,24 +64,26 @@ def configuration_in(value: object) -> MemberChange | None:
     return MemberChange(voters=voters, outgoing=outgoing)
 
 
-def _change(changes: list[Any], *, is_joint: bool) -> MemberChange:
+def _parse_etcd_changes(changes: list[Any], *, is_joint: bool) -> MemberChange:
+    """Parse a list of single changes. As in etcd, several changes enter a joint configuration, and
+    an empty list leaves it."""
     steps = []
-    for each in changes:
-        fields = _plain(each) if isinstance(each, dict) else {}
+    for change in changes:
+        fields = _with_plain_names(change) if isinstance(change, dict) else {}
         kind, node = fields.get("change"), fields.get("node")
         kind = _TYPES[kind] if type(kind) is int and 0 <= kind < len(_TYPES) else plain(str(kind))
         kind = kind.removeprefix("confchange")
-        if kind not in _BECOMES or not _is_name(node):
+        if kind not in _NEW_STATUS or not _is_name(node):
             return MemberChange(is_known=False)
-        if _BECOMES[kind]:
-            steps.append((str(node), _BECOMES[kind]))
+        if _NEW_STATUS[kind]:
+            steps.append((str(node), _NEW_STATUS[kind]))
     return MemberChange(
         steps=tuple(steps), enters_joint=is_joint or len(changes) > 1, leaves_joint=not changes
     )
 
 
-def _plain(value: Mapping[str, Any]) -> dict[str, Any]:
-    return {plain(name): each for name, each in value.items()}
+def _with_plain_names(value: Mapping[str, Any]) -> dict[str, Any]:
+    return {plain(name): content for name, content in value.items()}
 
 
 def _is_name(value: object) -> bool:

@@ -1,4 +1,13 @@
-"""The file of ``--fields``, which says what a reader of names cannot know."""
+"""Reads and writes the TOML file of ``--fields``, which corrects how recorded messages are parsed.
+
+The checker recognises the methods and fields of a Raft implementation by their names. Where that
+fails, the user states the *kind* of a method, or the field that has a *role* of Figure 2::
+
+    [methods]
+    Push = "append"
+    [fields.append]
+    prev_log_index = "Base"
+"""
 
 from __future__ import annotations
 
@@ -18,41 +27,42 @@ _SEE = "see spec/formats/wire_format.md"
 
 
 class FieldCorrections(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Everything that is not given here is recognised as usual."""
+    """The user's overrides. Everything that is not given here is recognised as usual."""
 
     methods: Mapping[str, MethodKind] = field(default_factory=dict)
     """By the name of a method, its kind."""
     fields: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    """By kind of value and role: ``Name``, ``Outer.Inner``, ``Name=value`` for a flag, or an empty
-    text for a role that no field has."""
+    """The field for each kind of value and role: ``Name``, ``Outer.Inner``, ``Name=value`` for a
+    flag that is true at that value, or an empty text for a role that no field has."""
     origins: Mapping[Literal["prev", "last", "commit", "snapshot", "apply"], int] = field(
         default_factory=dict
     )
     """The value that each kind of index has for an empty log."""
     ignore: frozenset[str] = frozenset()
-    """Fields that mean nothing."""
+    """The names of the fields to ignore."""
 
 
 def corrections_text(corrections: FieldCorrections) -> str:
-    """The file that has these corrections; empty if there are none."""
+    """Return the corrections as TOML; empty if there are none."""
 
-    def written(value: object) -> str:
+    def toml_value(value: object) -> str:
         return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")
 
     tables: dict[str, Mapping[Any, object]] = {
         "methods": corrections.methods,
-        **{f"fields.{written(kind)}": roles for kind, roles in corrections.fields.items()},
+        **{f"fields.{toml_value(kind)}": roles for kind, roles in corrections.fields.items()},
         "origins": corrections.origins,
     }
-    lines = [f"ignore = {written(sorted(corrections.ignore))}"] * bool(corrections.ignore)
+    lines = [f"ignore = {toml_value(sorted(corrections.ignore))}"] if corrections.ignore else []
     for name, table in tables.items():
-        lines += [f"[{name}]"] * bool(table)
-        lines += (f"{written(key)} = {written(value)}" for key, value in table.items())
+        if table:
+            lines.append(f"[{name}]")
+        lines += (f"{toml_value(key)} = {toml_value(value)}" for key, value in table.items())
     return "".join(f"{line}\n" for line in lines)
 
 
 def read_corrections(path: Path) -> FieldCorrections:
-    """The corrections in a TOML file.
+    """Read and validate the corrections in a TOML file.
 
     Raises:
         InputError: if they are not valid.
@@ -73,7 +83,7 @@ def read_corrections(path: Path) -> FieldCorrections:
         raise InputError(str(error), _SEE, file=str(path)) from None
     for kind, roles in found.fields.items():
         if not ROLES.get(kind):
-            known = ", ".join(name for name, each in ROLES.items() if each)
+            known = ", ".join(name for name, its_roles in ROLES.items() if its_roles)
             raise InputError(f"there is no kind {kind!r}", f"use one of {known}", file=str(path))
         for role in sorted(roles.keys() - ROLES[kind].keys()):
             remedy = f"use one of {', '.join(ROLES[kind])}"

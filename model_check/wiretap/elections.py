@@ -1,7 +1,16 @@
-"""The rules of terms and votes (§5.1, §5.2), in the order of time.
+"""Checks the rules of terms, votes and elections (§5.1, §5.2) on a recording of messages (a
+*wire*).
 
-A request shows that its sender once was in a term, not that it still is. A handler takes effect
-at some moment of its call, so it is measured against what was shown before the call began.
+It reports a server that votes twice in a term, leads without a quorum of votes, accepts a request
+of a past term, or returns to an earlier term after a restart.
+
+A server's term is known only as its messages have *shown* it. With threads, a request proves that
+its sender once was in a term, not that it still is. A handler takes effect at some moment of its
+call, so it is compared with the terms shown before the call began.
+
+In a *one-way* protocol such as etcd's, a response does not name its request. A *life* numbers one
+run of a server, from a start to a crash. ``late_start`` is set if the cluster may be older than the
+recording, so that votes may be missing.
 """
 
 from __future__ import annotations
@@ -11,18 +20,19 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from model_check.wiretap.calls import NO_TERM, TappedCall, TappedReply, TappedRequest, TappedStart
-from model_check.wiretap.checks import Citation, WireFindings
+from model_check.wiretap.checks import ELECTION_REMARK, Citation, WireFindings
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.late_start import LateStart
 from model_check.wiretap.membership import Membership
 
 MOST_OPEN_CALLS = 256
-"""The limit for one server. Older calls are taken as never answered."""
+"""The maximum number of unanswered calls kept for a server. Older calls count as never answered."""
 VOTE_FOR_WINNER = "second-vote-for-winner"
 """The key of a second vote that elects nobody, since its candidate has already won the term."""
-"""Ends the summary if a candidate gives up its own vote for the leader, which elects nobody."""
-_CLEARED = "it may clear its vote when it accepts a leader's request of that term (VOTE-ONCE)"
-_FORGOTTEN = (
+_MAY_CLEAR_VOTE = (
+    "it may clear its vote when it accepts a leader's request of that term (VOTE-ONCE)"
+)
+_MAY_LOSE_VOTE = (
     "it may have lost its vote in the restart, and refused for another reason (RESTART-VOTE)"
 )
 
@@ -33,29 +43,33 @@ class ShownTerms:
 
     shown: tuple[int, int] = (NO_TERM, 0)
     durable: tuple[int, int] = (NO_TERM, 0)
-    """In a message that needs the term on any disk."""
+    """The highest term that it must have stored. With an asynchronous disk, not every message
+    proves that."""
     before_start: tuple[int, int] = (NO_TERM, 0)
+    """The value of `durable` at its latest start, in the line `started`. It must not fall below
+    this."""
     started: int = 0
     has_async_disk: bool = False
     followed: TappedReply | None = None
     """Its last success in reply to a leader, in any life."""
     unstored: list[int] = field(default_factory=list)
-    """The terms in which it has asked for votes, perhaps before it has stored its own."""
+    """The terms in which it has asked for votes, perhaps before storing its own vote."""
     timely: dict[tuple[ServerLabel, int, bool], int] = field(default_factory=dict)
-    """By sender, term and whether they ask for votes: the end of the one-way requests that arrived
-    before it had shown a later term."""
+    """The highest index of the one-way requests that arrived before it had shown a later term. The
+    key is the sender, the term, and whether they ask for votes."""
     stale: dict[tuple[ServerLabel, int, bool], tuple[TappedCall, tuple[int, int]]] = field(
         default_factory=dict
     )
-    """Likewise, the last request that arrived afterwards, and that later term."""
+    """By the same key, the last request that arrived after it had shown a later term, and that
+    term."""
     before_calls: dict[int, tuple[int, int]] = field(default_factory=dict)
-    """By the line of each open call, what was shown before it."""
+    """The value of `shown` when each open call began, by the line of the call."""
 
-    def show(self, term: int, line: int, *, is_promise: bool) -> None:
-        """Note a term in a message."""
+    def show(self, term: int, line: int, *, needs_storage: bool) -> None:
+        """Record a term in a message, which ``needs_storage`` if it must wait for the disk."""
         if term > self.shown[0]:
             self.shown = term, line
-        if term > self.durable[0] and (is_promise or not self.has_async_disk):
+        if term > self.durable[0] and (needs_storage or not self.has_async_disk):
             self.durable = term, line
 
 
@@ -78,26 +92,28 @@ class ElectionChecks:
     def __init__(
         self,
         members: Membership,
-        past: LateStart | None,
+        late_start: LateStart | None,
         findings: WireFindings,
         *,
         is_one_way: bool,
     ) -> None:
-        self._members, self._past, self._findings = members, past, findings
+        self._members, self._late_start, self._findings = members, late_start, findings
         self._is_one_way = is_one_way
         self.terms: dict[ServerLabel, ShownTerms] = defaultdict(ShownTerms)
         self.campaigns: dict[tuple[ServerLabel, int], TappedRequest] = {}
         """By server and term, the first RequestVote."""
         self._votes: dict[tuple[ServerLabel, int], dict[ServerLabel, CastVote]] = defaultdict(dict)
-        """By voter, term and candidate."""
+        """The votes cast, by voter and term, and then by candidate."""
         self._grants: dict[tuple[ServerLabel, int], dict[ServerLabel, int]] = defaultdict(dict)
+        """The line in which each vote arrived, by candidate and term, and then by voter."""
         self._refusals: dict[tuple[ServerLabel, int], dict[ServerLabel, int]] = defaultdict(dict)
-        """Both by candidate, term and voter: the line."""
+        """The line in which each vote was refused, by the same keys."""
         self._latest_grant: dict[ServerLabel, int] = {}
         self._leaders: set[tuple[ServerLabel, int]] = set()
 
-    def up(self, start: TappedStart) -> None:
-        """A server starts."""
+    def started(self, start: TappedStart) -> None:
+        """Record the start of a server, which may have lost the terms and own votes not yet
+        stored."""
         old = self.terms[start.server]
         durable = old.durable
         for key in {(start.server, term) for term in old.unstored} - self._leaders:
@@ -108,43 +124,46 @@ class ElectionChecks:
         )
 
     def forget(self, server: ServerLabel) -> None:
-        """A new member takes the name of a server."""
+        """Drop a server's terms and votes, because a new member takes its name."""
         self.terms.pop(server, None)
-        for key in [each for each in self._votes if each[0] == server]:
+        for key in [voter_term for voter_term in self._votes if voter_term[0] == server]:
             del self._votes[key]
 
     def send(self, request: TappedRequest) -> None:
-        """A request of a candidate or a leader leaves."""
+        """Check a request that a candidate or a leader sends. A RequestVote counts as its sender's
+        vote for itself, and a leader's first request of a term needs an election."""
         server, term, line = request.sender, request.term, request.line
-        own = self.terms[server]
-        if term < own.before_start[0]:
-            self._fell_back(
+        terms = self.terms[server]
+        if term < terms.before_start[0]:
+            self._report_lost_term(
                 server,
-                own.before_start,
+                terms.before_start,
                 (line, f"it sends in term {term}"),
                 key="earlier-term/request",
             )
-        if term > own.durable[0]:
-            may_wait = self._is_one_way and own.has_async_disk and request.kind == "vote"
-            own.unstored += [term] * may_wait
-            own.show(term, line, is_promise=not may_wait)
+        if term > terms.durable[0]:
+            may_be_unstored = self._is_one_way and terms.has_async_disk and request.kind == "vote"
+            if may_be_unstored:
+                terms.unstored.append(term)
+            terms.show(term, line, needs_storage=not may_be_unstored)
         if request.kind != "vote":
             if (server, term) not in self._leaders:
                 self._leaders.add((server, term))
-                self._leads(request)
+                self._check_election(request)
             return
         first = self.campaigns.setdefault((server, term), request)
         if first.life != request.life:
             again = line, f"it begins term {term} again"
-            self._fell_back(server, (term, first.line), again, key="earlier-term/election")
+            self._report_lost_term(server, (term, first.line), again, key="earlier-term/election")
         if self._members.votes_for_itself(request):
             self._vote(server, term, CastVote(server, line, line))
 
     def pre_vote(self, request: TappedRequest) -> None:
-        """A pre-vote request leaves. It has the sender's term or the next."""
+        """Check that a pre-vote request is not below the term stored before its sender's
+        restart."""
         server, term = request.sender, request.term
         if term < (before := self.terms[server].before_start)[0]:
-            self._fell_back(
+            self._report_lost_term(
                 server,
                 before,
                 (request.line, f"it asks for pre-votes for term {term}"),
@@ -152,24 +171,28 @@ class ElectionChecks:
             )
 
     def respond(self, response: TappedRequest, committed: int, *, acknowledges: bool) -> None:
-        """A one-way response leaves, in the term of its sender, who may know of commits up to
-        ``committed``. It may be late, so it accepts a past term only if no timely request fits."""
+        """Check a one-way response whose sender may know of commits up to ``committed``.
+
+        A response may leave late. So an acknowledgement of term 2, sent after the server has shown
+        term 3, is a violation only if no request that arrived in time explains it.
+        """
         server, term, line = response.sender, response.term, response.line
-        own, is_grant = self.terms[server], response.kind == "grant"
-        if 0 < term < own.before_start[0]:
-            self._fell_back(
+        terms, is_grant = self.terms[server], response.kind == "grant"
+        if 0 < term < terms.before_start[0]:
+            self._report_lost_term(
                 server,
-                own.before_start,
+                terms.before_start,
                 (line, f"it responds in term {term}"),
                 key="earlier-term/response",
             )
         key = response.receiver, term, is_grant
-        if (is_grant or acknowledges) and (stale := own.stale.get(key)):
-            timely = own.timely.get(key)
+        if (is_grant or acknowledges) and (stale := terms.stale.get(key)):
+            timely = terms.timely.get(key)
             is_beyond = timely is None or (acknowledges and response.index > max(timely, committed))
-            if is_beyond and (self._past is None or self._past.was_below(server, term)):
-                self._accepted_stale(stale[0], line, stale[1])
-        own.show(term, line, is_promise=is_grant or acknowledges)
+            is_recorded = self._late_start is None or self._late_start.was_seen_below(server, term)
+            if is_beyond and is_recorded:
+                self._report_stale_acceptance(stale[0], line, stale[1])
+        terms.show(term, line, needs_storage=is_grant or acknowledges)
         if is_grant:
             asked = self.campaigns.get((response.receiver, term))
             self._vote(server, term, CastVote(response.receiver, line, asked.line if asked else 0))
@@ -177,42 +200,43 @@ class ElectionChecks:
             self._refusals[response.receiver, term][server] = line
 
     def deliver(self, call: TappedCall) -> bool:
-        """A call begins. Returns whether its request is certainly of a past term."""
-        request, own = call.request, self.terms[call.request.receiver]
+        """Record the arrival of a request. Return whether its receiver has shown a later term."""
+        request, terms = call.request, self.terms[call.request.receiver]
         if self._is_one_way and request.kind != "heartbeat":
             key = request.sender, request.term, request.kind == "vote"
-            if request.term < own.shown[0]:
-                own.stale[key] = call, own.shown
+            if request.term < terms.shown[0]:
+                terms.stale[key] = call, terms.shown
             else:
-                own.timely[key] = max(own.timely.get(key, NO_TERM), request.end)
-        own.before_calls[call.line] = own.shown
-        if len(own.before_calls) > MOST_OPEN_CALLS:
-            del own.before_calls[next(iter(own.before_calls))]
-        return call.request.term < own.shown[0]
+                terms.timely[key] = max(terms.timely.get(key, NO_TERM), request.end)
+        terms.before_calls[call.line] = terms.shown
+        if len(terms.before_calls) > MOST_OPEN_CALLS:
+            del terms.before_calls[next(iter(terms.before_calls))]
+        return call.request.term < terms.shown[0]
 
     def handled(self, reply: TappedReply, *, acknowledges: bool) -> None:
-        """A living server replies. It ``acknowledges`` if it promises to keep entries."""
+        """Check the reply of a running server. If it grants a vote or ``acknowledges`` entries, the
+        request must not be of a past term."""
         request = reply.call.request
         server, term = request.receiver, request.term
-        own = self.terms[server]
-        before = own.before_calls.pop(reply.call.line, None)
+        terms = self.terms[server]
+        before = terms.before_calls.pop(reply.call.line, None)
         is_grant = reply.success and request.kind == "vote"
         if is_grant or acknowledges:
             if before and term < before[0]:
-                self._accepted_stale(reply.call, reply.line, before)
-            if term > own.durable[0]:
-                own.show(term, reply.line, is_promise=True)
-        if reply.term > own.durable[0]:
-            own.show(reply.term, reply.line, is_promise=False)
+                self._report_stale_acceptance(reply.call, reply.line, before)
+            if term > terms.durable[0]:
+                terms.show(term, reply.line, needs_storage=True)
+        if reply.term > terms.durable[0]:
+            terms.show(reply.term, reply.line, needs_storage=False)
         if is_grant:
             self._vote(server, term, CastVote(request.sender, reply.line, request.line))
         elif reply.success:
-            own.followed = reply
+            terms.followed = reply
         elif request.kind == "vote" and reply.term <= term:
             self._refusals[request.sender, term][server] = reply.line
 
     def granted(self, candidate: ServerLabel, term: int, voter: ServerLabel, line: int) -> None:
-        """A vote reaches its candidate."""
+        """Record that a vote has reached its candidate."""
         self._grants[candidate, term].setdefault(voter, line)
         self._latest_grant[candidate] = line
 
@@ -221,23 +245,30 @@ class ElectionChecks:
         return self._members.elects(votes, self.campaigns.get((server, term)), term)
 
     def _vote(self, server: ServerLabel, term: int, vote: CastVote) -> None:
+        """Record a vote, and report it if the server has voted for another candidate in that
+        term."""
         votes, started = self._votes[server, term], self.terms[server].started
         if (same := votes.get(vote.candidate)) is not None:
             if same.line < started:  # it knows this vote since its restart
                 votes[vote.candidate] = vote
             return
         if votes:
-            self._voted_twice(server, term, max(votes.values(), key=lambda it: it.line), vote)
+            self._report_second_vote(
+                server, term, max(votes.values(), key=lambda cast: cast.line), vote
+            )
         votes[vote.candidate] = vote
 
-    def _voted_twice(
+    def _report_second_vote(
         self, server: ServerLabel, term: int, first: CastVote, second: CastVote
     ) -> None:
-        own = self.terms[server]
-        restart = (own.started, "it restarts") if own.started > first.line else None
+        """Report a second vote in a term. The rule is RESTART-VOTE if a restart lies between the
+        two, unless a refusal after the restart suggests that the server still knew its first
+        vote."""
+        terms = self.terms[server]
+        restart = (terms.started, "it restarts") if terms.started > first.line else None
         refused = self._refusals[second.candidate, term].get(server, 0)
-        is_kept = restart is not None and refused > own.started
-        reply = own.followed
+        is_kept = restart is not None and refused > terms.started
+        reply = terms.followed
         has_followed = reply and reply.call.request.term == term and reply.line > first.line
         signs: list[Citation | None] = [
             restart,
@@ -247,8 +278,12 @@ class ElectionChecks:
             (reply.line, "it accepts the leader's request") if reply and has_followed else None,
         ]
         if sum(map(bool, signs)) <= 1:
-            signs += [(each.asked, f"the request of {each.candidate}") for each in (first, second)]
+            signs += [(vote.asked, f"the request of {vote.candidate}") for vote in (first, second)]
         is_for_winner = first.candidate == server and self._has_won(second.candidate, term)
+        if is_kept:
+            alternative = _MAY_LOSE_VOTE
+        else:
+            alternative = _MAY_CLEAR_VOTE if restart and has_followed else ""
         self._findings.add(
             "RESTART-VOTE" if restart and not is_kept else "VOTE-ONCE",
             second.line,
@@ -256,19 +291,21 @@ class ElectionChecks:
             f"{term}{', after the latter has won it' if is_for_winner else ''}",
             *[
                 (
-                    each.line,
-                    f"it votes for {'itself' if each.candidate == server else each.candidate}",
+                    vote.line,
+                    f"it votes for {'itself' if vote.candidate == server else vote.candidate}",
                 )
-                for each in (first, second)
+                for vote in (first, second)
             ],
             *signs,
             key=VOTE_FOR_WINNER if is_for_winner else "second-vote",
-            alternative=_FORGOTTEN if is_kept else _CLEARED * bool(restart and has_followed),
+            alternative=alternative,
         )
 
-    def _fell_back(
+    def _report_lost_term(
         self, server: ServerLabel, shown: tuple[int, int], *now: tuple[int, str], key: str
     ) -> None:
+        """Report a restart that lost the term ``shown``. ``now`` cites what the server does after
+        it."""
         self._findings.add(
             "RESTART-TERM",
             now[0][0],
@@ -279,13 +316,16 @@ class ElectionChecks:
             key=key,
         )
 
-    def _accepted_stale(self, call: TappedCall, line: int, before: tuple[int, int]) -> None:
+    def _report_stale_acceptance(
+        self, call: TappedCall, line: int, before: tuple[int, int]
+    ) -> None:
+        """Report a server that accepts a request below the term that it has shown ``before``."""
         request = call.request
         server = request.receiver
         asked = request.line, f"a request of term {request.term}"
         accepts = line, f"it accepts a request of term {request.term}"
         if before[1] < self.terms[server].started:
-            self._fell_back(server, before, accepts, asked, key="earlier-term/acceptance")
+            self._report_lost_term(server, before, accepts, asked, key="earlier-term/acceptance")
             return
         self._findings.add(
             "VOTE-GRANT-TERM" if request.kind == "vote" else "FOLLOWER-CURRENT-TERM",
@@ -298,51 +338,62 @@ class ElectionChecks:
             key="stale-request",
         )
 
-    def _leads(self, request: TappedRequest) -> None:
-        server, term, past = request.sender, request.term, self._past
+    def _check_election(self, request: TappedRequest) -> None:
+        """Check that a quorum of votes has reached a leader before its first request of a term."""
+        server, term, late_start = request.sender, request.term, self._late_start
         has_won = self._has_won(server, term)
-        if past and not has_won and self._may_have_won_earlier(past, request):
+        if late_start and not has_won and self._may_have_won_earlier(late_start, request):
             return
-        if past and (not has_won or self._is_elected_since_start(past, request)):
-            past.elected(term)
+        if late_start and (not has_won or self._is_elected_since_start(late_start, request)):
+            late_start.elected(term)
         if has_won:
             return
-        votes, asks = {server, *self._grants[server, term]}, self.campaigns.get((server, term))
-        if doubt := self._members.doubt_in(term, lambda it: it.elects(votes, asks, term)):
-            reason = f"the votes for term {term} may be too few, but {doubt}"
-            self._findings.withhold(self._members.doubt_topic, reason)
+        votes, campaign = {server, *self._grants[server, term]}, self.campaigns.get((server, term))
+        if uncertainty := self._members.inconclusive_reason_in(
+            term, lambda membership: membership.elects(votes, campaign, term)
+        ):
+            reason = f"the votes for term {term} may be too few, but {uncertainty}"
+            self._findings.withhold(self._members.inconclusive_topic, reason)
         else:
-            self._not_elected(request)
+            self._report_unelected_leader(request)
 
-    def _is_elected_since_start(self, past: LateStart, request: TappedRequest) -> bool:
-        """Recorded votes do not show that: they may have come late, to a leader."""
+    def _is_elected_since_start(self, late_start: LateStart, request: TappedRequest) -> bool:
+        """Return whether a leader won its term after the recording began. Recorded votes alone do
+        not show that: they may have come late, to a server that was already leading."""
         server, term = request.sender, request.term
-        if past.was_below(server, term):
+        if late_start.was_seen_below(server, term):
             return True
         if (campaign := self.campaigns.get((server, term))) is None:
             return False
-        if campaign.line == past.first_campaign and request.index_term < term:
+        if campaign.line == late_start.first_campaign and request.index_term < term:
             return True
         voters = self._members.of_candidate(campaign, term).everyone
-        unseen = {each for each in voters if not past.was_below(each, term)}
+        unseen = {voter for voter in voters if not late_start.was_seen_below(voter, term)}
         return not self._members.elects(unseen, campaign, term)
 
-    def _may_have_won_earlier(self, past: LateStart, request: TappedRequest) -> bool:
+    def _may_have_won_earlier(self, late_start: LateStart, request: TappedRequest) -> bool:
+        """Return whether votes from before the recording may complete a leader's quorum. Any voter
+        may have cast one, unless it was recorded refusing, or still in an earlier term."""
         server, term = request.sender, request.term
         campaign, refusals = self.campaigns.get((server, term)), self._refusals[server, term]
-        if past.was_below(server, term):
+        if late_start.was_seen_below(server, term):
             return False
         if campaign is None:
-            past.unelected[term] = None
+            late_start.unelected[term] = None
             return True
         voters = self._members.of_candidate(campaign, term).everyone
-        unseen = {each for each in voters if not (each in refusals or past.was_below(each, term))}
+        unseen = {
+            voter
+            for voter in voters
+            if not (voter in refusals or late_start.was_seen_below(voter, term))
+        }
         if not self._members.elects({server, *unseen, *self._grants[server, term]}, campaign, term):
             return False
-        past.withhold(request.line, f"the votes for term {term}")
+        late_start.withhold(request.line, f"the votes for term {term}")
         return True
 
-    def _not_elected(self, request: TappedRequest) -> None:
+    def _report_unelected_leader(self, request: TappedRequest) -> None:
+        """Report a leader that has not asked for votes in its term, or has received too few."""
         server, term = request.sender, request.term
         leads = request.line, f"it acts as the leader of term {term}"
         campaign, grants = self.campaigns.get((server, term)), self._grants[server, term]
@@ -360,17 +411,17 @@ class ElectionChecks:
         configuration = "joint" if voters.outgoing else "simple"
         membership = "voter" if server in votes else "non-voter"
         arrivals = [
-            (line, f"the vote of {voter} arrives{', which is no voter' * (voter not in votes)}")
+            (line, f"the vote of {voter} arrives{'' if voter in votes else ', which is no voter'}")
             for voter, line in grants.items()
         ]
         self._findings.add(
             "ELECT-QUORUM",
             request.line,
             f"server {server} leads term {term} with {len(votes)} of {len(voters.everyone)} votes"
-            + ", its own included" * (server in votes)
-            + ", in a joint configuration" * bool(voters.outgoing),
+            + (", its own included" if server in votes else "")
+            + (", in a joint configuration" if voters.outgoing else ""),
             leads,
-            (campaign.line, "it stands for election"),
+            (campaign.line, ELECTION_REMARK),
             *arrivals[:2],
             None if latest in grants.values() else other,
             key=f"too-few-votes/{configuration}/{membership}",

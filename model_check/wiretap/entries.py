@@ -1,4 +1,10 @@
-"""The entries of a wire, by the numbers under which its requests name them."""
+"""Parses and stores the log entries that occur in a recording of Raft messages.
+
+Leaders send the same entries many times. So a recording may write each entry once, as a numbered
+*item*, and let requests refer to *runs* of item numbers: ``[[4, 6], [9, 9]]`` means items 4, 5, 6
+and 9. Entries that a request spells out get numbers here, so the checks see only runs. An item
+number is not a log index.
+"""
 
 from __future__ import annotations
 
@@ -14,11 +20,12 @@ from model_check.wiretap.shapes import NotUnderstood, ShapeTable
 from model_check.wiretap.storage import BLOCK_BITS, PackedTable
 
 _INLINE = 1 << 62
-"""The first number of the entries that are written out in their requests."""
+"""The first number given to entries that requests spell out. It is far above the recorded
+numbers."""
 
 
 class EntryTable:
-    """The lines ``item``, and the entries that requests spell out."""
+    """The parsed entries of one recording, by item number."""
 
     def __init__(self, shapes: ShapeTable) -> None:
         self._shapes, self._count = shapes, 0
@@ -27,7 +34,7 @@ class EntryTable:
         """Whether entries number their types, and may omit zeros, as those of etcd do."""
 
     def add(self, line: int, number: int, value: Any) -> None:
-        """Store the item of a line.
+        """Parse and store the ``item`` record in ``line``.
 
         Raises:
             MalformedWire: if its number is not new.
@@ -37,7 +44,8 @@ class EntryTable:
         self._store(line, number, value)
 
     def runs(self, line: int, entries: list[Any]) -> tuple[tuple[tuple[int, int], ...], int]:
-        """The entries of a request as runs of item numbers, and how many they are.
+        """Return a request's non-empty list of entries as runs of item numbers, and the number of
+        entries.
 
         Raises:
             NotUnderstood: if they have another form.
@@ -60,7 +68,7 @@ class EntryTable:
         return tuple(runs), count
 
     def entry(self, number: int, line: int) -> TappedItem:
-        """The item with this number, which the request in ``line`` names.
+        """Return the entry with this item number, to which the request in ``line`` refers.
 
         Raises:
             NotUnderstood: if it is no entry.
@@ -74,26 +82,27 @@ class EntryTable:
         return item
 
     def of(self, request: TappedRequest) -> Iterator[TappedItem]:
-        """The entries of a request, as `entry` gives them."""
-        return (self.entry(number, request.line) for number in _numbers(request))
+        """Return the parsed entries of a request."""
+        return (self.entry(number, request.line) for number in _item_numbers(request))
 
     def recorded(self, request: TappedRequest) -> Iterator[Any]:
-        """The entries of a request, as they were recorded."""
-        return (item and item.value for item in map(self._items.at, _numbers(request)))
+        """Return the entries of a request as they were recorded, to quote them to the user."""
+        return (item and item.value for item in map(self._items.at, _item_numbers(request)))
 
     def freeze(self) -> None:
-        """The wire has ended."""
+        """Declare that no more entries will be added, which makes reading faster."""
         self._items.freeze()
 
     def _store(self, line: int, number: int, value: Any) -> None:
         self._count += 1
         try:
-            item = self._item(line, value)
+            item = self._parse(line, value)
         except NotUnderstood as problem:  # it matters only if it is sent as an entry
             item = TappedItem(value, str(problem))
         self._items[number >> BLOCK_BITS][number] = item
 
-    def _item(self, line: int, value: Any) -> TappedItem:
+    def _parse(self, line: int, value: Any) -> TappedItem:
+        """Parse an entry's term, index, command and membership change, or raise `NotUnderstood`."""
         if not isinstance(value, dict):
             raise NotUnderstood("it is no object")
         shape, read = self._shapes.shape("", "entry", value), value
@@ -103,7 +112,7 @@ class EntryTable:
         if term > MOST:
             raise out_of_range(line)
         change = None
-        if shape.of_members:
+        if shape.membership_fields:
             fields = {name: value[name] for name in value if name not in self._shapes.ignored}
             change = change_in(fields, has_etcd_types=self.has_etcd_types)
         return TappedItem(value, "", term, command, index, change)
@@ -112,11 +121,11 @@ class EntryTable:
 def drop_first_entry(request: TappedRequest) -> None:
     """Change a request as if its first entry had not been sent."""
     (first, last), *others = request.runs
-    request.runs = (*([(first + 1, last)] * (first < last)), *others)
+    request.runs = ((first + 1, last), *others) if first < last else tuple(others)
     request.end -= 1
     if not request.runs:
         request.end_term = request.index_term
 
 
-def _numbers(request: TappedRequest) -> Iterator[int]:
+def _item_numbers(request: TappedRequest) -> Iterator[int]:
     return chain.from_iterable(range(first, last + 1) for first, last in request.runs)

@@ -1,4 +1,8 @@
-"""Judges the wire in a file."""
+"""Reads a recording of Raft messages (a *wire*) from a file, and checks it.
+
+Each record is a JSON object whose field ``e`` names an event. Other lines, such as an application's
+log output, are skipped. Invalid input gives the verdict ``malformed`` rather than an exception.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ from msgspec.structs import replace
 
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.format import MalformedWire, WireRecord
-from model_check.wiretap.judge import judge_recording
+from model_check.wiretap.judge import check_recording
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.report import WireVerdict
 from raft_ref.files.errors import InputError, excerpt
@@ -24,10 +28,11 @@ _FORMAT: RecordFormat[WireRecord] = RecordFormat(
     lambda value: "e" in value,
     re.compile(r'"e\\*"\s*:\s*\\*"(?:up|down|send|deliver|handled|return|apply|item|gap)\b'),
 )
+"""How to decode a record, and how to recognise one in a JSON object or in a line of text."""
 
 
 def judge_file(path: Path, corrections: FieldCorrections | None = None) -> WireVerdict:
-    """The verdict on one run; ``malformed`` if the file is no wire.
+    """Return the verdict on the run in a file; ``malformed`` if the file is not a valid recording.
 
     Raises:
         OSError: if it cannot be read.
@@ -38,39 +43,46 @@ def judge_file(path: Path, corrections: FieldCorrections | None = None) -> WireV
 def read_and_judge(
     path: Path, corrections: FieldCorrections | None = None
 ) -> tuple[WireRecording | None, WireVerdict]:
-    """The same verdict, after the wire; there is none if it is malformed.
+    """Return the parsed recording in a file, or None if it is malformed, and the verdict on it.
 
     Raises:
         OSError: if it cannot be read.
     """
     source, skipped = InputFile(path), Skipped()
     notes: list[str] = []
+    # A file, unlike a pipe, can be read again to quote evidence, so its records need not be kept.
     is_file = str(path) != "-" and path.is_file()
     again = _records_in(InputFile(path), Skipped(), []) if is_file else None
     try:
         first = _records_in(source, skipped, notes)
         wire = WireRecording(first, corrections or FieldCorrections(), again)
-        found = judge_recording(wire)
-        if not found.lines:
+        verdict = check_recording(wire)
+        if not verdict.lines:
             raise source.error("it has no line of a wire", _SEE)
     except MalformedWire as error:
         problem = source.error(error.cause, error.remedy, error.line)
         return None, WireVerdict(file=source.name, verdict="malformed", reasons=[str(problem)])
     except InputError as error:
         return None, WireVerdict(file=source.name, verdict="malformed", reasons=[str(error)])
-    found = replace(found, file=source.name, notes=[*found.notes, *notes, *_notes(skipped)])
+    verdict = replace(
+        verdict, file=source.name, notes=[*verdict.notes, *notes, *_notes_on_skipped_lines(skipped)]
+    )
     if skipped.strange is None:
-        return wire, found
+        return wire, verdict
     # It may be a record with a mistyped "e", and a missing record can make a server look wrong.
     number, line = skipped.strange
     reason = f'line {number} is an object without the field "e": {excerpt(line)}'
-    reasons = [reason, *found.reasons]
-    return wire, replace(found, verdict="inconclusive", findings=(), reasons=reasons)
+    reasons = [reason, *verdict.reasons]
+    return wire, replace(verdict, verdict="inconclusive", findings=(), reasons=reasons)
 
 
 def _records_in(
     source: InputFile, skipped: Skipped, notes: list[str]
 ) -> Iterator[tuple[int, WireRecord]]:
+    """Yield each record with a strictly rising line number, which identifies it in the checks.
+
+    A `Loose` record is a JSON object that the fast decoder did not take. It is validated here.
+    """
     number = 0
     for numbered in records(source, _FORMAT, skipped):
         line, record = numbered
@@ -90,7 +102,7 @@ def _records_in(
             raise source.error(str(error), _SEE, line, record.line) from None
 
 
-def _notes(skipped: Skipped) -> Iterator[str]:
+def _notes_on_skipped_lines(skipped: Skipped) -> Iterator[str]:
     if skipped.first:
         number, line = skipped.first
         yield f"{skipped.count:,} other lines are skipped; the first is {number}: {excerpt(line)}"

@@ -1,4 +1,11 @@
-"""The records of a wire; see ``spec/formats/wire_format.md``."""
+"""The record types of a *wire*: a recording of a Raft cluster's messages, which ``raft-ref wire``
+checks.
+
+Each line of the file is a JSON object whose field ``e`` names its type. A remote call has up to
+four records: ``send``, ``deliver``, ``handled`` and ``return``. A one-way message has the first
+two. A *life* numbers one run of a server, from its ``up`` to its ``down``, so that messages from
+before and after a restart can be told apart. See ``spec/formats/wire_format.md``.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +29,8 @@ class UpRecord(_WireRecord, tag="up", kw_only=True):
     life: int
     """A new number for each start of any server."""
     async_disk: bool = False
-    """Whether it may show a term before it has stored it, in a reply that promises nothing."""
+    """Whether it may show a term before storing it, in a reply that grants or acknowledges
+    nothing."""
     voter: bool | None = None
     """False if it has no vote at its first start: it is a learner, or no member yet."""
     running: bool = False
@@ -36,7 +44,7 @@ class ClusterRecord(_WireRecord, tag="cluster", kw_only=True):
     changes: Literal["on_append", "on_apply"] | None = None
     """When a configuration takes effect."""
     bootstrap: Annotated[int, Meta(ge=0)] | None = None
-    """Nothing precedes the wire but the voters' committed entries up to this index."""
+    """For a new cluster, the last index of the committed entries with which all voters start."""
 
 
 class GapRecord(_WireRecord, tag="gap", kw_only=True):
@@ -46,7 +54,7 @@ class GapRecord(_WireRecord, tag="gap", kw_only=True):
 
 
 class DownRecord(_WireRecord, tag="down", kw_only=True):
-    """A server crashes. Nothing that its life does after this line is held against it."""
+    """A server crashes. Whatever that life still does is no evidence against the server."""
 
     server: ServerLabel
 
@@ -57,7 +65,7 @@ class SendRecord(_WireRecord, tag="send", kw_only=True):
     id: int
     """A new number for each request."""
     life: int
-    """That of the sender."""
+    """The life of the sender."""
     to: ServerLabel
     method: str
     v: dict[str, Any]
@@ -71,7 +79,7 @@ class DeliverRecord(_WireRecord, tag="deliver", kw_only=True):
     call: int
     """A new number for each delivery. A request that is repeated has several."""
     life: int
-    """That of the receiver."""
+    """The life of the receiver."""
 
 
 class HandledRecord(_WireRecord, tag="handled", kw_only=True):
@@ -81,7 +89,8 @@ class HandledRecord(_WireRecord, tag="handled", kw_only=True):
     v: dict[str, Any] | None
     """The reply; null if there is none."""
     uncertain: bool = False
-    """Whether the reply may be that of another call. It can allow a step, but proves nothing."""
+    """Whether the reply may belong to another call. It can then justify what its receiver does, but
+    is no evidence against its sender."""
 
 
 class ReturnRecord(_WireRecord, tag="return", kw_only=True):
@@ -98,7 +107,7 @@ class ApplyRecord(_WireRecord, tag="apply", kw_only=True):
 
 
 class ItemRecord(_WireRecord, tag="item", kw_only=True):
-    """An element of a list, which later requests name by its number."""
+    """An element of a list, such as a log entry, which later requests name by its number."""
 
     n: int
     v: Any
@@ -117,11 +126,11 @@ WireRecord: TypeAlias = (
     | ItemRecord
 )
 NumberedRecords: TypeAlias = Iterable[tuple[int, WireRecord]]
-"""Each record after its line, a positive number that rises."""
+"""Pairs of a line number and a record. The numbers are positive, and rise strictly."""
 
 
 class MalformedWire(ValueError):
-    """A record does not fit those before it."""
+    """A record is invalid or contradicts earlier records, such as a delivery without a send."""
 
     def __init__(self, line: int, cause: str, remedy: str) -> None:
         super().__init__(line, cause, remedy)
@@ -129,6 +138,6 @@ class MalformedWire(ValueError):
 
 
 def out_of_range(line: int) -> MalformedWire:
-    """The error for a term or an index above `MOST`."""
+    """Return the error for a term or an index that a JSON number cannot hold exactly."""
     cause = "a term or an index is above 2⁵³ - 1, which is the limit"
     return MalformedWire(line, cause, "if the field is no term or index, say so in --fields")

@@ -1,4 +1,13 @@
-"""From the records of a wire to its verdict."""
+"""Checks a recording of Raft messages (a *wire*), and builds the verdict.
+
+`WireRecording` parses the records, and `AllChecks` finds violations. This module keeps the
+violations that are proved, and quotes their evidence. If messages were not understood or are
+missing, most rules prove nothing: a leader that seems to lack a vote may have received it in such a
+message. Two leaders of one term remain a violation. Without such a violation, the verdict is then
+``inconclusive``.
+
+The *origin* of an index field is its value for an empty log, such as 0 or -1.
+"""
 
 from __future__ import annotations
 
@@ -8,16 +17,23 @@ from typing import Any
 
 from model_check.wiretap.all_checks import AllChecks
 from model_check.wiretap.calls import TappedRequest
-from model_check.wiretap.checks import REASONS, Citation, WireBreach
+from model_check.wiretap.checks import REASONS, Citation, WireViolation
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.format import NumberedRecords
 from model_check.wiretap.recording import WireRecording
-from model_check.wiretap.report import QuotedRecord, ValueReading, WireFinding, WireVerdict
+from model_check.wiretap.report import (
+    QuotedRecord,
+    ValueReading,
+    WireFinding,
+    WireVerdict,
+    WireWord,
+)
 from raft_ref.files.text import listed, shortened
 
-_OF_VOTES = frozenset({"VOTE-ONCE", "RESTART-VOTE"})
-SELF_CONTAINED = _OF_VOTES | {"ElectionSafety", "StateMachineSafety"}
-"""The rules whose breach no other message, and no origin of an index, could excuse."""
+_DOUBLE_VOTE_RULES = frozenset({"VOTE-ONCE", "RESTART-VOTE"})
+"""The rules that would give false positives if pre-votes were mistaken for votes."""
+SELF_CONTAINED = _DOUBLE_VOTE_RULES | {"ElectionSafety", "StateMachineSafety"}
+"""The rules whose violations hold whatever other messages say, and wherever indexes begin."""
 _DESPITE_GAPS = SELF_CONTAINED | {
     "LogMatching",
     "LeaderCompleteness",
@@ -25,47 +41,57 @@ _DESPITE_GAPS = SELF_CONTAINED | {
     "APPEND-TRUTHFUL",
     "RESTART-TERM",
 }
-"""The rules whose breaches are proved even if messages are missing."""
+"""The rules whose violations are proved even if messages are missing."""
 
 
-def judge_wire(
+def check_wire(
     records: NumberedRecords, corrections: FieldCorrections | None = None
 ) -> WireVerdict:
-    """Judge one run.
+    """Parse and check the records of one run, and return the verdict.
 
-    The records are read once. Memory grows with the number of terms, not with that of the lines.
+    The records are read once. Memory grows with the number of terms, not with the number of lines.
 
     Raises:
         MalformedWire: if a record does not fit those before it.
     """
-    return judge_recording(WireRecording(records, corrections or FieldCorrections()))
+    return check_recording(WireRecording(records, corrections or FieldCorrections()))
 
 
-def judge_recording(wire: WireRecording) -> WireVerdict:
-    """Judge a run that has been read."""
+def check_recording(wire: WireRecording) -> WireVerdict:
+    """Check a parsed recording, and return the verdict."""
     checks = AllChecks(wire)
-    doubts, withheld = list(_reasons(wire)), list(checks.findings.withheld.values())
-    breaches = sorted(checks.findings.breaches.values(), key=lambda each: each.line)
-    if doubts:
-        proved = SELF_CONTAINED - _OF_VOTES if wire.shapes.may_have_pre_votes else SELF_CONTAINED
-        breaches, withheld = [each for each in breaches if each.rule in proved], []
+    problems, withheld = list(_parsing_problems(wire)), list(checks.findings.withheld.values())
+    violations = sorted(checks.findings.violations.values(), key=lambda violation: violation.line)
+    if problems:
+        proved = SELF_CONTAINED
+        if wire.shapes.may_have_pre_votes:
+            proved = SELF_CONTAINED - _DOUBLE_VOTE_RULES
+        violations, withheld = (
+            [violation for violation in violations if violation.rule in proved],
+            [],
+        )
     if wire.gap:
         line, why = wire.gap
         gap = f"from line {line} on, messages may be missing"
         withheld.insert(0, f"{gap}: {shortened(why, 200)}" if why else gap)
-        breaches = [it for it in breaches if it.rule in _DESPITE_GAPS or it.citations[-1][0] < line]
-    notes = [*wire.notes, *checks.findings.notes, *_unused(wire, wire.corrections)]
-    if checks.past and not doubts:
-        notes.insert(0, checks.past.note(has_origins=_has_origins(wire)))
+        violations = [
+            violation
+            for violation in violations
+            if violation.rule in _DESPITE_GAPS or violation.citations[-1][0] < line
+        ]
+    notes = [*wire.notes, *checks.findings.notes, *_notes_on_unused_input(wire, wire.corrections)]
+    if checks.late_start and not problems:
+        notes.insert(0, checks.late_start.note(has_origins=_has_origins(wire)))
     hidden_change = checks.findings.withheld.get("hidden-change")
+    otherwise: WireWord = "inconclusive" if problems or withheld else "conforms"
     return WireVerdict(
-        verdict="violates" if breaches else "inconclusive" if doubts or withheld else "conforms",
-        findings=[_finding(wire, each) for each in breaches],
-        reasons=[*doubts, *withheld],
+        verdict="violates" if violations else otherwise,
+        findings=[_finding(wire, violation) for violation in violations],
+        reasons=[*problems, *withheld],
         withheld=withheld,
-        unread=list(wire.doubts.values()),
-        hidden_changes=[hidden_change] if hidden_change and not doubts else [],
-        hints=() if breaches or doubts else list(checks.hints()),
+        unread=list(wire.unread.values()),
+        hidden_changes=[hidden_change] if hidden_change and not problems else [],
+        hints=() if violations or problems else list(checks.hints()),
         notes=notes,
         lines=wire.lines,
         reading=[
@@ -88,31 +114,39 @@ def judge_recording(wire: WireRecording) -> WireVerdict:
 
 
 def _has_origins(wire: WireRecording) -> bool:
-    return wire.messages.is_one_way or wire.survey.begins_empty or bool(wire.corrections.origins)
+    """Return whether the origins are known: from etcd's protocol, an empty log, or the user."""
+    return (
+        wire.messages.is_one_way
+        or wire.origin_evidence.begins_empty
+        or bool(wire.corrections.origins)
+    )
 
 
-def _reasons(wire: WireRecording) -> Iterator[str]:
-    first = wire.survey.first
+def _parsing_problems(wire: WireRecording) -> Iterator[str]:
+    """Yield the reasons why the recording may have been misread."""
+    first = wire.origin_evidence.first
     others = [method for method, kind in wire.shapes.reading if kind == "other"]
     if first is None and others:
         yield (
             f"no request is known as a RequestVote or an AppendEntries; if any of {listed(others)} "
             "is one, name its kind under [methods] in --fields"
         )
-    yield from wire.doubts.values()
+    yield from wire.unread.values()
     if first is None:
-        if not (wire.doubts or others):
+        if not (wire.unread or others):
             yield "it has no RequestVote and no AppendEntries"
-    elif wire.survey.has_unusual_start and not (_has_origins(wire) or wire.doubts):
+    elif wire.origin_evidence.has_unusual_start and not (_has_origins(wire) or wire.unread):
         yield (
             f"its first request, in line {first.line}, is no RequestVote of an empty log, and it "
             "does not count as the paper does: give [origins] in --fields"
         )
-    elif wire.counts["applied"] and not (wire.counts["append"] or wire.doubts):
+    elif wire.counts["applied"] and not (wire.counts["append"] or wire.unread):
         yield "commands are applied, but no request is known as an AppendEntries"
 
 
-def _unused(wire: WireRecording, corrections: FieldCorrections) -> Iterator[str]:
+def _notes_on_unused_input(wire: WireRecording, corrections: FieldCorrections) -> Iterator[str]:
+    """Yield notes on lists in requests that were not read, and on corrections that matched
+    nothing."""
     if wire.shapes.unread_lists:
         yield f"these lists in requests were not read: {listed(wire.shapes.unread_lists)}"
     reading = wire.shapes.reading
@@ -125,20 +159,22 @@ def _unused(wire: WireRecording, corrections: FieldCorrections) -> Iterator[str]
         yield f"--fields names the method {method}, but no such request was read"
 
 
-def _finding(wire: WireRecording, breach: WireBreach) -> WireFinding:
+def _finding(wire: WireRecording, violation: WireViolation) -> WireFinding:
+    """Return a violation as the report has it: with the rule's explanation and the quoted
+    evidence."""
     return WireFinding(
-        rule=breach.rule,
-        key=breach.key,
-        line=breach.line,
-        summary=breach.summary,
-        explanation=REASONS[breach.rule],
-        alternative=breach.alternative,
-        messages=[quoted(wire, each) for each in breach.citations],
+        rule=violation.rule,
+        key=violation.key,
+        line=violation.line,
+        summary=violation.summary,
+        explanation=REASONS[violation.rule],
+        alternative=violation.alternative,
+        messages=[quoted(wire, citation) for citation in violation.citations],
     )
 
 
 def quoted(wire: WireRecording, citation: Citation) -> QuotedRecord:
-    """A line with its own field names."""
+    """Return a cited record with its sender, its receiver, and the implementation's own fields."""
     line, remark = citation
     record = wire.record(line)
     request, fields = wire.request_of(record), dict(record.get("v") or {})
@@ -148,7 +184,7 @@ def quoted(wire: WireRecording, citation: Citation) -> QuotedRecord:
         source, destination = request.sender, str(request.receiver)
         if fields and request.runs:
             name = wire.shapes.reading.get((request.method, request.kind), {}).get("entries")
-            fields |= {name: _first_and_last(wire, request)} if name in fields else {}
+            fields |= {name: _abridged_entries(wire, request)} if name in fields else {}
     else:
         source, destination = request.receiver, str(request.sender)
         fields = wire.record(wire.reply(record["call"]).line).get("v") or {}
@@ -164,7 +200,8 @@ def quoted(wire: WireRecording, citation: Citation) -> QuotedRecord:
     )
 
 
-def _first_and_last(wire: WireRecording, request: TappedRequest) -> list[Any]:
+def _abridged_entries(wire: WireRecording, request: TappedRequest) -> list[Any]:
+    """Return a request's entries as recorded; of more than three, only the first and the last."""
     items, count = wire.entries.recorded(request), request.end - request.index
     if count <= 3:
         return list(items)

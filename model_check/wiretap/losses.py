@@ -1,9 +1,14 @@
-"""A server keeps what it has acknowledged (§5.3, §5.4.1).
+"""Checks on recorded messages that a server keeps the entries it has acknowledged (§5.3, §5.4.1).
 
-Terms order what time does not: what a server accepted in one term precedes its votes and
-candidacies in later ones. So each server is followed in the order of its terms, with the last entry
-that it must have. An acknowledgement raises that. A newer leader lowers it to what the two are
-known to share, since the rest may be dropped.
+For example, a follower acknowledges entry 7 in term 2, restarts, and asks for votes in term 3 with
+lastLogIndex=5. It has lost entries: RESTART-LOG. If it instead votes for such a log, the rule is
+VOTE-UP-TO-DATE. `AcknowledgementChecks` has collected both sides: the *required* entries, and the
+*claims*, which are the votes, pre-vote requests and rejections that reveal a server's log.
+
+Messages may leave late, so each server is followed in the order of its terms, not of the lines:
+what it accepted in one term precedes its votes in later terms. An acknowledgement raises the last
+entry that it must have. A request of a newer leader lowers that to the prefix which the two logs
+are known to share, since the rest may rightly be overwritten.
 """
 
 from __future__ import annotations
@@ -16,144 +21,172 @@ from model_check.wiretap.checks import Citation, WireFindings
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.origins import WireOrigins
-from model_check.wiretap.promises import LogClaim, PromiseChecks, PromisedEntry
+from model_check.wiretap.promises import AcknowledgementChecks, LogClaim, RequiredEntry
 
 _MOST_CITATIONS = 5
 _IN_RESTART = "it may have lost the entries in the restart (RESTART-LOG)"
+"""An alternative cause that a finding may name, like the next two."""
 _UNCHECKED = f"if it accepts heartbeats without looking at its log, {_IN_RESTART}"
 _TRUNCATED = "the late request may have truncated its log (FOLLOWER-SPLICE-CONFLICT)"
 
 
 class LossChecks:
-    """Compares what servers say of their logs with their earlier promises."""
+    """Compares what servers reveal of their logs with the entries that they must hold."""
 
     def __init__(
-        self, origins: WireOrigins, tree: EntryTree, promises: PromiseChecks, findings: WireFindings
+        self,
+        origins: WireOrigins,
+        tree: EntryTree,
+        acks: AcknowledgementChecks,
+        findings: WireFindings,
     ) -> None:
         self._origins, self._tree, self._findings = origins, tree, findings
-        self._promises = promises
+        self._acks = acks
         self._losses = WireFindings()
 
     def finish(self) -> None:
-        """Check all servers. Of the losses, only the first is reported: its rule is a guess."""
-        for server in self._promises.servers:
-            self.follow(server)
-        if first := min(self._losses.breaches.values(), key=lambda it: it.line, default=None):
-            self._findings.breaches[first.rule] = first
+        """Check all servers. Only the first loss is reported, since its rule is a best guess."""
+        for server in self._acks.servers:
+            self.check_server(server)
+        if first := min(self._losses.violations.values(), key=lambda loss: loss.line, default=None):
+            self._findings.violations[first.rule] = first
 
-    def follow(self, server: ServerLabel) -> None:
-        """Check all that a server has said so far."""
-        pledged = self._promises.servers[server].terms
-        terms = sorted(pledged)
-        due: list[list[PromisedEntry]] = [[]]
-        """Before each term, and after the last."""
+    def check_server(self, server: ServerLabel) -> None:
+        """Check all claims that a server has made so far, term by term."""
+        activities = self._acks.servers[server].terms
+        terms = sorted(activities)
+        # due[n] has the entries that the server must hold on entering terms[n].
+        due: list[list[RequiredEntry]] = [[]]
         for term in terms:
-            pledges, kept = pledged[term], self._lowered(server, due[-1], term)
-            for vote in pledges.votes.values():
-                for promise in kept if 0 < pledges.met_leader < vote.line else due[-1]:
-                    self._compare(server, promise, vote)
-            for claim in pledges.rejections.values():
-                for promise in (*kept, *claim.before_start.get(term, ())):
-                    self._compare_rejection(server, promise, claim)
-            due.append(_highest([*self._promises.promised(server, term, is_final=True), *kept]))
+            activity, kept = activities[term], self._still_required(server, due[-1], term)
+            for vote in activity.votes.values():
+                has_heard_leader = 0 < activity.leader_request_line < vote.line
+                for required in kept if has_heard_leader else due[-1]:
+                    self._compare_vote(server, required, vote)
+            for claim in activity.rejections.values():
+                for required in (*kept, *claim.before_start.get(term, ())):
+                    self._compare_rejection(server, required, claim)
+            due.append(_highest([*self._acks.required_entries(server, term, is_final=True), *kept]))
         for term in terms:
-            for claim in pledged[term].pre_votes.values():
+            for claim in activities[term].pre_votes.values():
                 self._compare_pre_vote(server, claim, terms, due[bisect_right(terms, term - 2)])
 
     def _compare_pre_vote(
-        self, server: ServerLabel, claim: LogClaim, terms: list[int], due: list[PromisedEntry]
+        self, server: ServerLabel, claim: LogClaim, terms: list[int], due: list[RequiredEntry]
     ) -> None:
-        """Its server is in its term or the one before, and may still follow a leader there. So it
-        follows only the promises of earlier lives, and what is ``due`` from earlier terms."""
-        term, pledged = claim.request.term, self._promises.servers[server].terms
-        earlier = {it: own for it, own in claim.before_start.items() if it > term - 2}
+        """Check the log in a pre-vote request against the acknowledgements that surely precede it.
+
+        A server that asks for term 5 is in term 4 or 5, and may go on acknowledging entries there.
+        So only the entries ``due`` from terms up to 3 count, and those from before a restart.
+        """
+        term, activities = claim.request.term, self._acks.servers[server].terms
+        earlier = {
+            ack_term: entries
+            for ack_term, entries in claim.before_start.items()
+            if ack_term > term - 2
+        }
         last = bisect_right(terms, max(term, claim.newest_term))
         for since, kept in {term - 2: due, **earlier}.items():
             for later in terms[bisect_right(terms, since) : last]:
-                if pledged[later].met_leader < claim.line:
-                    kept = self._lowered(server, kept, later)
-            for promise in kept:
-                self._compare(server, promise, claim)
+                if activities[later].leader_request_line < claim.line:
+                    kept = self._still_required(server, kept, later)
+            for required in kept:
+                self._compare_vote(server, required, claim)
 
-    def _lowered(
-        self, server: ServerLabel, promises: list[PromisedEntry], term: int
-    ) -> list[PromisedEntry]:
-        """What is left of the promises after the requests that reached the server in ``term``."""
-        pledges = self._promises.servers[server].terms[term]
-        if not pledges.met_leader:
-            return promises
-        if promises and pledges.met_stranger:
+    def _still_required(
+        self, server: ServerLabel, entries: list[RequiredEntry], term: int
+    ) -> list[RequiredEntry]:
+        """Return what remains required of ``entries`` once the leader of ``term`` may have
+        overwritten the server's log. If that leader's log is unknown, an entry is marked as maybe
+        replaced."""
+        activity = self._acks.servers[server].terms[term]
+        if not activity.leader_request_line:
+            return entries
+        if entries and activity.unknown_log_line:
             self._findings.note(
-                f"line {pledges.met_stranger} delivers a request that does not fit its leader's "
-                f"log; what server {server} has acknowledged up to that term is set aside"
+                f"line {activity.unknown_log_line} delivers a request that does not fit its "
+                f"leader's log; what server {server} has acknowledged up to that term is set aside"
             )
         kept = []
-        for each in promises:
-            shared = self._tree.shared(each.position, term)
+        for entry in entries:
+            shared = self._tree.shared(entry.position, term)
             if shared is None or shared[1] != NO_TERM:
-                doubt = each.set_aside or pledges.met_stranger or pledges.met_leader * (not shared)
-                kept.append(PromisedEntry(shared or each.position, each.citations, doubt))
+                replaced_at = entry.maybe_replaced_at or activity.unknown_log_line
+                if not replaced_at and shared is None:
+                    replaced_at = activity.leader_request_line
+                kept.append(RequiredEntry(shared or entry.position, entry.citations, replaced_at))
         return kept
 
-    def _compare(self, server: ServerLabel, promise: PromisedEntry, claim: LogClaim) -> None:
-        (index, term), request = promise.position, claim.request
+    def _compare_vote(self, server: ServerLabel, required: RequiredEntry, claim: LogClaim) -> None:
+        """Report a server that campaigns with, or votes for, a log that is less up-to-date than an
+        entry which it must hold."""
+        (index, term), request = required.position, claim.request
         if term == NO_TERM and request.sender == server:
             term = request.index_term  # only the length is known
         if (request.index_term, request.index + self._origins.last.most) >= (term, index):
             return
-        stale = self._findings.breaches.get("FOLLOWER-CURRENT-TERM")
-        if stale and claim.line < stale.line <= promise.citations[-1][0]:
+        stale = self._findings.violations.get("FOLLOWER-CURRENT-TERM")
+        if stale and claim.line < stale.line <= required.citations[-1][0]:
             return  # it has accepted the entry too late, rather than lost it
         if request.index_term == NO_TERM and request.index > self._origins.empty + 1:
             return  # it does not state the term
         ends = f"a log that ends with entry {request.index} of term {request.index_term}"
         if request.sender == server:
             votes = "pre-votes" if request.kind == "pre-vote" else "votes"
-            self._lost(
+            self._report_loss(
                 server,
-                promise,
+                required,
                 claim,
                 f"it asks for {votes} with {ends}",
                 key=f"lost-entry/{request.kind}",
             )
-        elif not self._is_withheld(server, promise, claim):
+        elif not self._is_withheld(server, required, claim):
             self._findings.add(
                 "VOTE-UP-TO-DATE",
                 claim.line,
-                f"{_must_hold(server, promise, request)} it votes for {ends}",
-                *promise.citations,
-                _restart(promise, claim),
+                f"{_must_hold(server, required, request)} it votes for {ends}",
+                *required.citations,
+                _restart_between(required, claim),
                 (request.line, ends),
                 (claim.line, "it grants its vote"),
                 key="vote-for-older-log",
-                alternative=_IN_RESTART * bool(_restart(promise, claim)),
+                alternative=_IN_RESTART if _restart_between(required, claim) else "",
             )
 
     def _compare_rejection(
-        self, server: ServerLabel, promise: PromisedEntry, claim: LogClaim
+        self, server: ServerLabel, required: RequiredEntry, claim: LogClaim
     ) -> None:
-        if not promise.set_aside and claim.lacks <= promise.position[0]:
+        """Report a server that rejects an AppendEntries for lack of an entry which it must hold."""
+        if not required.maybe_replaced_at and claim.lacks <= required.position[0]:
             does = f"it rejects a request, as if it lacked entry {claim.lacks}"
-            self._lost(server, promise, claim, does, key="lost-entry/rejection")
+            self._report_loss(server, required, claim, does, key="lost-entry/rejection")
 
-    def _is_withheld(self, server: ServerLabel, promise: PromisedEntry, claim: LogClaim) -> bool:
-        if promise.set_aside:
+    def _is_withheld(self, server: ServerLabel, required: RequiredEntry, claim: LogClaim) -> bool:
+        """Return whether a leader may have replaced the entry; if so, make the verdict
+        inconclusive."""
+        if required.maybe_replaced_at:
             self._findings.withhold(
-                "promises",
-                f"by line {claim.line}, server {server} may have lost entry {promise.position[0]}; "
-                f"but the request in line {promise.set_aside} may have replaced that entry",
+                "replaced-entry",
+                f"by line {claim.line}, server {server} may have lost entry "
+                f"{required.position[0]}; but the request in line {required.maybe_replaced_at} "
+                "may have replaced that entry",
             )
-        return bool(promise.set_aside)
+        return bool(required.maybe_replaced_at)
 
-    def _lost(
-        self, server: ServerLabel, promise: PromisedEntry, claim: LogClaim, does: str, *, key: str
+    def _report_loss(
+        self, server: ServerLabel, required: RequiredEntry, claim: LogClaim, does: str, *, key: str
     ) -> None:
-        """The wire does not show the step that lost the entry, so the rule is that of the likeliest
-        step. The alternative names the next."""
-        if self._is_withheld(server, promise, claim):
+        """Report a lost entry under the rule of its likeliest cause, and name the next likeliest.
+
+        No message shows the loss itself. The suspects, in order, are a snapshot, a restart, and a
+        late AppendEntries that truncated the log. Truncation outranks a restart if the log ends
+        just where the last accepted request does, and the server seemed to have the entry after it
+        restarted.
+        """
+        if self._is_withheld(server, required, claim):
             return
-        request, since, index = claim.request, promise.citations[-1][0], promise.position[0]
-        restart, snapshot = _restart(promise, claim), claim.snapshot
+        request, since, index = claim.request, required.citations[-1][0], required.position[0]
+        restart, snapshot = _restart_between(required, claim), claim.snapshot
         signs: list[Citation | None] = [restart]
         late = (
             claim.accepted.call.request if claim.accepted and claim.accepted.line > since else None
@@ -163,34 +196,37 @@ class LossChecks:
             remark = f"a request up to entry {late.end}, the last that server {server} accepts"
             signs.append((late.line, remark))
         if snapshot and (snapshot.line > since or snapshot.request.index >= index):
-            rule, other = "SNAPSHOT-KEEPS", _IN_RESTART * bool(restart)
+            rule, alternative = "SNAPSHOT-KEEPS", _IN_RESTART if restart else ""
             signs.insert(1, (snapshot.request.line, "a snapshot, which reaches it"))
         elif restart and is_cut and claim.furthest and claim.furthest.call.request.end >= index:
-            rule, other = "FOLLOWER-SPLICE-CONFLICT", _UNCHECKED
+            rule, alternative = "FOLLOWER-SPLICE-CONFLICT", _UNCHECKED
             signs.append((claim.furthest.line, f"it accepts a request as if it had entry {index}"))
         elif restart:
-            rule, other = "RESTART-LOG", _TRUNCATED * bool(is_cut)
+            rule, alternative = "RESTART-LOG", _TRUNCATED if is_cut else ""
         else:
-            rule, other = "FOLLOWER-SPLICE-CONFLICT", ""
-        proof = [each for each in (*promise.citations, *signs) if each and each[0]]
-        summary = f"{_must_hold(server, promise, request)} {does}"
+            rule, alternative = "FOLLOWER-SPLICE-CONFLICT", ""
+        proof = [citation for citation in (*required.citations, *signs) if citation and citation[0]]
+        summary = f"{_must_hold(server, required, request)} {does}"
         proof = [*proof[1 - _MOST_CITATIONS :], (claim.line, does)]
-        self._losses.add(rule, claim.line, summary, *proof, key=key, alternative=other)
+        self._losses.add(rule, claim.line, summary, *proof, key=key, alternative=alternative)
 
 
-def _highest(promises: Iterable[PromisedEntry]) -> list[PromisedEntry]:
-    """The highest promise that holds, and a higher promise that is set aside."""
-    ranked = sorted(promises, key=lambda each: (-each.position[0], bool(each.set_aside)))
-    firm = next((each for each in ranked if not each.set_aside), None)
+def _highest(entries: Iterable[RequiredEntry]) -> list[RequiredEntry]:
+    """Return the highest entry that is surely required, and the highest of all if that is
+    another."""
+    ranked = sorted(entries, key=lambda entry: (-entry.position[0], bool(entry.maybe_replaced_at)))
+    firm = next((entry for entry in ranked if not entry.maybe_replaced_at), None)
     return list(dict.fromkeys(filter(None, [firm, *ranked[:1]])))
 
 
-def _restart(promise: PromisedEntry, claim: LogClaim) -> Citation | None:
-    return (claim.started, "it restarts") if claim.started > promise.citations[-1][0] else None
+def _restart_between(required: RequiredEntry, claim: LogClaim) -> Citation | None:
+    """Return a citation of the server's restart between an acknowledgement and a claim, if any."""
+    return (claim.started, "it restarts") if claim.started > required.citations[-1][0] else None
 
 
-def _must_hold(server: ServerLabel, promise: PromisedEntry, request: TappedRequest) -> str:
-    index, term = promise.position
+def _must_hold(server: ServerLabel, required: RequiredEntry, request: TappedRequest) -> str:
+    """Return the beginning of a finding's summary, such as "server 1 must hold entry 7, but"."""
+    index, term = required.position
     when = "" if request.kind == "pre-vote" else f" in term {request.term}"
-    of_term = f" of term {term}" * (term != NO_TERM)
+    of_term = f" of term {term}" if term != NO_TERM else ""
     return f"server {server} must hold entry {index}{of_term}, but{when}"

@@ -1,7 +1,13 @@
-"""Whose votes and acknowledgements count, at each point of a leader's log (§6).
+"""Works out whose votes and acknowledgements count, at each point of a leader's log (§6).
 
-The wire does not show when a server appends or applies a configuration. So a quorum may be that of
-any configuration which the server can have used, and which is safe to use.
+The input is a *wire*: a recording of a cluster's messages. The checks of elections and commits ask
+this module whether some servers are a quorum. A configuration takes effect *on append*, as in the
+paper, or *on apply*, as in etcd. Messages show neither moment. So a quorum of any configuration is
+accepted which the server can have used, and which is safe to use.
+
+For example, entry 5 adds d to the voters a, b and c. On append, entry 6 needs three of the four. On
+apply, a and b suffice, since the leader may not have applied entry 5 yet. If the voters cannot be
+determined, a missing quorum makes the verdict inconclusive, and is no violation.
 """
 
 from __future__ import annotations
@@ -22,7 +28,7 @@ _DECLARE = 'write the first "voters" and when "changes" take effect in a line "c
 
 
 class Configuration(NamedTuple):
-    """The voters from an entry on."""
+    """The voters from the entry with index ``since`` and this ``term`` on."""
 
     since: int
     term: int
@@ -30,6 +36,8 @@ class Configuration(NamedTuple):
 
 
 class _ShownChange(NamedTuple):
+    """A membership change in an entry or a snapshot, and the line that shows it."""
+
     place: EntryPlace
     change: MemberChange
     line: int
@@ -41,135 +49,168 @@ class Membership:
     def __init__(self, wire: WireRecording, tree: EntryTree, findings: WireFindings) -> None:
         self._wire, self._tree, self._findings = wire, tree, findings
         self._cluster = cluster = wire.roster.cluster or ClusterRecord()
-        self._names = {str(each): each for each in wire.servers} | wire.roster.ids
-        entries = [_ShownChange(place, *each) for place, each in tree.changes.items()]
-        entries = sorted(filter(self._is_after_start, entries), key=lambda each: each.place)
-        has_steps = any(each.change.voters is None for each in entries)
+        self._names = {str(server): server for server in wire.servers} | wire.roster.ids
+        """The servers, by each name or id under which an entry may refer to them."""
+        entries = [_ShownChange(place, *shown) for place, shown in tree.changes.items()]
+        entries = sorted(filter(self._is_after_start, entries), key=lambda entry: entry.place)
+        has_steps = any(entry.change.voters is None for entry in entries)
         is_etcd = has_steps or wire.messages.is_one_way
         self._is_on_apply = cluster.changes == "on_apply" if cluster.changes else is_etcd
         self._may_change = bool(entries or cluster.changes or is_etcd)
-        self._may_hide = self._may_change and not self._is_on_apply
+        self._may_have_unsent_change = self._may_change and not self._is_on_apply
+        """Whether a leader may already count by a change that no message has shown."""
         is_plain = not (self._may_change or wire.roster.has_non_voters)
         self.share = HALF if is_plain else MAJORITY
-        """What a commit needs. Half of an even number of voters is safe while they never change,
-        since it meets every majority."""
-        self.least_share = HALF if self._may_hide else self.share
-        """With a change on append that has not been sent yet."""
-        self._changes = sorted([*entries, *self._of_snapshots()], key=lambda each: each.place)
+        """The share of the voters that a commit needs. Half of an even number is safe while the
+        voters never change, since it intersects every majority."""
+        self.least_share = HALF if self._may_have_unsent_change else self.share
+        """The smallest share to accept if the leader may hold an unsent membership change."""
+        self._changes = sorted(
+            [*entries, *self._changes_in_snapshots()], key=lambda shown: shown.place
+        )
         self._first = Voters(frozenset(cluster.voters or self._first_voters(entries)))
         self._configurations = lru_cache(64)(self._configurations_of)
-        everywhere = {self._first}
+        all_voter_sets = {self._first}
         for term in tree.leaders if self._changes else ():
-            everywhere.update(each.voters for each in self._configurations(term))
-        self.changes = len(everywhere) - 1
+            all_voter_sets.update(
+                configuration.voters for configuration in self._configurations(term)
+            )
+        self.changes = len(all_voter_sets) - 1
+        """The number of distinct configurations after the first."""
         most = 2 if self.least_share == HALF else 1
-        self.sole_voters = {it for each in everywhere if len(each[0]) <= most for it in each[0]}
+        self.sole_voters = {
+            server
+            for voters in all_voter_sets
+            if len(voters.incoming) <= most
+            for server in voters.incoming
+        }
         """The servers that may at some time commit alone."""
-        self.doubt = next(self._unknowns(entries, everywhere), "")
-        """Why the voters may be others, so that a missing quorum proves nothing."""
-        if self.doubt:
-            findings.withhold("quorums", f"quorums are not checked: {self.doubt}")
+        self.inconclusive_reason = next(
+            self._reasons_for_unknown_voters(entries, all_voter_sets), ""
+        )
+        """The reason why the voters are uncertain, so that a missing quorum proves nothing; or
+        empty."""
+        if self.inconclusive_reason:
+            findings.withhold("quorums", f"quorums are not checked: {self.inconclusive_reason}")
         elif not cluster.voters:
-            self.doubt = next(self._newcomers(entries), "")
+            self.inconclusive_reason = next(self._reasons_for_late_voters(entries), "")
 
     @property
-    def doubt_topic(self) -> WithheldTopic:
-        """The topic under which a missing quorum is withheld for a reason of `doubt_in`."""
-        return "quorums" if self.doubt else "hidden-change"
+    def inconclusive_topic(self) -> WithheldTopic:
+        """The kind of evidence that is missing when `inconclusive_reason_in` gives a reason."""
+        return "quorums" if self.inconclusive_reason else "hidden-change"
 
-    def doubt_in(self, term: int, is_quorum: Callable[[Membership], bool]) -> str:
-        """`doubt`, or else why the log of the leader of ``term`` may have other voters, for which
-        some servers are a quorum."""
+    def inconclusive_reason_in(self, term: int, is_quorum: Callable[[Membership], bool]) -> str:
+        """Return why a missing quorum in ``term`` proves nothing; empty if it is a violation.
+
+        ``is_quorum`` repeats the caller's test under another membership. If the recording began in
+        a running cluster, it is tried with each server added to or removed from the first voters.
+        """
         wire = self._wire
-        if self.doubt or not self._may_change:
-            return self.doubt
-        start, asks = wire.start_index, self._winner(term)
+        if self.inconclusive_reason or not self._may_change:
+            return self.inconclusive_reason
+        start, vote_request = wire.start_index, self._winning_request(term)
         if wire.begins_late:
-            start = min(start, wire.survey.first_commit)
+            start = min(start, wire.origin_evidence.first_commit)
         log = self._tree.leaders.get(term)
-        if log and asks is None and self._changes and log.first.sender in self.sole_voters:
+        if log and vote_request is None and self._changes and log.first.sender in self.sole_voters:
             return "no RequestVote shows which configurations the leader has"
-        terms = (term, asks.index_term) if asks else (term,)
-        if any(self._tree.has_unsent_entry(each, start) for each in terms):
+        terms = (term, vote_request.index_term) if vote_request else (term,)
+        if any(self._tree.has_unsent_entry(leader_term, start) for leader_term in terms):
             return "an entry that no request carries may have changed the members"
-        if wire.begins_late and any(is_quorum(self._toggled(each)) for each in wire.servers):
+        if wire.begins_late and any(is_quorum(self._toggled(server)) for server in wire.servers):
             return "a change of the members may have been under way when the wire began"
         return ""
 
     def may_hold(self, term: int, matches: Matches, index: int) -> bool:
-        """Whether a quorum holds ``index``, if the leader has appended a change but not sent it."""
-        if not self._may_hide:
+        """Return whether a quorum holds ``index`` if the leader has appended a change but not sent
+        it. For example, two of four voters are a majority once one of the others is removed."""
+        if not self._may_have_unsent_change:
             return False
-        back = Voters(self._configurations(term)[-1].voters.outgoing).held(matches, MAJORITY)
-        return max(self.held(term, matches, HALF), back) >= index
+        old_voters = Voters(self._configurations(term)[-1].voters.outgoing)
+        held_by_old = old_voters.quorum_index(matches, MAJORITY)
+        return max(self.quorum_index(term, matches, HALF), held_by_old) >= index
 
     def of_candidate(self, request: TappedRequest | None, term: int) -> Voters:
-        """The last configuration of the candidate of ``term``, which sends ``request``."""
-        return self._at_end_of(request, term, self._wire.origins.last.least)[-1].voters
+        """Return the last configuration of the candidate of ``term``, whose RequestVote is
+        ``request``."""
+        shift = self._wire.origins.last.least
+        return self._candidate_configurations(request, term, shift)[-1].voters
 
     def votes_for_itself(self, request: TappedRequest) -> bool:
-        """A candidate that its own log has removed may ask for votes, but has none (dissertation
-        §4.2.2)."""
+        """Return whether a RequestVote implies its sender's own vote. A candidate that its own log
+        has removed may ask for votes, but has none itself (dissertation §4.2.2)."""
         if not self._changes:
             return True
-        usable = self._usable(request, request.term)
-        return all(request.sender in each.everyone for each in usable)
+        usable = self._usable_voters(request, request.term)
+        return all(request.sender in voters.everyone for voters in usable)
 
     def at(self, term: int, index: int) -> Voters:
-        """The last configuration up to ``index`` in the log of the leader of ``term``."""
-        return [each for each in self._configurations(term) if each.since <= index][-1].voters
+        """Return the voters at ``index`` in the log of the leader of ``term``."""
+        return [config for config in self._configurations(term) if config.since <= index][-1].voters
 
     def elects(
         self, votes: Collection[ServerLabel], request: TappedRequest | None, term: int
     ) -> bool:
         """Whether ``votes`` are a quorum for the candidate of ``term``, which sends ``request``."""
-        if any(each.include(votes) for each in self._usable(request, term)):
+        if any(voters.include(votes) for voters in self._usable_voters(request, term)):
             return True
         # An entry that has never been sent may be the next configuration.
-        may_hide = self._may_hide and self._has_unsent_tail(request)
+        may_hide = self._may_have_unsent_change and self._has_unsent_tail(request)
         return may_hide and Voters(self.of_candidate(request, term).incoming).include(votes, HALF)
 
-    def held(self, term: int, matches: Matches, share: int) -> int:
-        """The highest index that a quorum holds, in the log of the leader of ``term``."""
+    def quorum_index(self, term: int, matches: Matches, share: int) -> int:
+        """Return the highest index that a quorum holds, in the log of the leader of ``term``.
+
+        The configurations are tried from the last to the first, each for its own range of the log.
+        """
         if not self._changes:
-            return self._first.held(matches, share)
-        found, majority = self._configurations(term), max(share, MAJORITY)
-        end, following = ANY_INDEX, Voters(found[-1].voters.incoming)
-        for at in reversed(range(len(found))):
-            since, author, voters = found[at]
-            before = found[at - 1].voters.held(matches, majority) if at else NO_TERM
+            return self._first.quorum_index(matches, share)
+        configs, majority = self._configurations(term), max(share, MAJORITY)
+        end, following = ANY_INDEX, Voters(configs[-1].voters.incoming)
+        for position in reversed(range(len(configs))):
+            since, change_term, voters = configs[position]
+            held_by_previous = NO_TERM
+            if position > 0:
+                held_by_previous = configs[position - 1].voters.quorum_index(matches, majority)
             if self._is_on_apply:
-                is_applied = before >= since or author < term
-                index = max(voters.held(matches, majority), before) if is_applied else before
+                index = held_by_previous
+                if index >= since or change_term < term:  # only then can it have applied the change
+                    index = max(index, voters.quorum_index(matches, majority))
             else:
                 # The change itself may be committed before the leader has switched its voters.
-                index = max(voters.held(matches, share), min(before, since))
-                if index >= since or author < term:  # only then can it append the next change
-                    index = max(index, following.held(matches, majority))
+                index = max(voters.quorum_index(matches, share), min(held_by_previous, since))
+                if index >= since or change_term < term:  # only then can it append the next change
+                    index = max(index, following.quorum_index(matches, majority))
             if index >= since:
                 return min(index, end)
             end, following = since - 1, voters
         return NO_TERM
 
-    def _usable(self, request: TappedRequest | None, term: int) -> Iterator[Voters]:
-        """The configurations by which a candidate may count."""
+    def _usable_voters(self, request: TappedRequest | None, term: int) -> Iterator[Voters]:
+        """Yield the voters by which a candidate may count: its last configuration, and on apply
+        also the one before. Each possible numbering of its lastLogIndex is tried."""
+        count = 2 if self._is_on_apply else 1
         for shift in set(self._wire.origins.last):
-            for each in self._at_end_of(request, term, shift)[-1 - self._is_on_apply :]:
-                yield each.voters
+            for config in self._candidate_configurations(request, term, shift)[-count:]:
+                yield config.voters
 
     def _toggled(self, server: ServerLabel) -> Membership:
-        """The same changes, from first voters that differ in one server."""
+        """Return a copy in which ``server`` is added to the first voters, or removed from them."""
         other = copy(self)
         other._first = Voters(self._first.incoming ^ {server})
         other._configurations = lru_cache(64)(other._configurations_of)
         return other
 
     def _is_after_start(self, shown: _ShownChange) -> bool:
-        """The first voters include the changes before the wire, which a new member still gets."""
+        """Return whether a change was made after the recording began. Older changes are still sent
+        to new members, but the first voters already include them."""
         (index, term), wire = shown.place, self._wire
-        return index > wire.start_index and not (wire.begins_late and term < wire.survey.first_term)
+        return index > wire.start_index and not (
+            wire.begins_late and term < wire.origin_evidence.first_term
+        )
 
-    def _of_snapshots(self) -> Iterator[_ShownChange]:
+    def _changes_in_snapshots(self) -> Iterator[_ShownChange]:
         for place, (change, line) in self._wire.messages.snapshots.items():
             is_readable = not self._names.keys().isdisjoint(change.voters or ())
             shown = _ShownChange(place, change, line)
@@ -177,18 +218,23 @@ class Membership:
                 yield shown
 
     def _first_voters(self, entries: list[_ShownChange]) -> set[ServerLabel]:
-        roster, first = self._wire.roster, self._wire.survey.first
+        """Infer the first voters: all servers, except declared non-voters and those that entries
+        add."""
+        roster, first = self._wire.roster, self._wire.origin_evidence.first
         voters = set(roster.lives)
         voters -= {server for server, up in roster.first_starts.items() if up.voter is False}
-        steps = dict(reversed([step for each in entries for step in each.change.steps]))
-        for name, becomes in steps.items():
+        first_steps = dict(reversed([step for entry in entries for step in entry.change.steps]))
+        for name, becomes in first_steps.items():
             if (server := self._names.get(name)) is not None:
                 is_late = first is not None and roster.named[server] > first.line
                 if becomes == "voter" or (becomes == "learner" and is_late):
                     voters.discard(server)
         return voters
 
-    def _unknowns(self, entries: list[_ShownChange], everywhere: set[Voters]) -> Iterator[str]:
+    def _reasons_for_unknown_voters(
+        self, entries: list[_ShownChange], all_voter_sets: set[Voters]
+    ) -> Iterator[str]:
+        """Yield the reasons why the voters cannot be determined at all."""
         cluster, roster = self._cluster, self._wire.roster
         all_have_ids = set(roster.ids.values()) >= roster.lives.keys()
         for _, change, line in entries:
@@ -204,16 +250,19 @@ class Membership:
                 elif name not in self._names and becomes == "voter":
                     # etcd may refuse a change as it applies it.
                     self._findings.note(f"server {name} is added, but never heard of or counted")
-        if roster.remarked and not entries:
-            yield f'"voter" changes in line {roster.remarked}, but no entry changes the members'
-        if self._wire.survey.first and not all(each.incoming for each in everywhere):
+        if roster.voter_changed_at and not entries:
+            line = roster.voter_changed_at
+            yield f'"voter" changes in line {line}, but no entry changes the members'
+        all_have_voters = all(voters.incoming for voters in all_voter_sets)
+        if self._wire.origin_evidence.first and not all_have_voters:
             yield f"a configuration has no voter; {_DECLARE}"
 
-    def _newcomers(self, entries: list[_ShownChange]) -> Iterator[str]:
-        """A voter is asked for its vote, so the wire names it before anybody leads."""
+    def _reasons_for_late_voters(self, entries: list[_ShownChange]) -> Iterator[str]:
+        """Yield a reason for each supposed first voter that appears only after the first election.
+        A real voter would have been asked for its vote."""
         roster = self._wire.roster
-        led = min((each.first.line for each in self._tree.leaders.values()), default=ANY_INDEX)
-        changed = {self._names.get(name) for each in entries for name, _ in each.change.steps}
+        led = min((log.first.line for log in self._tree.leaders.values()), default=ANY_INDEX)
+        changed = {self._names.get(name) for entry in entries for name, _ in entry.change.steps}
         for server, line in roster.named.items():
             is_marked = server in roster.first_starts and roster.first_starts[server].voter
             if line > led and server in self._first.incoming - changed and not is_marked:
@@ -221,7 +270,7 @@ class Membership:
                 yield f"server {server} first appears in line {line}; {remedy}"
 
     def _configurations_of(self, term: int) -> list[Configuration]:
-        """Those in the log of the leader of ``term``, from the first."""
+        """Return the configurations in the log of the leader of ``term``, oldest first."""
         found = [Configuration(NO_TERM, NO_TERM, self._first)]
         for place, change, _ in self._changes:
             if self._is_in_log(place, term):
@@ -231,9 +280,12 @@ class Membership:
         return found
 
     def _changed(self, old: Voters, change: MemberChange) -> Voters:
+        """Return the voters after a change."""
         if change.voters is not None:
             halves = change.voters, change.outgoing
-            return Voters(*(frozenset(self._names.get(it, it) for it in each) for each in halves))
+            return Voters(
+                *(frozenset(self._names.get(name, name) for name in half) for half in halves)
+            )
         voters = set(old.incoming)
         for name, becomes in change.steps:
             if name in self._names:
@@ -242,37 +294,43 @@ class Membership:
         return Voters(frozenset(voters), frozenset() if change.leaves_joint else outgoing)
 
     def _is_in_log(self, place: EntryPlace, leader_term: int) -> bool:
+        """Return whether a leader has an entry. If its requests do not show that index, its
+        RequestVote says which earlier leader's log it continues. Without either, assume that it has
+        the entry."""
         index, term = place
         while term < leader_term:
             if found := self._tree.term_at(leader_term, index):
                 return found[0] == term
-            if (campaign := self._winner(leader_term)) is None:
+            if (campaign := self._winning_request(leader_term)) is None:
                 return True
             if index > campaign.index + self._wire.origins.last.least:
                 return False
             leader_term = min(campaign.index_term, leader_term - 1)
         return term == leader_term
 
-    def _winner(self, term: int) -> TappedRequest | None:
-        """The RequestVote of the leader of a term."""
+    def _winning_request(self, term: int) -> TappedRequest | None:
+        """Return the RequestVote of the leader of ``term``, if it was recorded."""
         log = self._tree.leaders.get(term)
         return self._wire.messages.campaigns.get((log.first.sender, term)) if log else None
 
-    def _at_end_of(
+    def _candidate_configurations(
         self, request: TappedRequest | None, term: int, shift: int
     ) -> list[Configuration]:
+        """Return the configurations in a candidate's log, which ends at lastLogIndex plus
+        ``shift``."""
         if request is None:
-            return [each for each in self._configurations(term) if each.term < term]
+            return [config for config in self._configurations(term) if config.term < term]
         found = self._configurations(request.index_term)
-        return [each for each in found if each.since <= request.index + shift] or found[:1]
+        return [config for config in found if config.since <= request.index + shift] or found[:1]
 
     def _has_unsent_tail(self, request: TappedRequest | None) -> bool:
-        """Whether RequestVotes show that a candidate's log goes on after the last entry of a term
-        that was sent. A gap before that entry is only a reason for `doubt_in`."""
+        """Return whether a candidate's log may go on after the last entry of some term that was
+        sent. For example, it has lastLogIndex=8 of term 2, but requests carried term 2 only up to
+        index 7."""
         is_unknown, start = request is None, self._wire.start_index
         while request and request.index > start:
             if request.index > self._tree.carried[request.index_term].highest:
                 return True
             is_earlier = request.index_term < request.term
-            request = self._winner(request.index_term) if is_earlier else None
+            request = self._winning_request(request.index_term) if is_earlier else None
         return is_unknown

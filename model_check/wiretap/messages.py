@@ -1,4 +1,10 @@
-"""Reads requests, replies and one-way messages in the terms of Figure 2."""
+"""Translates an implementation's recorded messages into the requests and replies of Figure 2.
+
+For example, ``Raft.AppendEntries`` with ``{"Term": 2, "PrevIdx": 4, ...}`` becomes a
+`TappedRequest` of the kind `append`. A message's *shape* says which of its fields has which *role*,
+such as prevLogIndex. The *one-way* messages of etcd raft and raft-rs have fixed fields, and their
+responses are read like requests. A *life* numbers one run of a server, from a start to a crash.
+"""
 
 from __future__ import annotations
 
@@ -9,8 +15,8 @@ from typing import Any
 
 from model_check.oracle.wire.parts import MOST
 from model_check.wiretap.calls import (
+    LEADER_REQUESTS,
     NO_TERM,
-    OF_LEADERS,
     EntryPlace,
     MemberChange,
     TappedCall,
@@ -21,9 +27,9 @@ from model_check.wiretap.configurations import configuration_in
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.entries import EntryTable
 from model_check.wiretap.format import SendRecord, ServerLabel, out_of_range
-from model_check.wiretap.names import HARMLESS_FLAG, REFUSING_FLAG, TRANSFER
+from model_check.wiretap.names import REFUSING_FLAG, TRANSFER, TRANSFER_FLAG
 from model_check.wiretap.one_way import OneWayShape, one_way_kind, one_way_shape
-from model_check.wiretap.origins import OriginSurvey
+from model_check.wiretap.origins import OriginEvidence
 from model_check.wiretap.roster import WireRoster
 from model_check.wiretap.shapes import ShapeTable, ValueShape
 from raft_ref.files.loggers import plain
@@ -32,11 +38,12 @@ _MOST_NOTES = 20
 
 
 class MessageReader:
-    """Reads the values of messages. It keeps only what grows with terms and configurations."""
+    """Parses messages, and collects the elections, leadership transfers and snapshot configurations
+    that the checks look up later."""
 
     def __init__(self, corrections: FieldCorrections, roster: WireRoster, notes: list[str]) -> None:
         self._roster, self._notes = roster, notes
-        self.shapes, self.survey = ShapeTable(corrections), OriginSurvey()
+        self.shapes, self.origin_evidence = ShapeTable(corrections), OriginEvidence()
         self.entries = EntryTable(self.shapes)
         self.counts: dict[str, int] = defaultdict(int)
         self.is_one_way = False
@@ -44,63 +51,70 @@ class MessageReader:
         self.campaigns: dict[tuple[ServerLabel, int], TappedRequest] = {}
         """By server and term, the first RequestVote."""
         self.transfers: set[tuple[ServerLabel, int]] = set()
-        """The campaigns whose requests say that a leader has asked for them."""
+        """The candidate and term of each election that is marked as a leadership transfer."""
         self.snapshots: dict[EntryPlace, tuple[MemberChange, int]] = {}
-        """By its last entry, the configuration and the line of each snapshot that brings news."""
+        """The configuration and the line of snapshots, by their last entry. A snapshot with the
+        same term and configuration as the one before is left out."""
         self._last_snapshot: tuple[int, MemberChange] | None = None
 
     def request(self, line: int, record: SendRecord, sender: ServerLabel) -> TappedRequest | None:
-        """The message of a line ``send``; None if no check looks at it.
+        """Parse the message of a ``send`` record. Return None if no check needs it.
 
         Raises:
             NotUnderstood: if it cannot be read without a guess.
         """
         method, value = record.method, record.v
         if (named := one_way_kind(method)) and (form := one_way_shape(named, tuple(value))):
-            return self._one_way(line, record, sender, form)
+            return self._parse_one_way(line, record, sender, form)
         shape = self.shapes.shape(method, "", value)
         if shape.problem or self.shapes.is_quoted:
             shape, value = self.shapes.unquoted(method, "", value)
         if (kind := shape.kind) != "append":
             if kind == "other" and not shape.problem:
                 is_transfer = TRANSFER.search(plain(method)) is not None
-                return self._tapped(line, record, sender, "transfer") if is_transfer else None
+                return (
+                    self._build_request(line, record, sender, "transfer") if is_transfer else None
+                )
             if kind == "pre-vote":
-                return self._pre_vote(line, record, sender)
+                return self._parse_pre_vote(line, record, sender)
             if kind == "vote" and not shape.problem:
                 self.shapes.require_one_mode(method, shape, value)
-        term, index, before, entries, commit, commit_term, included, is_pre = shape.read(value)
-        if before is None:  # it names no entry
-            index, before = NO_TERM if index is None else index, NO_TERM
+        term, index, index_term, entries, commit, commit_term, included, is_pre = shape.read(value)
+        if index_term is None:  # it names no entry
+            index, index_term = NO_TERM if index is None else index, NO_TERM
         kind = "pre-vote" if is_pre else kind
-        request = self._tapped(line, record, sender, kind, term, (index, before), commit, entries)
+        request = self._build_request(
+            line, record, sender, kind, term, (index, index_term), commit, entries
+        )
         request.has_commit_term, request.snapshot_index = commit_term is not None, included
         if kind in ("vote", "snapshot"):
-            self._note_marks(request, shape, value)
+            self._note_extra_fields(request, shape, value)
         return request
 
     def reply(
         self, line: int, call: TappedCall, value: dict[str, Any], *, is_binding: bool
     ) -> TappedReply | None:
-        """The reply of a line ``handled``; None if no check looks at it.
+        """Parse the reply of a ``handled`` record. Return None if no check needs it.
+
+        A reply ``is_binding`` if it may serve as evidence against its server.
 
         Raises:
             NotUnderstood: if it cannot be read without a guess.
         """
         request = call.request
-        if (kind := request.kind) not in OF_LEADERS and kind != "vote":
+        if (kind := request.kind) not in LEADER_REQUESTS and kind != "vote":
             may_grant = _may_grant(value)
             reply = TappedReply(call, line, False, NO_TERM, may_grant, True, None, None, None, 0)
             return reply if kind == "pre-vote" else None
         shape = self.shapes.shape(request.method, f"{kind} reply", value)
         if self.shapes.is_quoted:
             shape, value = self.shapes.unquoted(request.method, f"{kind} reply", value)
-        term, success, match, following, commit = shape.read(value)
+        term, success, match, next_index, commit = shape.read(value)
         term, stated = NO_TERM if term is None else term, NO_TERM
         if term > MOST:
             raise out_of_range(line)
-        if match is not None or following is not None or commit is not None:
-            stated = max(each for each in (match, following, commit) if each is not None)
+        if match is not None or next_index is not None or commit is not None:
+            stated = max(number for number in (match, next_index, commit) if number is not None)
         if shape.numbers and success:
             stated = max(stated, *map(value.__getitem__, shape.numbers))
         is_plain = not shape.flags or all(value[name] == usual for name, usual in shape.flags)
@@ -109,15 +123,21 @@ class MessageReader:
         if success is None:
             success = kind == "snapshot" and term <= request.term
         return TappedReply(
-            call, line, is_binding, term, success, is_plain, match, following, commit, stated
+            call, line, is_binding, term, success, is_plain, match, next_index, commit, stated
         )
 
     def missing_roles(self) -> Iterator[tuple[str, str]]:
-        """Encoders may leave out an empty list or a false flag, but not from every message. Gives
-        each kind of value that always lacks one, and the reason."""
+        """Yield each kind of message in which entries or a success flag were never found, with a
+        reason.
+
+        Encoders may leave out an empty list or a false flag, but not from every message. So the
+        field probably has a name that was not recognised.
+        """
         needed = {"append": "entries", "append reply": "success", "vote reply": "success"}
         reading = self.shapes.reading
-        has_entries = any("entries" in reading[each] for each in reading if each[1] == "append")
+        has_entries = any(
+            "entries" in names for (_, kind), names in reading.items() if kind == "append"
+        )
         for (method, kind), names in reading.items():
             is_heartbeat = has_entries and "beat" in method.lower() and kind == "append"
             is_known = kind == "append" and self.is_one_way and one_way_kind(method)
@@ -125,7 +145,7 @@ class MessageReader:
                 what = f"the reply to {method}" if kind.endswith("reply") else method
                 yield what, f"no field is known as {needed[kind]}"
 
-    def _tapped(
+    def _build_request(
         self,
         line: int,
         record: SendRecord,
@@ -136,7 +156,8 @@ class MessageReader:
         commit: int | None = None,
         entries: list[Any] | None = None,
     ) -> TappedRequest:
-        index, before = named
+        """Build a request from parsed fields, and record what it shows of where indexes begin."""
+        index, index_term = named
         runs, count = self.entries.runs(line, entries) if entries else ((), 0)
         if term > MOST or index > MOST:
             raise out_of_range(line)
@@ -151,29 +172,31 @@ class MessageReader:
             self._roster.lives[sender] != record.life,
             term,
             index,
-            before,
+            index_term,
             commit,
             False,
             None,
             runs,
             index + count,
-            self.entries.entry(runs[-1][1], line).term if runs else before,
+            self.entries.entry(runs[-1][1], line).term if runs else index_term,
         )
-        survey = self.survey
-        if kind in OF_LEADERS:
-            survey.request(request)
-            if runs and (index <= 1 or not survey.has_plain_entries) and kind == "append":
-                survey.entries(request, islice(self.entries.of(request), 3))
+        signs = self.origin_evidence
+        if kind in LEADER_REQUESTS:
+            signs.request(request)
+            if runs and (index <= 1 or not signs.has_plain_entries) and kind == "append":
+                signs.entries(request, islice(self.entries.of(request), 3))
         elif kind == "vote":
-            survey.request(request)
+            signs.request(request)
             self.campaigns.setdefault((sender, term), request)
         return request
 
-    def _one_way(
+    def _parse_one_way(
         self, line: int, record: SendRecord, sender: ServerLabel, shape: OneWayShape
     ) -> TappedRequest | None:
+        """Parse a message of etcd raft or raft-rs, and record the ids of its sender and
+        receiver."""
         self.shapes.note(record.method, shape.kind, shape.roles)
-        kind, term, index, before, commit, entries, members, is_transfer, hint = shape.read(
+        kind, term, index, index_term, commit, entries, members, is_transfer, hint = shape.read(
             record.v
         )
         if kind == "other":  # a forwarded request may be from another server than its sender
@@ -183,7 +206,9 @@ class MessageReader:
             self._roster.sends_as(record.life, name)
         if (name := shape.id_of("to", record.v)) is not None:
             self._roster.ids[name] = record.to
-        request = self._tapped(line, record, sender, kind, term, (index, before), commit, entries)
+        request = self._build_request(
+            line, record, sender, kind, term, (index, index_term), commit, entries
+        )
         request.hint = hint
         if kind == "snapshot":
             request.snapshot_index = index
@@ -192,7 +217,10 @@ class MessageReader:
             self.transfers.add((sender, term))
         return request
 
-    def _pre_vote(self, line: int, record: SendRecord, sender: ServerLabel) -> TappedRequest | None:
+    def _parse_pre_vote(
+        self, line: int, record: SendRecord, sender: ServerLabel
+    ) -> TappedRequest | None:
+        """Parse a pre-vote request. If it is not understood, only tell the user so."""
         shape, value = self.shapes.unquoted(record.method, "pre-vote", record.v)
         if shape.problem:  # Raft is safe whatever its pre-votes say
             self.counts["pre-vote"] += 1
@@ -200,15 +228,21 @@ class MessageReader:
             if note not in self._notes and len(self._notes) < _MOST_NOTES:
                 self._notes.append(note)
             return None
-        term, index, before, *_ = shape.read(value)
-        named = index, NO_TERM if before is None else before
-        return self._tapped(line, record, sender, "pre-vote", term, named)
+        term, index, index_term, *_ = shape.read(value)
+        named = index, NO_TERM if index_term is None else index_term
+        return self._build_request(line, record, sender, "pre-vote", term, named)
 
-    def _note_marks(self, request: TappedRequest, shape: ValueShape, value: dict[str, Any]) -> None:
+    def _note_extra_fields(
+        self, request: TappedRequest, shape: ValueShape, value: dict[str, Any]
+    ) -> None:
+        """Record the configuration in a snapshot, or the flag of a leadership transfer in a
+        RequestVote."""
         if request.kind == "snapshot":
-            for name in shape.of_members:
+            for name in shape.membership_fields:
                 self._note_snapshot(request, configuration_in(value[name]))
-        elif any(each is True and HARMLESS_FLAG.fullmatch(plain(it)) for it, each in value.items()):
+        elif any(
+            flag is True and TRANSFER_FLAG.fullmatch(plain(name)) for name, flag in value.items()
+        ):
             self.transfers.add((request.sender, request.term))
 
     def _note_snapshot(self, request: TappedRequest, members: MemberChange | None) -> None:
@@ -218,6 +252,9 @@ class MessageReader:
 
 
 def _may_grant(reply: dict[str, Any]) -> bool:
-    """Whether the reply to a pre-vote may be a grant. It often has the fields of a vote, too."""
+    """Return whether the reply to a pre-vote may be a grant. It often has the flags of a vote too,
+    so it is a refusal only if all flags are false, and none is named like ``Reject``."""
     flags = {name: value for name, value in reply.items() if type(value) is bool}
-    return not flags or any(value or REFUSING_FLAG.search(plain(it)) for it, value in flags.items())
+    return not flags or any(
+        value or REFUSING_FLAG.search(plain(name)) for name, value in flags.items()
+    )

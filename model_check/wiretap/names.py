@@ -1,7 +1,12 @@
-"""The names that implementations give to the methods and fields of Figures 2 and 13.
+"""Patterns for the names that Raft implementations give to the methods and fields of Figures 2 and
+13.
 
-Patterns match whole names, in lower case and without separators. The patterns of a role are tried
-in order, from the strictest. If one fits two fields, the message is not understood.
+They let `shapes` parse recorded messages without configuration. A *role* is the meaning of a field:
+``PrevLogIndex``, ``prev_idx`` and ``prefixLen`` all have the role ``prev_log_index``.
+
+Names are compared in lower case and without separators. The patterns of a role match whole names,
+and are tried in order, from the strictest. If a pattern fits two fields, the message is not
+understood, since a wrong guess could cause a false positive.
 """
 
 from __future__ import annotations
@@ -11,19 +16,19 @@ from collections.abc import Mapping
 from typing import Literal, NamedTuple, TypeAlias
 
 MethodKind: TypeAlias = Literal["vote", "pre-vote", "append", "heartbeat", "snapshot", "other"]
-"""`heartbeat`: a leader's request that names no entry. `other`: it has no bearing on safety."""
+"""The kind of a request. A `heartbeat` names no entry, and `other` has no bearing on safety."""
 
 
 class FieldRole(NamedTuple):
-    """How the field with some meaning is found."""
+    """The type and the name patterns by which the field with some role is recognised."""
 
     type: type
-    """That of its values; `object` for any."""
+    """The type of the field's values; `object` for any."""
     patterns: tuple[str, ...]
     is_required: bool = True
     may_be_null: bool = False
     may_be_unread: bool = False
-    """Whether it only proves breaches, and excuses none. If two fields fit, neither is read."""
+    """Whether to skip the role if two fields fit. Doing without it must cause no false positive."""
 
 
 METHODS: tuple[tuple[MethodKind, str], ...] = (
@@ -33,21 +38,23 @@ METHODS: tuple[tuple[MethodKind, str], ...] = (
     ("vote", r"vote|voting|elect|ballot"),
     ("append", r"append|entr(y|ies)|replicat|log|beat|sync"),
 )
-"""By a part of the method's name. With another name, the fields decide."""
+"""The kind of a method, by a part of its name. The first match counts; with none, the fields
+decide."""
 
 READ_INDEX = re.compile(r"read[\W_]*index", re.IGNORECASE)
-"""Is found in the name of a method by which a follower asks for a read index, or is given one."""
-OF_RAFT = re.compile(r"term|epoch|commit|entries|(log|prev|last)(index|idx)")
-"""Is found in the name of some field of any message that may be one of Raft."""
-OF_MEMBERSHIP = re.compile(r"(new|old)?(members(hip)?|config(uration)?|voters|peers|servers)")
-OF_CHANGE = re.compile(r"changes?|(entry)?type")
+"""Part of the name of a method by which a follower asks for a read index, or is given one."""
+RAFT_FIELD = re.compile(r"term|epoch|commit|entries|(log|prev|last)(index|idx)")
+"""Part of a field name which suggests that its message belongs to Raft."""
+MEMBERSHIP_FIELD = re.compile(r"(new|old)?(members(hip)?|config(uration)?|voters|peers|servers)")
+"""The name of a field that holds a configuration."""
+CHANGE_FIELD = re.compile(r"changes?|(entry)?type")
 """A field of an entry that may mark it as a change of the members."""
 TRANSFER = re.compile(r"timeoutnow|transfer")
-"""Is found in the name of a method that may let its receiver campaign without pre-votes."""
+"""Part of the name of a method that may let its receiver start an election without pre-votes."""
 REFUSING_FLAG = re.compile(r"reject|den(y|ied)|refus|err|fail")
-"""Is found in the name of a flag that may be false in a grant."""
-HARMLESS_FLAG = re.compile(r".*(transfer|force|disrupt).*")
-"""A flag of a vote request that does not make it a pre-vote."""
+"""Part of the name of a flag that may be false in a grant, such as ``Reject``."""
+TRANSFER_FLAG = re.compile(r".*(transfer|force|disrupt).*")
+"""A flag of a vote request that marks a leadership transfer, and so does not make it a pre-vote."""
 MAY_MARK_PRE_VOTE = re.compile(r".*(type|kind|phase|stage|mode|pre(vote|elect).*)")
 """A number or a text in a vote request that may tell a pre-vote from a vote."""
 AFFIRMING_FLAG = re.compile(
@@ -64,7 +71,7 @@ NO_PROGRESS = re.compile(
 )
 """A further number in an acknowledgement that surely does not say how far it goes."""
 MAY_COUNT = re.compile(r".*(len|size|count|next).*")
-"""Such a number may be one more than the last index."""
+"""A number in an acknowledgement that may be one more than the last index, such as ``LogLen``."""
 
 _INDEX = r"(index|idx|ind|id|pos|position|no|num|seq)"
 _TERM = r"(term|epoch)"
@@ -73,7 +80,9 @@ _PREV = r".*(pre|prior).*"
 _SNAPSHOT = r".*(snap|includ).*"
 
 
-def _term(owners: str) -> FieldRole:
+def _term_role(owners: str) -> FieldRole:
+    """Return the role of the sender's term, whose name may include ``owners``, as in
+    ``LeaderTerm``."""
     owner = f"({owners}|{_OWN})s?"
     return FieldRole(int, (_TERM, f"({owner}){{1,2}}{_TERM}", f"{_TERM}({owner}|id|num|number|no)"))
 
@@ -82,7 +91,7 @@ def _optional(role: FieldRole) -> FieldRole:
     return role._replace(is_required=False)
 
 
-_LEADER_TERM = _term("leader|master|l")
+_LEADER_TERM = _term_role("leader|master|l")
 _COMMIT = FieldRole(
     int,
     (f"(leaders?)?commit(t?ed)?(log)?({_INDEX}|length|len)?", r"(?!.*(term|pre)).*comm?it.*"),
@@ -98,7 +107,7 @@ _COMMAND = (
     r"message|request|req",
 )
 _VOTE = {
-    "term": _term("candidate|cand|c|vote|election"),
+    "term": _term_role("candidate|cand|c|vote|election"),
     "last_log_index": FieldRole(
         int,
         (
@@ -116,7 +125,7 @@ _VOTE = {
     "commit": _optional(_COMMIT),
 }
 _REPLY = {
-    "term": _optional(_term("follower|voter|receiver|reply|rply|resp|response|res|ret|f|v")),
+    "term": _optional(_term_role("follower|voter|receiver|reply|rply|resp|response|res|ret|f|v")),
     "commit": _optional(_COMMIT),
 }
 _PROGRESS = {
@@ -212,22 +221,25 @@ ROLES: Mapping[str, Mapping[str, FieldRole]] = {
         "is_snapshot": FieldRole(bool, (r"snapshotvalid", r"(use|is)snap(shot)?"), False),
     },
 }
-"""For each kind of value, its roles."""
+"""The roles in each kind of request and reply, in a log entry, and in an applied command."""
 
-_OF_LEADER = ("entries", "commit", "commit_term", "last_included_index", "pre_vote")
-_OF_REPLY = ("term", "success", "match_index", "next_index", "commit")
+_OTHER_REQUEST_ROLES = ("entries", "commit", "commit_term", "last_included_index", "pre_vote")
+_REPLY_ROLES = ("term", "success", "match_index", "next_index", "commit")
 READ_ORDER: Mapping[str, tuple[str, ...]] = {
-    **{kind: _OF_REPLY for kind in ROLES if kind.endswith("reply")},
+    **{kind: _REPLY_ROLES for kind in ROLES if kind.endswith("reply")},
     **dict.fromkeys(
         ("append", "heartbeat", "other"),
-        ("term", "prev_log_index", "prev_log_term", *_OF_LEADER),
+        ("term", "prev_log_index", "prev_log_term", *_OTHER_REQUEST_ROLES),
     ),
-    **dict.fromkeys(("vote", "pre-vote"), ("term", "last_log_index", "last_log_term", *_OF_LEADER)),
-    "snapshot": ("term", "last_included_index", "last_included_term", *_OF_LEADER),
+    **dict.fromkeys(
+        ("vote", "pre-vote"), ("term", "last_log_index", "last_log_term", *_OTHER_REQUEST_ROLES)
+    ),
+    "snapshot": ("term", "last_included_index", "last_included_term", *_OTHER_REQUEST_ROLES),
     "entry": tuple(ROLES["entry"]),
     "apply": tuple(ROLES["apply"]),
 }
-"""The order in which roles are read. All requests are alike in it, and so are all replies."""
+"""The order in which the fields of each kind of value are returned. All requests unpack alike, and
+so do all replies."""
 
 
 _WORDS = (
@@ -237,18 +249,20 @@ _WORDS = (
 
 
 def respelt(name: str) -> str:
-    """A name in lower case, with a word of Figure 2 for each word that is a typing error away.
+    """Return a name in lower case, with single typing errors in the words of Figure 2 corrected.
 
     >>> respelt("PervLogIdnex"), respelt("Team"), respelt("Sucess"), respelt("Time")
     ('prevlogindex', 'term', 'success', 'time')
     """
     words = map(str.lower, re.findall(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+", name))
-    return "".join(next((each for each in _WORDS if _is_near(word, each)), word) for word in words)
+    return "".join(
+        next((correct for correct in _WORDS if _is_typo_of(word, correct)), word) for word in words
+    )
 
 
-def _is_near(one: str, other: str) -> bool:
+def _is_typo_of(word: str, other: str) -> bool:
     """Whether one letter after the first is added, left out, replaced, or swapped with the next."""
-    same = next(n for n in range(len(one), -1, -1) if other.startswith(one[:n]))
-    one, other = one[same:], other[same:]
-    is_swapped = one[:2] == other[1::-1] and one[2:] == other[2:]
-    return same > 0 and (is_swapped or one[1:] in (other, other[1:]) or one == other[1:])
+    same = next(length for length in range(len(word), -1, -1) if other.startswith(word[:length]))
+    word, other = word[same:], other[same:]
+    is_swapped = word[:2] == other[1::-1] and word[2:] == other[2:]
+    return same > 0 and (is_swapped or word[1:] in (other, other[1:]) or word == other[1:])

@@ -1,6 +1,9 @@
-"""Reads the one-way messages of etcd raft and raft-rs, which all have the same fields.
+"""Parses recorded messages of etcd raft and raft-rs, which all have the same fields.
 
-A response names no request, and need not: its term and index are a promise by themselves.
+These libraries send *one-way* messages instead of calls with replies. A response does not name its
+request, and need not: ``MsgAppResp`` with Term=2 and Index=7 says by itself that its sender matches
+the leader of term 2 up to index 7. Here it gets the kind `ack`, or `rejection` if Reject is set.
+Names are compared in their `plain` form: in lower case, and without separators.
 """
 
 from __future__ import annotations
@@ -29,17 +32,19 @@ _KINDS = {
     **dict.fromkeys(("prop", "readindex", "readindexresp", "transferleader"), "other"),
     **dict.fromkeys(("forgetleader", "unreachable", "snapstatus"), "other"),
 }
-"""By etcd's name, without its prefix. A response has this kind unless it rejects."""
+"""The kind of each message type of etcd, without the prefix ``Msg``."""
 _REJECTED = {"ack": "rejection", "grant": "refusal", "pre-vote grant": "pre-vote refusal"}
-_OF_RAFT_RS = {
+"""The kind that a response has instead if its field Reject is set."""
+_RAFT_RS_TO_ETCD = {
     "request": "",
     "response": "resp",
     "append": "app",
     "snapshot": "snap",
     "propose": "prop",
 }
-_OF_CALLS = re.compile(r"prev|last|leadercommit|success|grant")
-"""Is found in some field of a call that only borrows the name of a method from etcd."""
+"""The replacements that turn a message type of raft-rs into etcd's."""
+_FIGURE_2_FIELD = re.compile(r"prev|last|leadercommit|success|grant")
+"""Part of a field name that etcd does not have. Such a message only borrows etcd's type name."""
 _ROLES = {
     "vote": {"term": "term", "last_log_index": "index", "last_log_term": "logterm"},
     "append": {
@@ -55,7 +60,8 @@ _ROLES = {
     "grant": {"term": "term", "rejects": "reject"},
     "response": {"term": "term"},
 }
-"""For the reader of a verdict: by kind, the field of each role."""
+"""The field that has each meaning, by kind of message. It only tells the user how messages were
+read."""
 _TRANSFER = ("CampaignTransfer", "Q2FtcGFpZ25UcmFuc2Zlcg==")
 """The context of a vote request after a TimeoutNow, also in Base64."""
 
@@ -79,20 +85,22 @@ class OneWayShape(NamedTuple):
 
     kind: str
     names: Mapping[str, str]
-    """By its plain name, each field."""
+    """The recorded name of each field, by its plain name."""
 
     @property
     def roles(self) -> dict[str, str]:
-        """By role, the field."""
+        """The recorded name of the field that has each meaning, for the report."""
         roles = _ROLES.get(re.sub("pre-(vote )?", "", self.kind), {})
         return {role: self.names[name] for role, name in roles.items() if name in self.names}
 
     def id_of(self, end: str, value: Mapping[str, Any]) -> str | None:
-        """The id by which configurations name the server that a message is ``from`` or ``to``."""
+        """Return the server id in the field ``end``, "from" or "to". Configurations use these
+        ids."""
         return str(value[self.names[end]]) if value.get(self.names.get(end, "")) else None
 
     def read(self, value: Mapping[str, Any]) -> OneWayMessage:
-        """The message. Zeros may be omitted, and numbers quoted.
+        """Parse a message. Zeros may be omitted and numbers quoted, as in the JSON of Protocol
+        Buffers.
 
         Raises:
             NotUnderstood: if a field has the wrong type.
@@ -102,15 +110,15 @@ class OneWayShape(NamedTuple):
             return OneWayMessage(kind, NO_TERM)
         term, commit = _number(fields, "term"), _number(fields, "commit")
         if kind == "snapshot":
-            return _snapshot(term, fields.get("snapshot"))
-        index, before = _number(fields, "index"), _number(fields, "logterm")
+            return _parse_snapshot(term, fields.get("snapshot"))
+        index, log_term = _number(fields, "index"), _number(fields, "logterm")
         if kind == "append":
             if not isinstance(entries := fields.get("entries") or [], list):
                 raise NotUnderstood("its entries are no list")
-            return OneWayMessage(kind, term, index, before, commit, entries)
+            return OneWayMessage(kind, term, index, log_term, commit, entries)
         if kind in ("vote", "pre-vote"):
             is_transfer = fields.get("context") in _TRANSFER
-            return OneWayMessage(kind, term, index, before, commit, is_transfer=is_transfer)
+            return OneWayMessage(kind, term, index, log_term, commit, is_transfer=is_transfer)
         if type(rejects := fields.get("reject") or False) is not bool:
             raise NotUnderstood("its field Reject is neither true nor false")
         if rejects:
@@ -129,28 +137,30 @@ def one_way_kind(method: str) -> str | None:
     ('ack', 'pre-vote', None)
     """
     name = plain(method.rpartition(".")[2])
-    short = re.sub("|".join(_OF_RAFT_RS), lambda found: _OF_RAFT_RS[found[0]], name)
+    short = re.sub("|".join(_RAFT_RS_TO_ETCD), lambda found: _RAFT_RS_TO_ETCD[found[0]], name)
     return _KINDS.get(short.removeprefix("msg")) if name.startswith("msg") else None
 
 
 @lru_cache(4096)
 def one_way_shape(kind: str, fields: tuple[str, ...]) -> OneWayShape | None:
-    """The shape of a message with these fields; None if they are not those of etcd."""
-    names = {plain(each): each for each in fields}
-    return None if any(map(_OF_CALLS.search, names)) else OneWayShape(kind, names)
+    """Return how to read a message with these fields; None if they are not etcd's."""
+    names = {plain(name): name for name in fields}
+    return None if any(map(_FIGURE_2_FIELD.search, names)) else OneWayShape(kind, names)
 
 
-def _snapshot(term: int, snapshot: object) -> OneWayMessage:
-    fields = _fields(snapshot)
-    fields = _fields(fields.get("metadata")) or fields
+def _parse_snapshot(term: int, snapshot: object) -> OneWayMessage:
+    fields = _with_plain_names(snapshot)
+    fields = _with_plain_names(fields.get("metadata")) or fields
     if not (index := _number(fields, "index")):
         raise NotUnderstood("it has no Snapshot with the Index and the Term of its Metadata")
     members = configuration_in(fields.get("confstate"))
     return OneWayMessage("snapshot", term, index, _number(fields, "term"), members=members)
 
 
-def _fields(value: object) -> dict[str, Any]:
-    return {plain(name): each for name, each in value.items()} if isinstance(value, dict) else {}
+def _with_plain_names(value: object) -> dict[str, Any]:
+    return (
+        {plain(name): content for name, content in value.items()} if isinstance(value, dict) else {}
+    )
 
 
 def _number(fields: Mapping[str, Any], name: str) -> int:

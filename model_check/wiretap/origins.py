@@ -1,8 +1,14 @@
-"""Finds where terms and indexes begin, from the first messages of a cluster.
+"""Infers where an implementation's terms and indexes begin, from a recording of its messages (a
+*wire*).
 
-Each field has its own origin: the value that it has for an empty log. If a field's origin is not
-that of ``prevLogIndex``, the field may count entries, or it may only have another initial value.
-The wire cannot tell which, so every check takes the reading that is best for the server.
+The *origin* of an index field is its value for an empty log: 0 in the paper, and -1 if the first
+entry has index 0. Some logs also begin with a *placeholder*, a dummy entry whose term is below any
+real term. The checks convert all indexes to the numbering of ``prevLogIndex``.
+
+Each field has its own origin. For example, the first AppendEntries has prevLogIndex=-1 and
+leaderCommit=0. Then leaderCommit may count entries, or may be an index that merely starts at 0. The
+messages cannot tell which, so its shift is -1 or 0, and each check takes the value that is best for
+the server.
 """
 
 from __future__ import annotations
@@ -13,12 +19,13 @@ from typing import Any, NamedTuple
 
 from model_check.wiretap.calls import NO_TERM, TappedApply, TappedItem, TappedRequest
 
-_LAST_FIRST_TERM = 2
-"""The first election of a cluster usually has a term up to this."""
+_MAX_FIRST_TERM = 2
+"""The highest term that the first election of a cluster usually has."""
 
 
 class IndexShift(NamedTuple):
-    """The least and the most to add to a field, for the numbering of ``prevLogIndex``."""
+    """The least and the most to add to a field to convert it to the numbering of
+    ``prevLogIndex``."""
 
     least: int
     most: int
@@ -26,10 +33,11 @@ class IndexShift(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class WireOrigins:
-    """The conventions of one implementation."""
+    """The numbering of one implementation, with the shifts of lastLogIndex, leaderCommit,
+    lastIncludedIndex and the index of an applied command."""
 
     first_term: int
-    """Lower terms are those of placeholders."""
+    """The lowest real term. An entry with a lower term is a placeholder."""
     empty: int
     """The index at which an empty log ends, in ``prevLogIndex``."""
     last: IndexShift
@@ -51,14 +59,19 @@ class WireOrigins:
             "snapshot": self.snapshot,
             "apply": self.apply,
         }
-        return {name: sorted({self.empty - n for n in each}) for name, each in shifts.items()}
+        return {
+            name: sorted({self.empty - shift.least, self.empty - shift.most})
+            for name, shift in shifts.items()
+        }
 
 
-class OriginSurvey:
-    """Collects the signs of the origins."""
+class OriginEvidence:
+    """Collects evidence on the origins while a recording is read, and on whether the cluster is
+    new."""
 
     def __init__(self) -> None:
         self.first: TappedRequest | None = None
+        """The first request of a candidate or a leader."""
         self.first_term = 1 << 62
         """The lowest term of a request."""
         self.first_append: TappedRequest | None = None
@@ -66,20 +79,21 @@ class OriginSurvey:
         """The lowest commit index of a leader, up to the first AppendEntries."""
         self.first_applied: TappedApply | None = None
         """The first command that is applied."""
-        self.has_past = False
+        self.predates_recording = False
         """Whether the cluster is known to be older than the wire."""
         self.has_entries = False
         """Whether the logs are known not to be empty at the start."""
         self.has_placeholders = False
         self.has_plain_entries = False
         """Whether the entries of some request begin without a placeholder."""
-        self._prev: int | None = None
+        self._before_first_entry: int | None = None
+        """The index before the first real entry of the log, if each placeholder takes an index."""
         self._placeholders, self._placeholder_term = 0, 1
         self._first_command: Any = None
         self._first_real = 1 << 62
         """The lowest previous index that has a real term, if it is near the origin."""
-        self._commit: int | None = None
-        self._last_commit = self._last_index = NO_TERM
+        self._lowest_commit: int | None = None
+        self._highest_commit = self._highest_index = NO_TERM
 
     @property
     def begins_empty(self) -> bool:
@@ -88,43 +102,48 @@ class OriginSurvey:
         if first is None or first.kind != "vote" or self.has_entries:
             return first is None
         # Some implementations count a placeholder, or begin with one entry of the term before.
-        is_new = not self.has_past and first.term <= _LAST_FIRST_TERM
+        is_new = not self.predates_recording and first.term <= _MAX_FIRST_TERM
         return -1 <= first.index <= (1 if is_new or first.index_term <= 0 else 0)
 
     @property
     def is_new_cluster(self) -> bool:
         """Whether nothing has happened before the wire."""
-        return self.begins_empty and not self.has_past
+        return self.begins_empty and not self.predates_recording
 
     @property
     def has_unusual_start(self) -> bool:
         """Whether some message shows that terms or indexes do not begin as in the paper."""
-        return min(self.first_term, self._placeholder_term) < 1 or (self._commit or 0) < 0
+        return min(self.first_term, self._placeholder_term) < 1 or (self._lowest_commit or 0) < 0
 
     def request(self, request: TappedRequest) -> None:
-        """Note a request of a candidate or a leader."""
+        """Record the terms and indexes in a request of a candidate or a leader.
+
+        If the recording begins in a high term, such as 5, a later request of term 4 shows that the
+        cluster is older than the recording.
+        """
         if (first := self.first) is None:
             first = self.first = request
         if request.term < self.first_term:
             self.first_term = request.term
-        if first.term > _LAST_FIRST_TERM:
+        if first.term > _MAX_FIRST_TERM:
             is_old = request.index > 1 and first.index_term < request.index_term < self.first_term
-            self.has_past |= is_old or request.term < first.term
+            self.predates_recording |= is_old or request.term < first.term
         if self.first_append is None and request.kind != "vote" and request.commit is not None:
             self.first_commit = min(self.first_commit, request.commit)
         if request.kind != "append" or (commit := request.commit) is None:
             return
-        if self._commit is None or commit < self._commit:
-            self._commit, self.first_append = commit, self.first_append or request
-        if commit > self._last_commit:
-            self._last_commit = commit
-        if request.end > self._last_index:
-            self._last_index = request.end
+        if self._lowest_commit is None or commit < self._lowest_commit:
+            self._lowest_commit, self.first_append = commit, self.first_append or request
+        if commit > self._highest_commit:
+            self._highest_commit = commit
+        if request.end > self._highest_index:
+            self._highest_index = request.end
         if request.index <= 1 and request.index_term >= self.first_term and request.index > 0:
             self._first_real = min(self._first_real, request.index)
 
     def entries(self, request: TappedRequest, entries: Iterable[TappedItem]) -> None:
-        """Note the first entries of an AppendEntries."""
+        """Record the placeholders that begin an AppendEntries, and the position of its first real
+        entry if that may be the first of the log."""
         assert self.first is not None
         for placeholders, entry in enumerate(entries):
             if entry.term < self.first_term:
@@ -135,44 +154,55 @@ class OriginSurvey:
             before = request.index + placeholders
             has_no_term = request.index_term < self.first_term
             is_at_start = has_no_term or request.index_term == self.first.index_term
-            if is_at_start and before <= 1 and (self._prev is None or before < self._prev):
-                self._prev, self._placeholders = before, placeholders
+            if (
+                is_at_start
+                and before <= 1
+                and (self._before_first_entry is None or before < self._before_first_entry)
+            ):
+                self._before_first_entry, self._placeholders = before, placeholders
                 self._first_command = entry.command
             return
 
     def origins(self, given: Mapping[Any, int]) -> WireOrigins:
-        """The origins, unless they are ``given``."""
+        """Return the inferred origins. Those ``given`` by the user take precedence.
+
+        The first RequestVote shows the origin of lastLogIndex, and the request with the first entry
+        that of prevLogIndex. If that entry's command is applied at index 1, applied indexes have
+        the origin 0.
+        """
         if not self.begins_empty:
-            return self._assumed(given)
-        last, prev = self.first.index if self.first else 0, self._prev
+            return self._assumed_origins(given)
+        last, prev = self.first.index if self.first else 0, self._before_first_entry
         if prev is not None and (self._first_real <= prev or prev - self._placeholders == last):
             prev -= self._placeholders  # they have no index
         empty = given.get("prev", last if prev is None else prev)
-        if self.first and self.has_past:
-            return self._assumed({"prev": empty, "last": last, **given})
-        commit = empty if self._commit is None else max(-1, min(self._commit, 1))
+        if self.first and self.predates_recording:
+            return self._assumed_origins({"prev": empty, "last": last, **given})
+        commit = empty if self._lowest_commit is None else max(-1, min(self._lowest_commit, 1))
         first, apply = self.first_applied, max(empty, 0)
         if first and first.command == self._first_command and 0 <= first.index <= 2:
             apply = first.index - 1
         possible = {"last": (last, empty), "commit": (commit, empty), "apply": (apply,)}
-        return _origins(self.first_term, empty, possible, given)
+        return _with_shifts(self.first_term, empty, possible, given)
 
-    def _assumed(self, given: Mapping[Any, int]) -> WireOrigins:
-        """Without an empty log, the origins cannot be seen. Messages are taken to number entries
-        alike, unless the commit index ends just behind the log."""
+    def _assumed_origins(self, given: Mapping[Any, int]) -> WireOrigins:
+        """Return the origins for a recording that misses the cluster's beginning. All fields are
+        taken to number entries alike, but leaderCommit may be a count if it ends one beyond the
+        log, or if the first entry has index 0."""
         empty = given.get("prev", 0)
-        counts = self._last_commit == self._last_index + 1 or empty < 0
+        commit_may_count = self._highest_commit == self._highest_index + 1 or empty < 0
         possible = {
             "last": (empty,),
-            "commit": (empty, empty + counts),
+            "commit": (empty, empty + 1 if commit_may_count else empty),
             "apply": (max(empty, 0),),
         }
-        return _origins(min(self.first_term, 1), empty, possible, given)
+        return _with_shifts(min(self.first_term, 1), empty, possible, given)
 
 
-def _origins(
+def _with_shifts(
     first_term: int, empty: int, possible: Mapping[str, tuple[int, ...]], given: Mapping[Any, int]
 ) -> WireOrigins:
+    """Convert the ``possible`` origins of each field, or the one ``given``, into shifts."""
     apply = (given["apply"],) if "apply" in given else possible["apply"]
 
     def shift(name: str, values: tuple[int, ...]) -> IndexShift:

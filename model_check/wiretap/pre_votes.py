@@ -1,6 +1,13 @@
-"""A server that asks for pre-votes campaigns only if it gets them (dissertation §9.6).
+"""Checks on recorded messages that a server which asks for pre-votes starts an election only once a
+quorum has granted them (dissertation §9.6).
 
-A pre-vote has the term that its sender proposes, or in some implementations its present term.
+For example, one of three servers asks for pre-votes for term 5, receives two refusals, and still
+sends RequestVote for term 5: PREVOTE-QUORUM. A leadership transfer is exempt, and so is a server
+that has not asked for pre-votes in its present *life*, that is, since its last start.
+
+A pre-vote has the term that its sender proposes, or in some implementations its present term. Both
+are allowed for until the recording shows that terms are proposed, as they are in the *one-way*
+messages of etcd. ``late_start`` is set if grants may predate the recording.
 """
 
 from __future__ import annotations
@@ -10,101 +17,118 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 
 from model_check.wiretap.calls import TappedRequest
-from model_check.wiretap.checks import WireFindings
+from model_check.wiretap.checks import ELECTION_REMARK, WireFindings
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.late_start import LateStart
 from model_check.wiretap.membership import Membership
 
 
 @dataclass(slots=True)
-class _Trial:
-    """The pre-votes of one server that have the same term."""
+class _PreVoteRound:
+    """One server's pre-vote requests with the same term, and the answers that have reached it."""
 
     request: TappedRequest | None = None
-    """The first of its latest life."""
+    """The first request in the latest life in which the server asked."""
     grants: set[ServerLabel] = field(default_factory=set)
     refusals: dict[ServerLabel, int] = field(default_factory=dict)
 
 
 class PreVoteChecks:
-    """``transfers`` are the campaigns whose requests say that a leader has asked for them."""
+    """Collects pre-votes, and checks each election against them. ``transfers`` has the candidate
+    and term of each election that is marked as a leadership transfer."""
 
     def __init__(
         self,
         members: Membership,
-        past: LateStart | None,
+        late_start: LateStart | None,
         transfers: Collection[tuple[ServerLabel, int]],
         findings: WireFindings,
         *,
         is_one_way: bool,
     ) -> None:
-        self._members, self._past, self._findings = members, past, findings
+        self._members, self._late_start, self._findings = members, late_start, findings
         self._transfers = transfers
-        self._trials: dict[ServerLabel, dict[int, _Trial]] = defaultdict(
-            lambda: defaultdict(_Trial)
+        self._rounds: dict[ServerLabel, dict[int, _PreVoteRound]] = defaultdict(
+            lambda: defaultdict(_PreVoteRound)
         )
         self._last_grants: dict[ServerLabel, dict[ServerLabel, int]] = defaultdict(dict)
         """By candidate and voter, the line of the last grant in any term."""
         self._last_terms: dict[ServerLabel, int] = {}
-        self._woken: dict[ServerLabel, int] = defaultdict(int)
-        """By server, how many TimeoutNow have reached it, and have not yet explained a campaign."""
+        self._unused_transfers: dict[ServerLabel, int] = defaultdict(int)
+        """By server, the number of TimeoutNow that it has received and that explain no election
+        yet."""
         self.proposes_terms = is_one_way
         """Whether pre-votes are known to have the next term."""
 
     def ask(self, request: TappedRequest) -> None:
-        """A pre-vote request leaves."""
-        trial = self._trials[request.sender][request.term]
+        """Record a pre-vote request that is sent."""
+        pre_vote_round = self._rounds[request.sender][request.term]
         self._last_terms[request.sender] = request.term
-        if trial.request is None or trial.request.life != request.life:
-            trial.request = request
+        if pre_vote_round.request is None or pre_vote_round.request.life != request.life:
+            pre_vote_round.request = request
 
     def granted(self, candidate: ServerLabel, term: int, voter: ServerLabel, line: int) -> None:
-        """A reply that may be a grant arrives."""
-        self._trials[candidate][term].grants.add(voter)
+        """Record that a reply which may be a grant has reached the candidate."""
+        self._rounds[candidate][term].grants.add(voter)
         self._last_grants[candidate][voter] = line
 
     def refused(
         self, candidate: ServerLabel, term: int | None, voter: ServerLabel, line: int
     ) -> None:
-        """A refusal arrives. A one-way refusal does not say for which ``term``."""
+        """Record that a refusal has reached the candidate. Without a ``term``, it is for the last
+        round."""
         term = self._last_terms.get(candidate) if term is None else term
         if term is not None:
-            self._trials[candidate][term].refusals[voter] = line
+            self._rounds[candidate][term].refusals[voter] = line
 
-    def wake(self, server: ServerLabel) -> None:
-        """A TimeoutNow arrives."""
-        self._woken[server] += 1
+    def timeout_now(self, server: ServerLabel) -> None:
+        """Record a TimeoutNow, which allows its receiver one election without pre-votes."""
+        self._unused_transfers[server] += 1
 
     def campaign(self, request: TappedRequest, shown: int) -> None:
-        """The first RequestVote in a term leaves a server that has ``shown`` a term."""
+        """Check a server's first RequestVote in a term. ``shown`` is its highest term before that
+        message."""
         server, term = request.sender, request.term
-        own = self._trials.get(server, {})
-        trials = [own[it] for it in (term, term - 1)[: 2 - self.proposes_terms] if it in own]
-        asked = [it.request for it in trials if it.request and it.request.life == request.life]
+        by_term = self._rounds.get(server, {})
+        possible_terms = (term,) if self.proposes_terms else (term, term - 1)
+        rounds = [by_term[asked_term] for asked_term in possible_terms if asked_term in by_term]
+        asked = [
+            round_.request
+            for round_ in rounds
+            if round_.request and round_.request.life == request.life
+        ]
         if not asked or (server, term) in self._transfers:
             return
-        if term in own and self._members.elects({server, *own[term].grants}, request, term):
-            self.proposes_terms |= bool(own[term].grants)
+        if term in by_term and self._members.elects({server, *by_term[term].grants}, request, term):
+            self.proposes_terms |= bool(by_term[term].grants)
             return
         # Some servers count a grant that answers an earlier request.
-        votes = {it for it, line in self._last_grants[server].items() if line > asked[-1].line}
-        votes = votes.union([server], *(each.grants for each in trials))
-        refusals = {voter: line for each in trials for voter, line in each.refusals.items()}
+        votes = {
+            voter for voter, line in self._last_grants[server].items() if line > asked[-1].line
+        }
+        votes = votes.union([server], *(round_.grants for round_ in rounds))
+        refusals = {voter: line for round_ in rounds for voter, line in round_.refusals.items()}
         voters = self._members.of_candidate(request, term).everyone
-        if self._past and not self._past.was_below(server, term - 1):
+        if self._late_start and not self._late_start.was_seen_below(server, term - 1):
             votes |= voters - refusals.keys()
 
         def is_quorum(members: Membership) -> bool:
-            return any(members.elects(votes, each, term) for each in (request, *asked))
+            return any(members.elects(votes, sent, term) for sent in (request, *asked))
 
-        if is_quorum(self._members) or self._members.doubt_in(request.index_term, is_quorum):
+        if is_quorum(self._members):
             return
-        if self._woken[server]:
-            self._woken[server] -= 1
+        if self._members.inconclusive_reason_in(request.index_term, is_quorum):
             return
-        past = self._past
-        if past and not past.was_below(server, term) and (past.was_running or shown >= term):
-            past.withhold(request.line, f"the pre-votes for term {term}")
+        if self._unused_transfers[server]:
+            self._unused_transfers[server] -= 1
+            return
+        late_start = self._late_start
+        if (
+            late_start
+            and not late_start.was_seen_below(server, term)
+            and (late_start.was_running or shown >= term)
+        ):
+            late_start.withhold(request.line, f"the pre-votes for term {term}")
             return
         self._findings.add(
             "PREVOTE-QUORUM",
@@ -113,6 +137,6 @@ class PreVoteChecks:
             f"{len(voters)} pre-votes, its own included",
             (asked[0].line, "it asks for pre-votes"),
             *[(line, f"the refusal of {voter} arrives") for voter, line in refusals.items()][:2],
-            (request.line, "it stands for election"),
+            (request.line, ELECTION_REMARK),
             key="prevotes",
         )

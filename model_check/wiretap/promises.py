@@ -1,6 +1,14 @@
-"""What each server acknowledges, and what it later says of its log (§5.3, §5.4.1).
+"""Collects from recorded messages what each server acknowledges, and what it later reveals of its
+log.
 
-`losses` compares the two.
+An acknowledgement makes an entry *required*: the server must keep it (§5.3, §5.4.1). A vote, a
+pre-vote request or a rejection is a *claim* about how far its log goes. `losses` compares the two.
+One rule is checked here, FOLLOWER-PREV-MATCH: for example, a follower accepts entries after entry 6
+of term 2, although requests have brought it that term only up to index 4.
+
+The *tree* has the leaders' logs as their requests show them. In a *one-way* protocol such as
+etcd's, a response does not name its request. A *life* numbers one run of a server, from a start to
+a crash. A line number of 0 means that there is no such line in the recording.
 """
 
 from __future__ import annotations
@@ -26,18 +34,19 @@ from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.origins import WireOrigins
 
 
-class PromisedEntry(NamedTuple):
+class RequiredEntry(NamedTuple):
     """An entry that a server must have, and the lines that show it."""
 
     position: EntryPlace
-    """Its term is `NO_TERM` if that is not known."""
+    """The entry's index and term. The term is `NO_TERM` if it is not known."""
     citations: tuple[Citation, ...]
-    set_aside: int = 0
+    maybe_replaced_at: int = 0
     """The line of a request from an unknown log, which may have replaced the entry."""
 
 
 class LogClaim(NamedTuple):
-    """A vote, a pre-vote request or a one-way rejection, with what its server did before."""
+    """A vote, a pre-vote request or a one-way rejection, in ``line``. The fields from ``started``
+    to ``newest_term`` are those of its server's `ServerActivity` at that moment."""
 
     request: TappedRequest
     line: int
@@ -45,64 +54,68 @@ class LogClaim(NamedTuple):
     snapshot: TappedCall | None
     accepted: TappedReply | None
     furthest: TappedReply | None
-    before_start: dict[int, list[PromisedEntry]]
+    before_start: dict[int, list[RequiredEntry]]
     newest_term: int
     lacks: int = NO_TERM
     """For a rejection, the lowest index at which the server lacks the leader's entry."""
 
 
 @dataclass(slots=True)
-class TermPledges:
-    """The acts of one server in one term."""
+class TermActivity:
+    """The requests that one server received in one term, and its acknowledgements and claims."""
 
-    met_leader: int = 0
+    leader_request_line: int = 0
     """The line of the first delivery of a leader's request that may replace entries."""
-    met_stranger: int = 0
-    """The same, of a request from a log that the tree does not have."""
+    unknown_log_line: int = 0
+    """The line of the first such delivery from a log that the tree does not have."""
     acknowledged: dict[bool, tuple[int, int, int, int]] = field(default_factory=dict)
-    """By whether the request had entries: the highest index, its term, and the two lines."""
+    """The highest acknowledgement of a request with entries (True) and of a heartbeat (False): the
+    index, its term, the line of the request, and the line of the reply."""
     votes: dict[tuple[ServerLabel, int, int], LogClaim] = field(default_factory=dict)
-    """By candidate and the end of its log, the first."""
+    """Its first vote for each candidate, lastLogIndex and lastLogTerm."""
     pre_votes: dict[tuple[int, int, int], LogClaim] = field(default_factory=dict)
-    """By life and the end of its log, its first request."""
+    """Its first pre-vote request for each life, lastLogIndex and lastLogTerm."""
     rejections: dict[int, LogClaim] = field(default_factory=dict)
     """By life, the one-way rejection of the lowest index."""
 
 
 @dataclass(slots=True)
-class ServerPledges:
-    """The messages to one server, and its acts."""
+class ServerActivity:
+    """The entries that have reached one server, and its activity in each term."""
 
-    terms: dict[int, TermPledges] = field(default_factory=lambda: defaultdict(TermPledges))
+    terms: dict[int, TermActivity] = field(default_factory=lambda: defaultdict(TermActivity))
     offered: dict[int, int] = field(default_factory=dict)
     """By the term of entries, the highest index that has reached it."""
     covered: int = NO_TERM
-    """Any entry up to this index may have reached it."""
-    unfounded: int = 0
+    """The index up to which any entry may have reached it, by a snapshot or from an unknown log."""
+    missing_previous_line: int = 0
     """The line of its last delivery, if the previous entry of that request had not reached it."""
     asked: deque[TappedRequest] = field(default_factory=lambda: deque(maxlen=MOST_OPEN_CALLS))
     """The last one-way requests that have reached it."""
     last_call: TappedCall | None = None
     started: int = 0
+    """The line of its latest start."""
     snapshot: TappedCall | None = None
     """The last snapshot that has reached it."""
     accepted: TappedReply | None = None
-    """Its last success."""
+    """Its last successful reply to an AppendEntries."""
     furthest: TappedReply | None = None
-    """Since its start, the success that goes furthest."""
-    before_start: dict[int, list[PromisedEntry]] = field(default_factory=dict)
-    """By term, the last promises of its earlier lives."""
+    """Its successful reply with the highest index since its latest start."""
+    before_start: dict[int, list[RequiredEntry]] = field(default_factory=dict)
+    """The entries required of it at its latest start, for the last terms in which it acknowledged
+    or led."""
     newest_term: int = NO_TERM
     """The highest term of a leader whose request has reached the server."""
-    promised_term: int = NO_TERM
+    acknowledged_term: int = NO_TERM
 
     def claim(self, request: TappedRequest, line: int) -> LogClaim:
-        """What it says of its log in ``line``."""
-        past = self.snapshot, self.accepted, self.furthest, self.before_start, self.newest_term
-        return LogClaim(request, line, self.started, *past)
+        """Return the claim that the server makes in ``line``, by sending or answering
+        ``request``."""
+        context = self.snapshot, self.accepted, self.furthest, self.before_start, self.newest_term
+        return LogClaim(request, line, self.started, *context)
 
 
-class PromiseChecks:
+class AcknowledgementChecks:
     """Checks acknowledgements, and collects the claims that follow them."""
 
     def __init__(
@@ -110,80 +123,86 @@ class PromiseChecks:
         origins: WireOrigins,
         tree: EntryTree,
         knowledge: ClusterKnowledge,
-        past: LateStart | None,
+        late_start: LateStart | None,
         findings: WireFindings,
         *,
         is_one_way: bool,
     ) -> None:
         self._origins, self._tree, self._knowledge = origins, tree, knowledge
-        self._past, self._findings, self._is_one_way = past, findings, is_one_way
-        self.servers: dict[ServerLabel, ServerPledges] = defaultdict(ServerPledges)
+        self._late_start, self._findings, self._is_one_way = late_start, findings, is_one_way
+        self.servers: dict[ServerLabel, ServerActivity] = defaultdict(ServerActivity)
         self._checks_heartbeats = False
+        """Whether a follower has rejected a heartbeat, and so compares heartbeats with its log."""
         self.unchecked_heartbeat: tuple[TappedRequest, int] | None = None
-        """The first, and the line of its reply."""
+        """The first heartbeat accepted without its previous entry, and the line of the reply."""
         self.refused_again: tuple[int, ...] = ()
         """The lines of an acknowledgement, and of a later refusal of the same entry."""
 
-    def up(self, start: TappedStart) -> None:
-        """A server starts."""
-        server, own = start.server, self.servers[start.server]
-        own.started, own.furthest = start.line, None
-        own.asked.clear()
-        terms = {own.promised_term, self._knowledge.known[server].led} - {NO_TERM}
-        own.before_start = {it: self.promised(server, it, is_final=False) for it in terms}
+    def started(self, start: TappedStart) -> None:
+        """Record the start of a server, and the entries that must have survived on its disk."""
+        server, state = start.server, self.servers[start.server]
+        state.started, state.furthest = start.line, None
+        state.asked.clear()
+        terms = {state.acknowledged_term, self._knowledge.known[server].led} - {NO_TERM}
+        state.before_start = {
+            term: self.required_entries(server, term, is_final=False) for term in terms
+        }
 
     def forget(self, server: ServerLabel) -> None:
-        """A new member takes the name of a server."""
-        own = self.servers[server]
-        own.terms.clear()
-        own.snapshot, own.promised_term = None, NO_TERM
+        """Drop a server's acknowledgements and claims, because a new member takes its name."""
+        state = self.servers[server]
+        state.terms.clear()
+        state.snapshot, state.acknowledged_term = None, NO_TERM
         self._knowledge.known[server].led = NO_TERM
 
     def vote(self, server: ServerLabel, request: TappedRequest, line: int) -> None:
-        """A server votes for the sender of ``request``, which may be itself."""
-        own, key = self.servers[server], (request.sender, request.index, request.index_term)
-        own.terms[request.term].votes.setdefault(key, own.claim(request, line))
+        """Record a server's vote for the sender of ``request``, which may be itself, as a claim."""
+        state, key = self.servers[server], (request.sender, request.index, request.index_term)
+        state.terms[request.term].votes.setdefault(key, state.claim(request, line))
 
     def pre_vote(self, request: TappedRequest) -> None:
-        """A pre-vote request leaves."""
-        own, key = self.servers[request.sender], (request.life, request.index, request.index_term)
-        own.terms[request.term].pre_votes.setdefault(key, own.claim(request, request.line))
+        """Record a pre-vote request as a claim."""
+        state, key = self.servers[request.sender], (request.life, request.index, request.index_term)
+        state.terms[request.term].pre_votes.setdefault(key, state.claim(request, request.line))
 
     def deliver(self, call: TappedCall, *, is_stale: bool) -> None:
-        """A leader's request arrives."""
+        """Record the entries that a leader's request brings its receiver. Unless the request
+        ``is_stale``, of a past term, it may also overwrite entries."""
         request = call.request
-        own, is_known = self.servers[request.receiver], self._tree.is_of_leader(request)
+        state, is_known = self.servers[request.receiver], self._tree.is_of_leader(request)
         if not is_stale:
-            pledges = own.terms[request.term]
-            if not (pledges.met_leader and is_known) and self._may_replace(request):
-                pledges.met_leader = pledges.met_leader or call.line
-                pledges.met_stranger = pledges.met_stranger or call.line * (not is_known)
-                own.newest_term = max(own.newest_term, request.term)
-        own.unfounded = 0 if self._has_reached(own, request) else call.line
+            activity = state.terms[request.term]
+            if not (activity.leader_request_line and is_known) and self._may_replace(request):
+                activity.leader_request_line = activity.leader_request_line or call.line
+                if not is_known:
+                    activity.unknown_log_line = activity.unknown_log_line or call.line
+                state.newest_term = max(state.newest_term, request.term)
+        state.missing_previous_line = 0 if self._was_offered_previous(state, request) else call.line
         if request.kind == "snapshot":
-            own.snapshot = call
+            state.snapshot = call
         elif self._is_one_way and request.kind == "append":
-            own.asked.append(request)
-            own.last_call = call
+            state.asked.append(request)
+            state.last_call = call
         if request.snapshot_index is not None or not is_known:
-            own.covered = max(own.covered, self._knowledge.reach(request))
+            state.covered = max(state.covered, self._knowledge.reach(request))
         elif request.runs:
-            if request.end > own.offered.get(request.end_term, NO_TERM):
-                own.offered[request.end_term] = request.end
+            if request.end > state.offered.get(request.end_term, NO_TERM):
+                state.offered[request.end_term] = request.end
             if request.index_term != request.end_term:
-                self._offer_earlier_terms(own, request)
+                self._offer_earlier_terms(state, request)
 
     def handled(self, reply: TappedReply) -> bool:
-        """A living server answers an AppendEntries. Returns whether it acknowledges an entry."""
+        """Record a running server's reply to an AppendEntries. Return whether it acknowledges the
+        whole request: a success with matchIndex=5 for entries up to 7 does not."""
         request, origins = reply.call.request, self._origins
-        own, end, term = self.servers[request.receiver], request.end, request.end_term
+        state, end, term = self.servers[request.receiver], request.end, request.end_term
         if reply.success:
-            own.accepted = reply
+            state.accepted = reply
         if reply.term > request.term or end <= origins.empty or origins.names_no_entry(request):
             return False
         if not reply.success:
             if reply.term == request.term:
-                self._refused(reply)
+                self._note_rejection(reply)
             return False
         if reply.match_index is not None:
             end = min(end, reply.match_index)
@@ -191,100 +210,128 @@ class PromiseChecks:
             end = min(end, reply.next_index - 1)
         if not reply.is_plain or end < request.end:
             return False
-        if self._tree.is_of_leader(request) and self._holds_previous(reply.call, reply.line):
-            promise = end, term, request.line, reply.line
-            self._promise(own, request.term, promise, has_entries=bool(request.runs))
-            if own.furthest is None or end > own.furthest.call.request.end:
-                own.furthest = reply
+        if self._tree.is_of_leader(request) and self._check_previous(reply.call, reply.line):
+            acknowledged = end, term, request.line, reply.line
+            self._keep_highest(state, request.term, acknowledged, has_entries=bool(request.runs))
+            if state.furthest is None or end > state.furthest.call.request.end:
+                state.furthest = reply
         return True
 
-    def is_founded(self, ack: TappedRequest) -> bool:
-        """Whether the server of a one-way acknowledgement can have had the previous entry."""
-        own = self.servers[ack.sender]
-        request = own.last_call.request if own.last_call else None
-        if not (own.last_call and request and request.runs and self._tree.is_of_leader(request)):
+    def check_previous_of_ack(self, ack: TappedRequest) -> bool:
+        """Check that the sender of a one-way acknowledgement can have had the previous entry, and
+        return the result. Only an answer to the last delivered request can be checked."""
+        state = self.servers[ack.sender]
+        request = state.last_call.request if state.last_call else None
+        if not (state.last_call and request and request.runs and self._tree.is_of_leader(request)):
             return True
         is_answer = (request.term, request.end) == (ack.term, ack.index)
-        return not is_answer or self._holds_previous(own.last_call, ack.line)
+        return not is_answer or self._check_previous(state.last_call, ack.line)
 
     def acknowledges(self, ack: TappedRequest) -> None:
-        """A one-way acknowledgement leaves, of an entry in the log of its term's leader."""
+        """Record a one-way acknowledgement. The entry's term is looked up in the leader's log."""
         log, found = self._tree.leaders.get(ack.term), self._tree.term_at(ack.term, ack.index)
-        if (found or self._past) and (log is None or log.first.sender == ack.receiver):
-            promise = ack.index, found[0] if found else NO_TERM, 0, ack.line
-            self._promise(self.servers[ack.sender], ack.term, promise, has_entries=True)
+        if (found or self._late_start) and (log is None or log.first.sender == ack.receiver):
+            acknowledged = ack.index, found[0] if found else NO_TERM, 0, ack.line
+            self._keep_highest(self.servers[ack.sender], ack.term, acknowledged, has_entries=True)
 
     def rejects(self, rejection: TappedRequest) -> None:
-        """A one-way rejection leaves: its server lacks the previous entry of a request."""
-        own, named = self.servers[rejection.sender], (rejection.term, rejection.index)
-        lowest = own.terms[rejection.term].rejections
+        """Record a one-way rejection as a claim. Rejecting prevLogIndex=9 says that the server
+        lacks entry 9; with the hint 5, that it already lacks entry 6."""
+        state, named = self.servers[rejection.sender], (rejection.term, rejection.index)
+        lowest = state.terms[rejection.term].rejections
         lacks = (
             rejection.index if rejection.hint is None else min(rejection.index, rejection.hint + 1)
         )
         if rejection.life in lowest and lowest[rejection.life].lacks <= lacks:
             return
-        asked = next((it for it in reversed(own.asked) if (it.term, it.index) == named), None)
+        asked = next(
+            (
+                request
+                for request in reversed(state.asked)
+                if (request.term, request.index) == named
+            ),
+            None,
+        )
         if asked and asked.index > self._origins.empty and self._tree.is_of_leader(asked):
-            lowest[rejection.life] = own.claim(asked, rejection.line)._replace(lacks=lacks)
+            lowest[rejection.life] = state.claim(asked, rejection.line)._replace(lacks=lacks)
 
-    def promised(self, server: ServerLabel, term: int, *, is_final: bool) -> list[PromisedEntry]:
-        """The entries that a server has promised in a term. Only once the wire ``is_final`` is it
-        known whether heartbeats count."""
+    def required_entries(
+        self, server: ServerLabel, term: int, *, is_final: bool
+    ) -> list[RequiredEntry]:
+        """Return the last entries that a server acknowledged in a term, or committed by counting
+        its own copy. Whether heartbeats count is known only at the end of the recording:
+        ``is_final``."""
         # Some followers accept every heartbeat, and their leaders do not count on those.
         counts_heartbeats = is_final and self._checks_heartbeats and not self.unchecked_heartbeat
-        pledges, found = self.servers[server].terms[term], []
-        for has_entries, (index, last, asked, line) in pledges.acknowledged.items():
+        activity, found = self.servers[server].terms[term], []
+        for has_entries, (index, last, asked, line) in activity.acknowledged.items():
             request = asked, f"a request up to entry {index}"
             ack = line, f"it acknowledges entry {index}"
             if has_entries or counts_heartbeats:
-                found.append(PromisedEntry((index, last), (request, ack), pledges.met_stranger))
+                found.append(
+                    RequiredEntry((index, last), (request, ack), activity.unknown_log_line)
+                )
         progress = self._knowledge.progress.get((server, term))
         if progress and progress.own_copy:
             position, line = progress.own_copy
             commits = line, "it commits, counting its own copy"
-            found.append(PromisedEntry(position, (commits,), pledges.met_stranger))
+            found.append(RequiredEntry(position, (commits,), activity.unknown_log_line))
         return found
 
-    def _promise(
-        self, own: ServerPledges, term: int, new: tuple[int, int, int, int], *, has_entries: bool
+    def _keep_highest(
+        self, state: ServerActivity, term: int, new: tuple[int, int, int, int], *, has_entries: bool
     ) -> None:
-        best = own.terms[term].acknowledged
+        """Keep an acknowledgement if it is the highest of its term, or repeats that after a
+        restart."""
+        best = state.terms[term].acknowledged
         old = best.get(has_entries)
-        if old is None or new[0] > old[0] or (new[0] == old[0] and old[3] < own.started):
+        if old is None or new[0] > old[0] or (new[0] == old[0] and old[3] < state.started):
             best[has_entries] = new
-        if term > own.promised_term:
-            own.promised_term = term
+        if term > state.acknowledged_term:
+            state.acknowledged_term = term
 
-    def _offer_earlier_terms(self, own: ServerPledges, request: TappedRequest) -> None:
+    def _offer_earlier_terms(self, state: ServerActivity, request: TappedRequest) -> None:
+        """Update `offered` for the terms before the last in a request that spans several terms."""
         for term, run in self._tree.leaders[request.term].runs.items():
             if request.index < run.high and term < request.end_term:
-                own.offered[term] = max(own.offered.get(term, NO_TERM), run.high)
+                state.offered[term] = max(state.offered.get(term, NO_TERM), run.high)
 
     def _may_replace(self, request: TappedRequest) -> bool:
-        """A request that names no entry conflicts with nothing, unless it shows an empty log."""
+        """Return whether a request can make its receiver delete entries. A request that names no
+        entry conflicts with nothing, unless its leader's log may really be empty."""
         if request.kind == "heartbeat":
             return False
         is_blind = request.snapshot_index is None and self._origins.names_no_entry(request)
         return not (is_blind and self._tree.last_shown(request.term))
 
-    def _has_reached(self, own: ServerPledges, request: TappedRequest) -> bool:
-        return request.index <= own.offered.get(request.index_term, self._origins.empty)
+    def _was_offered_previous(self, state: ServerActivity, request: TappedRequest) -> bool:
+        """Return whether some request has brought the server the previous entry of ``request``."""
+        return request.index <= state.offered.get(request.index_term, self._origins.empty)
 
-    def _holds_previous(self, call: TappedCall, line: int) -> bool:
-        request, past = call.request, self._past
+    def _check_previous(self, call: TappedCall, line: int) -> bool:
+        """Return whether a server that accepts a request can have its previous entry.
+
+        It may have received the entry, created it as leader, or had it before the recording began.
+        Otherwise this is a violation, or for a heartbeat only a hint.
+        """
+        request, late_start = call.request, self._late_start
         server, index, term = request.receiver, request.index, request.index_term
-        own, author = self.servers[server], self._tree.leaders.get(term)
+        state, author = self.servers[server], self._tree.leaders.get(term)
         # A request that arrived during the call may have been handled first.
-        if own.unfounded != call.line and self._has_reached(own, request):
+        if state.missing_previous_line != call.line and self._was_offered_previous(state, request):
             return True
-        if index <= own.covered:  # the request may have brought a snapshot along
+        if index <= state.covered:  # the request may have brought a snapshot along
             return True
         if author is None or author.first.sender == server:
             return True
         if index <= self._knowledge.known[server].confirmed:
             return True
-        may_be_older = past and not past.was_below(server, term)
-        if past and may_be_older and past.excuses(request.term, index, line):
+        may_be_older = late_start and not late_start.was_seen_below(server, term)
+        if (
+            late_start
+            and may_be_older
+            and late_start.may_predate_recording(request.term, index, line)
+        ):
             return True
         if not request.runs:
             self.unchecked_heartbeat = self.unchecked_heartbeat or (request, line)
@@ -300,7 +347,9 @@ class PromiseChecks:
         )
         return False
 
-    def _refused(self, reply: TappedReply) -> None:
+    def _note_rejection(self, reply: TappedReply) -> None:
+        """Record whether a rejection is of a heartbeat, or of an entry already acknowledged in this
+        term."""
         request = reply.call.request
         self._checks_heartbeats |= not request.runs
         best = self.servers[request.receiver].terms[request.term].acknowledged.get(True)

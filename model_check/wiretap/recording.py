@@ -1,6 +1,12 @@
-"""The first pass: pairs the records of each call, and reads their values.
+"""Parses a recording of Raft messages (a *wire*) into the events that the checks replay.
 
-Everything that grows with the wire is kept in collections that spill to a file.
+This first pass validates the records, links the ``send``, ``deliver``, ``handled`` and ``return``
+of each call, and translates the implementation's fields into those of Figure 2. It checks no rule
+of Raft. Everything that grows with the recording is kept in collections that spill to a file;
+``table[number >> BLOCK_BITS]`` is the block of such a table that has ``number``.
+
+A *life* numbers one run of a server, from a start to a crash. The *origins* say where the
+implementation's indexes begin. A *placeholder* is the dummy entry with which some logs begin.
 """
 
 from __future__ import annotations
@@ -14,7 +20,7 @@ from model_check.oracle.wire.parts import MOST
 from model_check.wiretap.calls import (
     DELIVER,
     HANDLED,
-    OF_LEADERS,
+    LEADER_REQUESTS,
     TappedApply,
     TappedCall,
     TappedEvent,
@@ -49,14 +55,16 @@ from model_check.wiretap.starts import after_starts
 from model_check.wiretap.storage import BLOCK_BITS, PAGE, PackedList, PackedTable
 
 _IN_ORDER = "record every moment, in the order of time"
-_MOST_DOUBTS = 20
+_MAX_UNREAD = 20
 _CallState: TypeAlias = TappedCall | TappedReply | UnansweredCall | Literal[False]
 _REQUESTS, _CALLS = TappedRequest | bool, TappedCall | TappedReply | UnansweredCall | bool
 
 
 class WireRecording:
-    """A wire that has been read. If ``again`` gives the same records once more, they are kept only
-    as far as one is quoted.
+    """A parsed recording. The constructor reads all ``records``.
+
+    Findings quote raw records. If ``again`` yields the same records a second time, they are read
+    from there on demand. Otherwise all of them are stored.
 
     Raises:
         MalformedWire: if a record refers to something that is not there.
@@ -74,73 +82,86 @@ class WireRecording:
         self.roster = roster = WireRoster()
         self.servers, self.owners = roster.lives, roster.owners
         self.messages = messages = MessageReader(corrections, roster, self.notes)
-        self.shapes, self.survey, self.entries = messages.shapes, messages.survey, messages.entries
+        self.shapes, self.origin_evidence, self.entries = (
+            messages.shapes,
+            messages.origin_evidence,
+            messages.entries,
+        )
         self.counts = messages.counts
         self._events: PackedList[TappedEvent] = PackedList(TappedEvent)
-        self._of_leaders: PackedList[TappedRequest] = PackedList(TappedRequest)
-        self._of_the_dead: PackedList[TappedRequest] = PackedList(TappedRequest)
+        self._leader_requests: PackedList[TappedRequest] = PackedList(TappedRequest)
+        self._requests_after_crash: PackedList[TappedRequest] = PackedList(TappedRequest)
         self._last_shown: object = None
-        self.doubts: dict[str, str] = {}
-        """By kind of value, why the first was not understood."""
+        self.unread: dict[str, str] = {}
+        """By kind of value, the reason why the first unreadable value was not understood."""
         self.gap: tuple[int, str] | None = None
         """The line and the reason of the first gap."""
-        self.first_crash: int | None = None
+        self.first_restart: int | None = None
+        """The line of the first restart."""
         self.lines = self.last_line = 0
         self._records: PackedTable[WireRecord] = PackedTable(WireRecord, in_memory=2)
         # False stands for a message that is left out.
         self._requests: PackedTable[TappedRequest | Literal[False]] = PackedTable(_REQUESTS)
         self._calls: PackedTable[_CallState] = PackedTable(_CALLS)
         self._read(records)
-        self.origins = self.survey.origins(corrections.origins)
-        self.has_fillers = False
-        """Whether `_without_filler` has dropped a placeholder."""
+        self.origins = self.origin_evidence.origins(corrections.origins)
+        self.has_dropped_placeholder = False
+        """Whether `_without_placeholder` has dropped a placeholder."""
 
     @property
     def start_index(self) -> int:
         """The last entry that is known to have been committed before the wire."""
-        cluster, first, empty = self.roster.cluster, self.survey.first_append, self.origins.empty
+        cluster, first, empty = (
+            self.roster.cluster,
+            self.origin_evidence.first_append,
+            self.origins.empty,
+        )
         if cluster and cluster.bootstrap is not None:
             return max(cluster.bootstrap, empty)
-        return empty if self.survey.is_new_cluster or not first else max(first.commit or 0, empty)
+        if self.origin_evidence.is_new_cluster or not first:
+            return empty
+        return max(first.commit or 0, empty)
 
     @property
     def begins_late(self) -> bool:
         """Whether messages may have been sent before the wire."""
         cluster = self.roster.cluster
-        return not (self.survey.is_new_cluster or (cluster and cluster.bootstrap is not None))
+        return not (
+            self.origin_evidence.is_new_cluster or (cluster and cluster.bootstrap is not None)
+        )
 
     def events(self) -> Iterator[TappedEvent]:
-        """What the checks look at, in the order of time."""
-        if not self.survey.has_placeholders:
+        """Return the events that the checks replay, in the order of time."""
+        if not self.origin_evidence.has_placeholders:
             return iter(self._events)
         return (
-            self._without_filler(each) if type(each) is TappedRequest else each
-            for each in self._events
+            self._without_placeholder(event) if type(event) is TappedRequest else event
+            for event in self._events
         )
 
-    def of_leaders(self, *, are_dead: bool = False) -> Iterator[TappedRequest]:
-        """The requests of living leaders, without those that repeat the one before. If they
-        ``are_dead``, those that left after a crash and were delivered."""
-        requests = self._of_the_dead if are_dead else self._of_leaders
-        return (
-            map(self._without_filler, requests) if self.survey.has_placeholders else iter(requests)
-        )
+    def leader_requests(self, *, after_crash: bool = False) -> Iterator[TappedRequest]:
+        """Return the requests of running leaders, without immediate repeats. With ``after_crash``,
+        return instead the delivered requests that were sent after their leader's recorded crash."""
+        requests = self._requests_after_crash if after_crash else self._leader_requests
+        if self.origin_evidence.has_placeholders:
+            return map(self._without_placeholder, requests)
+        return iter(requests)
 
     def call(self, number: int) -> TappedCall:
-        """The call of a `DELIVER`."""
+        """Return the call with this number, which a `DELIVER` event names."""
         found = self._calls[number >> BLOCK_BITS][number]
         assert found
         call = found if isinstance(found, TappedCall) else found.call
-        if self.survey.has_placeholders:
-            self._without_filler(call.request)
+        if self.origin_evidence.has_placeholders:
+            self._without_placeholder(call.request)
         return call
 
     def reply(self, number: int) -> TappedReply:
-        """The reply of a `HANDLED` or a `TappedReturn`."""
+        """Return the reply to the call that a `HANDLED` event or a `TappedReturn` names."""
         found = self._calls[number >> BLOCK_BITS][number]
         assert isinstance(found, TappedReply)
-        if self.survey.has_placeholders:
-            self._without_filler(found.call.request)
+        if self.origin_evidence.has_placeholders:
+            self._without_placeholder(found.call.request)
         return found
 
     def reply_of(self, call: int) -> TappedReply | None:
@@ -149,7 +170,7 @@ class WireRecording:
         return found if isinstance(found, TappedReply) else None
 
     def record(self, line: int) -> dict[str, Any]:
-        """The record in a line."""
+        """Return the raw record in a line; empty if the line has none."""
         while self._read_again < line and (found := next(self._again or iter(()), None)):
             self._read_again, record = found
             self._records[found[0] >> BLOCK_BITS][found[0]] = record
@@ -163,28 +184,33 @@ class WireRecording:
         call = found.call if isinstance(found, TappedReply | UnansweredCall) else found
         return call.request if call else None
 
-    def doubt(self, what: str, line: int, why: object) -> None:
-        """Note that something was not understood."""
-        if len(self.doubts) < _MOST_DOUBTS:
-            self.doubts.setdefault(what, f"line {line}, {what}: {why}")
+    def note_unread(self, what: str, line: int, why: object) -> None:
+        """Record that a value was not understood, which rules out the verdict ``conforms``."""
+        if len(self.unread) < _MAX_UNREAD:
+            self.unread.setdefault(what, f"line {line}, {what}: {why}")
 
-    def _without_filler(self, request: TappedRequest) -> TappedRequest:
-        """Drops a placeholder that stands where a real entry belongs. Behind a real entry it may be
-        the remains of another, unless all requests begin with a placeholder."""
+    def _without_placeholder(self, request: TappedRequest) -> TappedRequest:
+        """Drop a placeholder that a request has in the position of a real entry, and return the
+        request.
+
+        An example is an entry of term 0 after prevLogIndex=0. Later in the log, such an entry may
+        be a corrupted real one, so it is dropped only if all requests begin with a placeholder.
+        """
         origins = self.origins
         is_possible = request.index == origins.empty or (
-            request.index > origins.empty and not self.survey.has_plain_entries
+            request.index > origins.empty and not self.origin_evidence.has_plain_entries
         )
         if request.runs and is_possible:
             try:
                 if next(self.entries.of(request)).term < origins.first_term:
                     drop_first_entry(request)
-                    self.has_fillers = True
+                    self.has_dropped_placeholder = True
             except NotUnderstood as problem:
-                self.doubt(request.method, request.line, problem)
+                self.note_unread(request.method, request.line, problem)
         return request
 
     def _read(self, records: NumberedRecords) -> None:
+        """Pass each record to the method for its type."""
         readers: dict[type, Callable[[int, Any], None]] = {
             UpRecord: self._up,
             DownRecord: self._down,
@@ -204,19 +230,19 @@ class WireRecording:
                 kept[line >> BLOCK_BITS][line] = record
             readers[type(record)](line, record)
             if len(events) >= PAGE:
-                for each in (self._events, self._of_leaders):
-                    each.pack()
+                for packed_list in (self._events, self._leader_requests):
+                    packed_list.pack()
         self.lines, self.last_line = count, line
         for table in (self.entries, self._requests, self._calls):
             table.freeze()
         for what, why in self.messages.missing_roles():
-            self.doubts.setdefault(what, f"{what}: {why}")
+            self.unread.setdefault(what, f"{what}: {why}")
 
     def _up(self, line: int, record: UpRecord) -> None:
         if self.roster.start(line, record):
             self.counts["restarts"] += 1
-            self.first_crash = self.first_crash or line
-        self.survey.has_past |= record.running
+            self.first_restart = self.first_restart or line
+        self.origin_evidence.predates_recording |= record.running
         self._events.recent.append(TappedStart(record.server, record.life, line, record.async_disk))
 
     def _down(self, line: int, record: DownRecord) -> None:
@@ -224,8 +250,8 @@ class WireRecording:
         self.servers[record.server] = None
 
     def _cluster(self, line: int, record: ClusterRecord) -> None:
-        self.roster.declare(line, record, is_late=self.survey.first is not None)
-        self.survey.has_entries = bool(record.bootstrap)
+        self.roster.declare(line, record, is_late=self.origin_evidence.first is not None)
+        self.origin_evidence.has_entries = bool(record.bootstrap)
 
     def _gap(self, line: int, record: GapRecord) -> None:
         self.gap = self.gap or (line, record.reason)
@@ -243,23 +269,25 @@ class WireRecording:
         try:
             request = sender != record.to and self.messages.request(line, record, sender)
         except NotUnderstood as problem:
-            self.doubt(record.method, line, problem)
+            self.note_unread(record.method, line, problem)
             request = False
         block[record.id] = request or False
-        if request and not request.is_posthumous:
+        if request and not request.is_after_crash:
             self._note_sent(request)
 
     def _note_sent(self, request: TappedRequest) -> None:
-        """Leaders tell all followers the same, again and again. Only the first copy can be news."""
+        """Add a sent message to the events, unless it repeats the last request of a leader. Leaders
+        send the same to all followers, again and again, and only the first copy shows anything
+        new."""
         kind, term, index = request.kind, request.term, request.index
         self.counts[kind] += 1
         shown = request.life, kind, term, index, request.index_term, request.runs, request.commit
-        if kind not in OF_LEADERS:
+        if kind not in LEADER_REQUESTS:
             self._events.recent.append(request)
         elif shown != self._last_shown:
             self._last_shown = shown
             self._events.recent.append(request)
-            self._of_leaders.recent.append(request)
+            self._leader_requests.recent.append(request)
 
     def _deliver(self, line: int, record: DeliverRecord) -> None:
         request, server = (
@@ -279,10 +307,10 @@ class WireRecording:
             raise MalformedWire(line, cause, 'name a server in "to" as in its line "up"')
         block[record.call] = TappedCall(request, record.life, line, record.t)
         self._events.recent.append(2 * record.call + DELIVER)
-        if request.is_posthumous and request.kind in OF_LEADERS:
-            self._of_the_dead.recent.append(request)
-            if len(self._of_the_dead.recent) >= PAGE:
-                self._of_the_dead.pack()
+        if request.is_after_crash and request.kind in LEADER_REQUESTS:
+            self._requests_after_crash.recent.append(request)
+            if len(self._requests_after_crash.recent) >= PAGE:
+                self._requests_after_crash.pack()
 
     def _handled(self, line: int, record: HandledRecord) -> None:
         block = self._calls[record.call >> BLOCK_BITS]
@@ -296,7 +324,7 @@ class WireRecording:
         try:
             reply = self.messages.reply(line, call, value, is_binding=is_binding)
         except NotUnderstood as problem:
-            self.doubt(f"the reply to {call.request.method}", line, problem)
+            self.note_unread(f"the reply to {call.request.method}", line, problem)
             reply = None
         block[record.call] = reply or UnansweredCall(call)
         if reply:
@@ -317,13 +345,13 @@ class WireRecording:
         try:
             index, command, is_command, is_snapshot = shape.read(value)
         except NotUnderstood as problem:
-            self.doubt("an applied value", line, problem)
+            self.note_unread("an applied value", line, problem)
             return
         if is_command is not False and not is_snapshot and self.servers[server] == record.life:
             if index > MOST:
                 raise out_of_range(line)
             applied = TappedApply(server, line, index, command)
             self.counts["applied"] += 1
-            if self.survey.first_applied is None and command is not None:
-                self.survey.first_applied = applied
+            if self.origin_evidence.first_applied is None and command is not None:
+                self.origin_evidence.first_applied = applied
             self._events.recent.append(applied)

@@ -1,4 +1,10 @@
-"""The verdict on a wire, which is also its JSON."""
+"""The result of checking recordings of Raft messages (*wires*), which ``raft-ref wire`` writes as
+JSON.
+
+A `WireReport` has a `WireVerdict` for each recorded run. A verdict lists the violated rules with
+the messages that prove them, and says how the implementation's fields were read. The docstrings are
+also the descriptions in the JSON schema.
+"""
 
 from __future__ import annotations
 
@@ -10,29 +16,29 @@ from msgspec import field
 from model_check.present.json.report import Count, Report, ReportPart
 
 WireWord: TypeAlias = Literal["violates", "malformed", "inconclusive", "conforms"]
-"""From the worst to the best."""
+"""The possible verdicts, from the worst to the best."""
 
 
 class QuotedRecord(ReportPart, frozen=True, kw_only=True):
-    """A line of the wire that is part of a proof."""
+    """A line of the recording that is quoted as evidence."""
 
     line: int
     time: float | None
-    """In milliseconds."""
+    """The recorded time in milliseconds."""
     event: str
-    """Its field `e`."""
+    """The type of the record: its field `e`."""
     source: str
     """The server that sent the message, started, or applied."""
     destination: str | None
     method: str | None
     fields: Mapping[str, Any]
-    """As they were recorded. Of a long list of entries, only the first and the last are shown."""
+    """The fields as recorded. Of a long list of entries, only the first and the last are shown."""
     remark: str
-    """Its part in the proof."""
+    """A remark on what this line shows."""
 
 
 class WireFinding(ReportPart, frozen=True, kw_only=True):
-    """The first breach of a rule."""
+    """The first violation of a rule."""
 
     rule: str
     """A rule or a property of the specification; see raft-ref rules."""
@@ -49,7 +55,7 @@ class WireFinding(ReportPart, frozen=True, kw_only=True):
 
 
 class WireHint(ReportPart, frozen=True, kw_only=True):
-    """A sign that proves nothing."""
+    """A pattern in the messages that suggests a bug, but proves no violation."""
 
     kind: Literal[
         "terms-without-leader",
@@ -62,17 +68,17 @@ class WireHint(ReportPart, frozen=True, kw_only=True):
     ]
     text: str
     lines: Sequence[int]
-    """Examples."""
+    """The lines of the recording that show examples."""
 
 
 class ValueReading(ReportPart, frozen=True, kw_only=True):
     """How one kind of value was read."""
 
     method: str
-    """Empty for entries and applied values."""
+    """The name of the method; empty for entries and applied values."""
     kind: str
     fields: Mapping[str, str]
-    """By role, the field that has it."""
+    """The implementation's field for each role, such as prev_log_index."""
 
 
 class WireVerdict(ReportPart, frozen=True, kw_only=True):
@@ -81,11 +87,11 @@ class WireVerdict(ReportPart, frozen=True, kw_only=True):
     file: str = ""
     verdict: WireWord
     findings: Sequence[WireFinding] = ()
-    """By line. Later ones may follow from the first."""
+    """The violations, ordered by line. Later ones may follow from the first."""
     reasons: Sequence[str] = ()
-    """The parts that are malformed, were not understood, or could not be judged."""
+    """The parts that are malformed, were not understood, or could not be checked."""
     withheld: Sequence[str] = ()
-    """Those of the reasons in which evidence is missing, so that no other reading would help."""
+    """The reasons that name missing evidence, which no correction of the fields would supply."""
     unread: Sequence[str] = ()
     """The reasons that name a record or a field which was not understood."""
     hidden_changes: Sequence[str] = ()
@@ -106,11 +112,11 @@ class WireReport(Report, frozen=True, kw_only=True):
 
     command: Literal["wire"] = "wire"
     verdict: WireWord
-    """The worst of all."""
+    """The worst verdict of all runs."""
     wires: Sequence[WireVerdict]
 
 
 def wire_report(wires: Sequence[WireVerdict]) -> WireReport:
-    """The report on one or more runs."""
-    worst = min((each.verdict for each in wires), key=get_args(WireWord).index)
+    """Return the report on one or more runs."""
+    worst = min((wire.verdict for wire in wires), key=get_args(WireWord).index)
     return WireReport(verdict=worst, wires=wires)

@@ -1,4 +1,8 @@
-"""The servers of a wire, their lives, and what its recorder says of their membership."""
+"""Tracks the servers in a recording of Raft messages: their starts, ids and declared membership.
+
+A *life* numbers one run of a server, from a start (an ``up`` record) to a crash. Records name their
+sender by its life. The optional ``cluster`` record declares the first voters.
+"""
 
 from __future__ import annotations
 
@@ -7,20 +11,21 @@ from raft_ref.files.limits import MAX_SERVERS
 
 
 class WireRoster:
-    """Grows with the servers and their restarts."""
+    """The servers that the records have named so far."""
 
     def __init__(self) -> None:
         self.lives: dict[ServerLabel, int | None] = {}
-        """By server, its present life."""
+        """The present life of each server; None while it is down."""
         self.owners: dict[int, ServerLabel] = {}
-        """By life."""
+        """The server of each life."""
         self.named: dict[ServerLabel, int] = {}
         """By server, the first line that names it."""
         self.first_starts: dict[ServerLabel, UpRecord] = {}
-        self.remarked: int | None = None
-        """The first line in which a server starts with another ``voter`` than at first."""
+        self.voter_changed_at: int | None = None
+        """The first line in which a server restarts with another value of ``voter`` than at
+        first."""
         self.ids: dict[str, ServerLabel] = {}
-        """By the id under which it sends, the server."""
+        """The server for each member id in etcd's messages. Membership changes use these ids."""
         self.new_members: set[int] = set()
         """The lives that send under another id than the earlier lives of their server."""
         self._last_ids: dict[ServerLabel, tuple[int, str]] = {}
@@ -30,7 +35,7 @@ class WireRoster:
     def has_non_voters(self) -> bool:
         """Whether the recorder says that some server has no vote."""
         voters = self.cluster and self.cluster.voters
-        is_marked = any(each.voter is False for each in self.first_starts.values())
+        is_marked = any(start.voter is False for start in self.first_starts.values())
         return is_marked or bool(voters and self.lives.keys() - voters)
 
     def name(self, line: int, server: ServerLabel) -> None:
@@ -57,11 +62,12 @@ class WireRoster:
         self.owners[record.life], self.lives[record.server] = record.server, record.life
         first = self.first_starts.setdefault(record.server, record)
         if record.voter is not None and record.voter != (first.voter is not False):
-            self.remarked = self.remarked or line
+            self.voter_changed_at = self.voter_changed_at or line
         return first is not record
 
     def sends_as(self, life: int, name: str) -> None:
-        """Note the id of a message's sender."""
+        """Record the member id under which a life sends. If server a sent as 1, and after a restart
+        sends as 4, it is a new member, which need not have the old member's log or votes."""
         server = self.owners[life]
         last, known = self._last_ids.setdefault(server, (life, name))
         if last != life and self.lives[server] == life:
@@ -71,10 +77,10 @@ class WireRoster:
         self.ids[name] = server
 
     def declare(self, line: int, record: ClusterRecord, *, is_late: bool) -> None:
-        """Note the line ``cluster``.
+        """Store the ``cluster`` record, and register its voters.
 
         Raises:
-            MalformedWire: if it is not the only such line, or if it ``is_late``.
+            MalformedWire: if it is the second such record, or ``is_late``: after a request.
         """
         if self.cluster or is_late:
             cause = 'a line "cluster" follows a request, or another such line'

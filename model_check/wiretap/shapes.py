@@ -1,4 +1,11 @@
-"""Gives each field of a value its role, once for all values with the same names and types."""
+"""Recognises which field of a recorded Raft message has which meaning, from the names and types.
+
+A *value* is a request, a reply, a log entry or an applied command. A *role* is a meaning, such as
+``prev_log_index`` for a field ``PrevIdx``. A *shape* maps roles to fields, and is computed once for
+all values with the same field names and types. The user's corrections come first, and then the
+patterns of `names`. An ambiguous value is `NotUnderstood`, since a wrong guess could cause a false
+positive. A *wire* is one recording.
+"""
 
 from __future__ import annotations
 
@@ -13,17 +20,17 @@ from typing import Any, TypeAlias
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.names import (
     AFFIRMING_FLAG,
-    HARMLESS_FLAG,
+    CHANGE_FIELD,
     MAY_BE_PROGRESS,
     MAY_COUNT,
     MAY_MARK_PRE_VOTE,
+    MEMBERSHIP_FIELD,
     METHODS,
     NO_PROGRESS,
-    OF_CHANGE,
-    OF_MEMBERSHIP,
-    OF_RAFT,
+    RAFT_FIELD,
     READ_ORDER,
     ROLES,
+    TRANSFER_FLAG,
     FieldRole,
     MethodKind,
     respelt,
@@ -36,7 +43,7 @@ FieldGetter: TypeAlias = Callable[[Mapping[str, Any]], Any]
 
 _MOST_SHAPES = 4096
 _NUMBER = re.compile(r"0|-?[1-9][0-9]{0,19}")
-_OF_SERVER = r"(?!.*(last|log|pre)).*id|me|from|to|leader|candidate|.*version"
+_SERVER_ID_FIELD = r"(?!.*(last|log|pre)).*id|me|from|to|leader|candidate|.*version"
 
 
 class NotUnderstood(Exception):
@@ -50,9 +57,9 @@ class ValueShape:
     kind: str
     getters: dict[str, FieldGetter] = field(default_factory=dict)
     names: dict[str, str] = field(default_factory=dict)
-    """By role, the field."""
+    """The name of the field that has each role."""
     flags: list[tuple[str, bool]] = field(default_factory=list)
-    """The other flags, each with the value that it has in a plain message."""
+    """A reply's flags without a role, each with its value in an unrestricted acknowledgement."""
     numbers: list[str] = field(default_factory=list)
     """The other fields of a reply that may say how much of the log its server holds."""
     limits: list[tuple[str, bool]] = field(default_factory=list)
@@ -60,13 +67,13 @@ class ValueShape:
     modes: list[str] = field(default_factory=list)
     """The other fields of a vote request that may tell a pre-vote from a vote."""
     must_be_empty: list[str] = field(default_factory=list)
-    """Fields that may be entries, or the mark of a pre-vote."""
-    of_members: list[str] = field(default_factory=list)
+    """Fields without a role that may be entries or mark a pre-vote. If set, reading fails."""
+    membership_fields: list[str] = field(default_factory=list)
     """Fields that may be a configuration, or mark a change of one."""
     unread_lists: list[str] = field(default_factory=list)
     problem: str = ""
     keys: tuple[Any, ...] = ()
-    """If each role is simply a field, and nothing is left to check: those fields, to be read."""
+    """The fields in `READ_ORDER`, as a fast path; empty if any is nested or needs a check."""
 
     def read(self, value: Mapping[str, Any]) -> Iterable[Any]:
         """The contents of ``value`` in `READ_ORDER`, with None for a role that no field has.
@@ -84,10 +91,8 @@ class ValueShape:
         return [get and get(value) for get in map(self.getters.get, READ_ORDER[self.kind])]
 
     def may_be_partial(self, reply: Mapping[str, Any], before: int, end: int) -> bool:
-        """Whether a reply may say that only some entries after ``before`` were taken.
-
-        A 0 is taken as a field that was not set.
-        """
+        """Return whether a reply may accept only some entries after ``before``, as LastIndex=5 does
+        for entries 5 to 7. A 0 is taken as a field that was not set."""
         return any(
             max(before, 1) <= reply[name] < end + (may_count and end > before + 1)
             for name, may_count in self.limits
@@ -95,11 +100,12 @@ class ValueShape:
 
 
 _UNCORRECTED: dict[tuple[object, ...], ValueShape] = {}
-"""The shapes of earlier wires. To find them anew takes longer than to judge a short wire."""
+"""A cache of shapes for all wires without corrections. Computing them takes longer than checking a
+short wire."""
 
 
 class ShapeTable:
-    """The shapes of a wire."""
+    """Computes and caches the shapes of one wire."""
 
     def __init__(self, corrections: FieldCorrections) -> None:
         self._corrections, self.ignored = corrections, corrections.ignore
@@ -115,7 +121,7 @@ class ShapeTable:
         """Whether the wire has the JSON of Protocol Buffers: quoted numbers, and omitted zeros."""
 
     def shape(self, method: str, kind: str, value: Mapping[str, Any]) -> ValueShape:
-        """The shape of a value. The kind of a request is given as empty, and found here."""
+        """Return the shape of a value. For a request, ``kind`` is empty and is inferred here."""
         key = (method, kind, *value, *map(type, value.values()))
         return self._known.get(key) or self._add(key, method, kind, value)
 
@@ -142,7 +148,8 @@ class ShapeTable:
         self.is_quoted, self._known, self._earlier = True, {}, {}
 
     def require_one_mode(self, method: str, shape: ValueShape, value: Mapping[str, Any]) -> None:
-        """Compare a vote request with the first of its method.
+        """Require that fields such as ``Phase`` are the same in a vote request as in its method's
+        first.
 
         Raises:
             NotUnderstood: if one of the two may be a pre-vote.
@@ -161,83 +168,90 @@ class ShapeTable:
                 shapes.clear()
         whole = key
         if dict in key:
-            whole = (*key, *((path, type(each)) for path, each in _leaves(value)))
+            whole = (*key, *((path, type(content)) for path, content in _leaves(value)))
         found = self._earlier.get(whole)
         if found is None:
-            found = self._shape(kind, value) if kind else self._request(method, value)
+            found = self._assign_roles(kind, value) if kind else self._request_shape(method, value)
         self._known[key] = self._earlier[whole] = found
         if not found.problem and len(self.reading) < _MOST_SHAPES:
             self.note(method, found.kind, found.names)
             self.unread_lists |= dict.fromkeys(found.unread_lists)
         return found
 
-    def _request(self, method: str, value: Mapping[str, Any]) -> ValueShape:
+    def _request_shape(self, method: str, value: Mapping[str, Any]) -> ValueShape:
+        """Return a request's shape. Its kind comes from the user, the method's name, or the
+        fields."""
         given = self._corrections.methods.get(method)
         name, kind = plain(method.rpartition(".")[2]), given or kind_by_name(method)
         if kind == "pre-vote":  # its fields need not be understood, so they are read separately
             return ValueShape(kind)
         if given:
-            return self._shape(given, value)
+            return self._assign_roles(given, value)
         names = [plain(path[-1]) for path, _ in _leaves(value)]
-        if kind is None and not any(map(OF_RAFT.search, names)):
+        if kind is None and not any(map(RAFT_FIELD.search, names)):
             return ValueShape("other")
         if kind is None:
-            return self._by_fields(value)
-        found = self._shape(kind, value)
+            return self._shape_of_unknown_method(value)
+        found = self._assign_roles(kind, value)
         # A heartbeat that has more than a term and a commit index may confirm entries.
-        is_bare = not any(re.search(r"pre|last|log.", each) for each in names)
+        is_bare = not any(re.search(r"pre|last|log.", field_name) for field_name in names)
         if found.problem and re.search("beat|appendentr", name) and is_bare:
-            return self._shape("heartbeat", value)
+            return self._assign_roles("heartbeat", value)
         return found
 
-    def _by_fields(self, value: Mapping[str, Any]) -> ValueShape:
-        """Only the fields of an AppendEntries leave no doubt about a method of another name."""
-        found = self._shape("append", value)
+    def _shape_of_unknown_method(self, value: Mapping[str, Any]) -> ValueShape:
+        """Return the shape for an unknown method. Only an AppendEntries is certain from its
+        fields."""
+        found = self._assign_roles("append", value)
         if found.problem or "entries" not in found.names:
             return ValueShape("other", problem="it may be a message of Raft, but of no known kind")
         return found
 
-    def _shape(self, kind: str, value: Mapping[str, Any]) -> ValueShape:
+    def _assign_roles(self, kind: str, value: Mapping[str, Any]) -> ValueShape:
         found, ignored = ValueShape(kind), self.ignored
-        free = {path: each for path, each in _leaves(value) if ignored.isdisjoint(path)}
+        unassigned = {path: content for path, content in _leaves(value) if ignored.isdisjoint(path)}
         fields = self._corrections.fields
         given = fields.get(kind) or fields.get(kind.removeprefix("pre-"), {})
         try:
             for role, text in given.items():
-                self._take_given(found, role, text, free)
+                self._take_given(found, role, text, unassigned)
             for role, wanted in ROLES[kind].items():
-                if role not in given and (path := _recognised(role, wanted, free)):
+                if role not in given and (path := _find_field(role, wanted, unassigned)):
                     found.getters[role] = _getter(path, wanted)
                     found.names[role] = ".".join(path)
-                    del free[path]
+                    del unassigned[path]
             if self.is_quoted:
-                _assume_zeros(found, free)
-            _require_roles(found, value, free)
+                _assume_zeros(found, unassigned)
+            _require_roles(found, value, unassigned)
         except NotUnderstood as problem:
             found.problem = str(problem)
         if ROLES[kind]:
-            _note_others(found, {path[0]: each for path, each in free.items() if not path[1:]})
-        is_flat = all(isinstance(each, itemgetter) for each in found.getters.values())
+            _note_others(
+                found, {path[0]: content for path, content in unassigned.items() if len(path) == 1}
+            )
+        is_flat = all(isinstance(getter, itemgetter) for getter in found.getters.values())
         if is_flat and not (found.problem or found.must_be_empty):
             found.keys = tuple(map(found.names.get, READ_ORDER[kind]))
         return found
 
     def _take_given(
-        self, shape: ValueShape, role: str, text: str, free: dict[FieldPath, Any]
+        self, shape: ValueShape, role: str, text: str, unassigned: dict[FieldPath, Any]
     ) -> None:
+        """Give a role to the field that the user names, as ``Name``, ``Outer.Inner`` or
+        ``Name=value``."""
         name, is_test, literal = text.partition("=")
         path, wanted = tuple(name.split(".")), ROLES[shape.kind][role]
-        if path not in free:
+        if path not in unassigned:
             return
         if is_test and wanted.type is bool:
             get, expected = _getter(path, FieldRole(object, ())), _literal(literal)
             shape.getters[role] = lambda value: get(value) == expected
-        elif _fits(free[path], wanted) and not is_test:
+        elif _fits(unassigned[path], wanted) and not is_test:
             shape.getters[role] = _getter(path, wanted)
         else:
             raise NotUnderstood(f"its field {name} has the wrong type for {role}")
         shape.names[role] = text
-        del free[path]
+        del unassigned[path]
 
 
 @lru_cache(_MOST_SHAPES)
@@ -248,41 +262,49 @@ def kind_by_name(method: str) -> MethodKind | None:
 
 
 def without_quotes(value: Mapping[str, Any]) -> dict[str, Any]:
-    """A value with numbers for the quoted numbers among its fields, and among theirs.
+    """Return a value with its quoted numbers converted to integers, down to the second level.
 
     >>> without_quotes({"term": "7", "prev": {"index": "0"}, "data": "007"})
     {'term': 7, 'prev': {'index': 0}, 'data': '007'}
     """
 
-    def number(each: Any) -> Any:
-        return int(each) if type(each) is str and _NUMBER.fullmatch(each) else each
+    def number(content: Any) -> Any:
+        return int(content) if type(content) is str and _NUMBER.fullmatch(content) else content
 
-    return {
-        name: {key: number(it) for key, it in each.items()} if type(each) is dict else number(each)
-        for name, each in value.items()
-    }
+    def converted(content: Any) -> Any:
+        if type(content) is dict:
+            return {name: number(inner) for name, inner in content.items()}
+        return number(content)
+
+    return {name: converted(content) for name, content in value.items()}
 
 
-def _assume_zeros(shape: ValueShape, free: Mapping[FieldPath, Any]) -> None:
-    """A number that has no role may have the missing one, under an unknown name."""
-    others = (plain(path[-1]) for path, each in free.items() if type(each) in (int, float))
-    if "term" in shape.getters and all(re.fullmatch(_OF_SERVER, each) for each in others):
+def _assume_zeros(shape: ValueShape, unassigned: Mapping[FieldPath, Any]) -> None:
+    """Read missing numbers as 0, unless a number without a role may be one under an unknown
+    name."""
+    others = (
+        plain(path[-1]) for path, content in unassigned.items() if type(content) in (int, float)
+    )
+    if "term" in shape.getters and all(re.fullmatch(_SERVER_ID_FIELD, name) for name in others):
         for role, wanted in ROLES[shape.kind].items():
             if wanted.is_required and wanted.type is int:
                 shape.getters.setdefault(role, lambda _: 0)
 
 
 def _require_roles(
-    shape: ValueShape, value: Mapping[str, Any], free: Mapping[FieldPath, Any]
+    shape: ValueShape, value: Mapping[str, Any], unassigned: Mapping[FieldPath, Any]
 ) -> None:
+    """Raise `NotUnderstood` if a required role has no field."""
     roles = ROLES[shape.kind]
     missing = [role for role in roles if roles[role].is_required and role not in shape.getters]
     for role in missing:
-        for path, each in free.items():
-            is_named = any(re.fullmatch(p, plain(path[-1])) for p in roles[role].patterns)
-            if is_named and re.fullmatch(r"-?\d+\.0", str(each)):
+        for path, content in unassigned.items():
+            is_named = any(
+                re.fullmatch(pattern, plain(path[-1])) for pattern in roles[role].patterns
+            )
+            if is_named and re.fullmatch(r"-?\d+\.0", str(content)):
                 raise NotUnderstood(
-                    f"its field {'.'.join(path)} is {json.dumps(each)}: record its numbers "
+                    f"its field {'.'.join(path)} is {json.dumps(content)}: record its numbers "
                     "without a point"
                 )
     if missing:
@@ -292,64 +314,75 @@ def _require_roles(
 
 
 def _note_others(shape: ValueShape, others: Mapping[str, Any]) -> None:
+    """Classify the fields without a role by how they may change the meaning of the value."""
     is_request = shape.kind in ("vote", "append", "heartbeat", "snapshot")
     for name, value in others.items():
         if type(value) in (bool, int) and shape.kind == "append reply":
             _note_qualifier(shape, name, value)
         elif type(value) is bool and shape.kind == "vote":
-            if not HARMLESS_FLAG.fullmatch(plain(name)):
+            if not TRANSFER_FLAG.fullmatch(plain(name)):
                 shape.must_be_empty.append(name)
                 shape.modes.append(name)
         elif type(value) in (int, str) and shape.kind == "vote":
-            shape.modes += [name] * bool(MAY_MARK_PRE_VOTE.fullmatch(plain(name)))
-        elif OF_MEMBERSHIP.fullmatch(plain(name)):
-            shape.of_members.append(name)
+            shape.modes += [name] if MAY_MARK_PRE_VOTE.fullmatch(plain(name)) else []
+        elif MEMBERSHIP_FIELD.fullmatch(plain(name)):
+            shape.membership_fields.append(name)
         elif shape.kind == "entry":
-            shape.of_members += [name] * bool(OF_CHANGE.fullmatch(plain(name)))
+            shape.membership_fields += [name] if CHANGE_FIELD.fullmatch(plain(name)) else []
         elif type(value) is list and is_request and not re.search("snap|data", plain(name)):
             is_harmless = "entries" in shape.names or shape.kind == "vote"
             (shape.unread_lists if is_harmless else shape.must_be_empty).append(name)
 
 
 def _note_qualifier(shape: ValueShape, name: str, value: int) -> None:
+    """Classify an extra flag or number in the reply to an AppendEntries."""
     if type(value) is bool:
         shape.flags.append((name, bool(AFFIRMING_FLAG.fullmatch(plain(name)))))
         return
-    shape.numbers += [name] * bool(MAY_BE_PROGRESS.fullmatch(plain(name)))
+    if MAY_BE_PROGRESS.fullmatch(plain(name)):
+        shape.numbers.append(name)
     if not (NO_PROGRESS.fullmatch(plain(name)) or "match_index" in shape.names):
         shape.limits.append((name, bool(MAY_COUNT.fullmatch(plain(name)))))
 
 
 def _leaves(value: Mapping[str, Any]) -> Iterator[tuple[FieldPath, Any]]:
-    """The fields of a value, and those of the objects in it."""
-    for name, each in value.items():
-        yield (name,), each
-        if isinstance(each, dict):
-            yield from (((name, inner), part) for inner, part in each.items())
+    """Yield the path and the content of each field of a value, and of the objects directly in
+    it."""
+    for name, content in value.items():
+        yield (name,), content
+        if isinstance(content, dict):
+            yield from (((name, inner), part) for inner, part in content.items())
 
 
-def _recognised(role: str, wanted: FieldRole, free: Mapping[FieldPath, Any]) -> FieldPath | None:
+def _find_field(
+    role: str, wanted: FieldRole, unassigned: Mapping[FieldPath, Any]
+) -> FieldPath | None:
+    """Return the field that fits a role, trying top-level, nested and then misspelt names."""
     # A command is the client's, so its fields are no part of an entry.
     depths = (1, 2) if wanted.is_required or wanted.type in (list, bool) else (1,)
     for depth in depths:
-        fitting = [path for path in free if len(path) == depth and _fits(free[path], wanted)]
+        fitting = [
+            path for path in unassigned if len(path) == depth and _fits(unassigned[path], wanted)
+        ]
         for pattern in wanted.patterns:
             found = [path for path in fitting if re.fullmatch(pattern, plain(path[-1]))]
-            found = found or [p for p in fitting if re.fullmatch(pattern, plain("".join(p)))]
-            if found[1:] and wanted.may_be_unread:
+            found = found or [
+                path for path in fitting if re.fullmatch(pattern, plain("".join(path)))
+            ]
+            if len(found) > 1 and wanted.may_be_unread:
                 return None
-            if found[1:]:
-                names = " and ".join(".".join(each) for each in found)
+            if len(found) > 1:
+                names = " and ".join(".".join(path) for path in found)
                 raise NotUnderstood(f"each of {names} may be its {role}")
             if found:
                 return found[0]
     if not wanted.is_required and role not in ("entries", "success"):
         return None
-    fitting = [path for path in free if not path[1:] and _fits(free[path], wanted)]
+    fitting = [path for path in unassigned if len(path) == 1 and _fits(unassigned[path], wanted)]
     misspelt = [
         path
         for path in fitting
-        if any(re.fullmatch(each, respelt(path[0])) for each in wanted.patterns[:2])
+        if any(re.fullmatch(pattern, respelt(path[0])) for pattern in wanted.patterns[:2])
     ]
     return misspelt[0] if len(misspelt) == 1 else None
 
@@ -361,7 +394,7 @@ def _fits(value: object, wanted: FieldRole) -> bool:
 
 
 def _getter(path: FieldPath, wanted: FieldRole) -> FieldGetter:
-    if not path[1:]:  # its type is part of the shape
+    if len(path) == 1:  # its type is part of the shape
         return itemgetter(path[0])
 
     def get(value: Mapping[str, Any]) -> Any:

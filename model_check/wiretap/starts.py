@@ -1,4 +1,9 @@
-"""A server may act before its recorder has learnt that it runs, as in a constructor."""
+"""Reorders a recording of Raft messages so that each server's start precedes its other records.
+
+A server may send from its constructor, before the recorder has written the ``up`` record of that
+*life* (one run of a server, from a start to a crash). So ``send, deliver, up`` becomes ``up, send,
+deliver``. Records keep their line numbers.
+"""
 
 from __future__ import annotations
 
@@ -7,18 +12,20 @@ from collections.abc import Iterable, Iterator
 from model_check.wiretap.format import DeliverRecord, MalformedWire, UpRecord, WireRecord
 
 _MOST_HELD = 1000
+"""The maximum number of records that may wait for an ``up``."""
 
 
 def after_starts(
     records: Iterable[tuple[int, WireRecord]], notes: list[str]
 ) -> Iterator[tuple[int, WireRecord]]:
-    """The records, with those of a life moved behind its line ``up``. ``notes`` names any that are
-    left out.
+    """Yield the records, holding each back until its life has started.
+
+    Records that still wait at the end are dropped, and a note on them is added to ``notes``.
 
     Raises:
         MalformedWire: if a life that never starts has an effect on another.
     """
-    lives: set[int | None] = {None}
+    lives: set[int | None] = {None}  # None is for the records that name no life
     held: list[tuple[int, WireRecord]] = []
     for numbered in records:
         record = numbered[1]
@@ -30,23 +37,24 @@ def after_starts(
             lives.add(record.life)
             yield numbered
             waiting, held = held, []
-        for each in waiting:
-            if getattr(each[1], "life", None) in lives and not _depends(each[1], held):
-                yield each
+        for line, pending in waiting:
+            if getattr(pending, "life", None) in lives and not _depends_on(pending, held):
+                yield line, pending
             else:
-                held.append(each)
+                held.append((line, pending))
         if len(held) > _MOST_HELD:
             raise _never_starts(held)
-    if held and (len(lives) == 1 or any(type(each) is DeliverRecord for _, each in held)):
+    if held and (len(lives) == 1 or any(type(pending) is DeliverRecord for _, pending in held)):
         raise _never_starts(held)
     if held:
         notes.append(f'{len(held):,} lines from {held[0][0]} on are left out: they lack an "up"')
 
 
-def _depends(record: WireRecord, held: list[tuple[int, WireRecord]]) -> bool:
+def _depends_on(record: WireRecord, held: list[tuple[int, WireRecord]]) -> bool:
+    """Return whether a record belongs to a request or a call that is being held back."""
     name = "id" if type(record) is DeliverRecord else "call"
-    own = getattr(record, name, None)
-    return own is not None and any(getattr(each, name, None) == own for _, each in held)
+    number = getattr(record, name, None)
+    return number is not None and any(getattr(earlier, name, None) == number for _, earlier in held)
 
 
 def _never_starts(held: list[tuple[int, WireRecord]]) -> MalformedWire:

@@ -1,6 +1,8 @@
-"""Collections of typed values whose older parts are packed into a temporary file.
+"""A table and a list that move their older parts to a temporary file.
 
-They pack with msgspec, which is several times faster than the pickling of single objects.
+They let the checker read recordings of Raft messages that do not fit in memory. Whole blocks are
+packed with msgspec, which is several times faster than pickling single objects. ``kind`` is the
+type of the values, which msgspec needs to unpack them.
 """
 
 from __future__ import annotations
@@ -18,10 +20,10 @@ from model_check.oracle.traces.spilling import SpillingDict
 V = TypeVar("V")
 
 BLOCK_BITS = 8
-"""The numbers that differ only in so many low bits are packed together."""
+"""The base-2 logarithm of the block size: 256 consecutive numbers are packed together."""
 BLOCKS_IN_MEMORY = 8
 PAGE = 256
-"""Few enough values to be still in the processor's cache when they are packed."""
+"""The length at which to pack a list. So few values are still in the processor's cache."""
 
 
 @cache
@@ -30,6 +32,8 @@ def _decoder(container: type, kind: Any) -> msgspec.msgpack.Decoder[Any]:
 
 
 class _PackedPages:
+    """Serialised blocks by number, each with a flag that says whether it had to be pickled."""
+
     def __init__(self, decoder: msgspec.msgpack.Decoder[Any]) -> None:
         self._decode = decoder.decode
         self._pages: SpillingDict[int, tuple[bool, bytes]] | None = None
@@ -49,8 +53,17 @@ class _PackedPages:
 
 
 class PackedTable(dict[int, dict[int, V]]):
-    """Values by number. ``table[number >> BLOCK_BITS]`` is the dictionary that has ``number``; it
-    must be asked for anew for each change, since it may have left the memory."""
+    """A table of values by number, which keeps only the most recently loaded blocks in memory.
+
+    ``table[number >> BLOCK_BITS]`` is the block that has ``number``. Look it up anew for each
+    change, since the block may have been evicted.
+
+    >>> table = PackedTable(str, in_memory=1)
+    >>> for number in (7, 7000):
+    ...     table[number >> BLOCK_BITS][number] = f"value {number}"
+    >>> table.at(7), len(table)
+    ('value 7', 1)
+    """
 
     def __init__(self, kind: Any, in_memory: int | None = None) -> None:
         self._pages = _PackedPages(_decoder(dict, kind))
@@ -58,20 +71,21 @@ class PackedTable(dict[int, dict[int, V]]):
         self._is_frozen = False
 
     def freeze(self) -> None:
-        """No value will change any more, so a block that is read need not be packed again."""
+        """Declare that no value will change, so that an evicted block need not be packed again."""
         if len(self) >= self._in_memory:
-            for name, block in self.items():
-                self._pages.put(name, block)
+            for block_number, block in self.items():
+                self._pages.put(block_number, block)
             self._is_frozen = True
 
-    def __missing__(self, name: int) -> dict[int, V]:
+    def __missing__(self, block_number: int) -> dict[int, V]:
+        """Load or create a block. If the memory is full, evict the oldest block first."""
         if len(self) >= self._in_memory:
             oldest = next(iter(self))
             leaving = self.pop(oldest)
             if not self._is_frozen:
                 self._pages.put(oldest, leaving)
-        block: dict[int, V] = self._pages.get(name) or {}
-        self[name] = block
+        block: dict[int, V] = self._pages.get(block_number) or {}
+        self[block_number] = block
         return block
 
     def at(self, number: int) -> V | None:
@@ -80,7 +94,7 @@ class PackedTable(dict[int, dict[int, V]]):
 
 
 class PackedList(Generic[V]):
-    """Values in order. They are appended to `recent`, until `pack` is called."""
+    """An append-only list. The caller appends to `recent`, and calls `pack` from time to time."""
 
     def __init__(self, kind: Any) -> None:
         self._pages, self._count = _PackedPages(_decoder(list, kind)), 0

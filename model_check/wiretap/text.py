@@ -1,14 +1,19 @@
-"""The verdicts of ``raft-ref wire`` as text."""
+"""Formats the full report of ``raft-ref wire`` as text, which ``--verbose`` prints.
+
+That command checks *wires*: recordings of a Raft cluster's messages. A *finding* is a violated
+rule, with the quoted messages that prove it. The *reading* says which of the implementation's
+fields were taken for which of Raft's. A *row* is a label and a text.
+"""
 
 from __future__ import annotations
 
 import json
 import textwrap
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from model_check.present.text.rows import as_line, as_rows
-from model_check.wiretap.report import QuotedRecord, WireFinding, WireReport, WireVerdict
+from model_check.wiretap.report import QuotedRecord, WireFinding, WireHint, WireReport, WireVerdict
 from raft_ref.files.text import abridged, listed, shortened
 
 LATER_FINDINGS = "Later findings may follow from the first."
@@ -16,6 +21,8 @@ REMEDY = (
     "--fields corrects the reading (see spec/formats/wire_format.md); until then, most rules are "
     "not checked"
 )
+NOT_REACHED_SUFFIX = ": the verdict says nothing about these"
+HINT_LINES_PREFIX = ". See line "
 _ORIGINS = {
     "prev": ("append", "prev_log_index"),
     "last": ("vote", "last_log_index"),
@@ -23,67 +30,86 @@ _ORIGINS = {
     "snapshot": ("snapshot", "last_included_index"),
     "apply": ("apply", "index"),
 }
+"""The kind of value and the role of each index whose value for an empty log is shown."""
 _MOMENTS = {"send": "", "deliver": " arrives", "handled": " reply", "return": " reply arrives"}
+"""The words after a method's name, by the type of the quoted record."""
 
 
 def wire_lines(report: WireReport) -> Iterator[str]:
-    """Each verdict with its reading and its findings. A reading is not repeated."""
+    """Yield each run's verdict, summary, reading and findings. An unchanged reading is not
+    repeated."""
     is_several, shown = len(report.wires) > 1, None
     if is_several:
         yield f"{report.verdict}: {wire_tally(report)}"
     for wire in report.wires:
-        yield from [""] * is_several
+        if is_several:
+            yield ""
         yield as_line(f"{wire.verdict}: {wire_headline(wire)}")
         reading = list(reading_rows(wire))
         yield from as_rows([*summary_rows(wire), *(reading if reading != shown else ())])
         shown = reading
         for finding in wire.findings:
             yield from finding_lines(finding, {})
-        if wire.findings[1:]:
+        if len(wire.findings) > 1:
             yield from ("", LATER_FINDINGS)
 
 
 def wire_tally(report: WireReport) -> str:
-    """How many runs have each verdict."""
-    counts = Counter(each.verdict for each in report.wires)
-    each = ", ".join(f"{word} {count:,}" for word, count in counts.most_common())
-    return f"of {len(report.wires):,} runs, each judged on its own: {each}"
+    """Return a phrase that says how many runs have each verdict."""
+    counts = Counter(wire.verdict for wire in report.wires)
+    tally = ", ".join(f"{word} {count:,}" for word, count in counts.most_common())
+    return f"of {len(report.wires):,} runs, each judged on its own: {tally}"
 
 
 def wire_headline(wire: WireVerdict) -> str:
-    """The reason for the verdict."""
+    """Return the reason for a verdict: the violated rules, or else the first obstacle to
+    checking."""
     if wire.findings:
-        return ", ".join(f"{each.rule} at line {each.line}" for each in wire.findings)
+        return ", ".join(f"{finding.rule} at line {finding.line}" for finding in wire.findings)
     return wire.reasons[0] if wire.reasons else "the messages break no rule"
 
 
 def summary_rows(wire: WireVerdict) -> Iterator[tuple[str, str]]:
-    """The rows on the input, the milestones of the run, and the hints."""
+    """Yield rows on the input, the events that the run had and lacked, problems, hints and
+    notes."""
     if not wire.reached:
-        yield "not judged", wire.file * (wire.verdict != "malformed")
+        yield "not judged", "" if wire.verdict == "malformed" else wire.file
         return
     yield "read", f"{wire.file}: {wire.lines:,} lines"
-    yield "reached", ", ".join(f"{name} {n:,}" for name, n in wire.reached.items() if n)
+    yield "reached", ", ".join(f"{name} {count:,}" for name, count in wire.reached.items() if count)
     kinds = ("leaders", "committed entries", "applied commands", "restarts", "snapshots")
     if lacking := [name for name in kinds if not wire.reached[name]]:
-        yield "not reached", f"{', '.join(lacking)}: the verdict says nothing about these"
-    yield from (("unknown", each) for each in wire.reasons[not wire.findings :])
+        yield not_reached_row(lacking)
+    # Without findings, the headline already has the first reason.
+    other_reasons = wire.reasons if wire.findings else wire.reasons[1:]
+    yield from (("unknown", reason) for reason in other_reasons)
     if len(wire.reasons) > len(wire.withheld):
         yield "remedy", REMEDY
-    for hint in wire.hints:
-        yield "hint", f"{hint.text}. See line {listed(hint.lines)}"
-    yield from (("note", each) for each in wire.notes)
+    yield from map(hint_row, wire.hints)
+    yield from (("note", note) for note in wire.notes)
+
+
+def not_reached_row(events: Iterable[str]) -> tuple[str, str]:
+    """Return the row that warns of events which never occurred, such as restarts."""
+    return "not reached", ", ".join(events) + NOT_REACHED_SUFFIX
+
+
+def hint_row(hint: WireHint) -> tuple[str, str]:
+    """Return the row for a hint, with the lines of the recording that show examples."""
+    return "hint", hint.text + HINT_LINES_PREFIX + listed(hint.lines)
 
 
 def reading_rows(wire: WireVerdict) -> Iterator[tuple[str, str]]:
-    """How fields and indexes were understood."""
+    """Yield rows that say how the fields were read, and where indexes begin."""
     names: dict[tuple[str, str], str] = {}
-    for each in wire.reading:
-        names |= {(each.kind, role): name for role, name in each.fields.items()}
-        roles = ", ".join(f"{role} = {shortened(name, 60)}" for role, name in each.fields.items())
-        is_reply = each.kind.endswith("reply")
-        method = "to " * is_reply + shortened(each.method, 60)
-        yield "reply" if is_reply else each.kind, ": ".join(filter(None, [method, roles]))
+    for reading in wire.reading:
+        names |= {(reading.kind, role): name for role, name in reading.fields.items()}
+        roles = ", ".join(
+            f"{role} = {shortened(name, 60)}" for role, name in reading.fields.items()
+        )
+        is_reply = reading.kind.endswith("reply")
+        method = ("to " if is_reply else "") + shortened(reading.method, 60)
+        yield "reply" if is_reply else reading.kind, ": ".join(filter(None, [method, roles]))
     ends = (
         f"{' or '.join(map(str, wire.origins[origin]))} in {shortened(names[role], 60)}"
         for origin, role in _ORIGINS.items()
@@ -93,7 +119,7 @@ def reading_rows(wire: WireVerdict) -> Iterator[tuple[str, str]]:
 
 
 def quoted_what(record: QuotedRecord) -> str:
-    """Who does what."""
+    """Return the event of a record in words, such as "0 -> 1 AppendEntries arrives"."""
     source = shortened(record.source, 40)
     if record.method is None:
         return f"{source} {'starts' if record.event == 'up' else 'applies'}"
@@ -102,7 +128,7 @@ def quoted_what(record: QuotedRecord) -> str:
 
 
 def quoted_fields(record: QuotedRecord) -> str:
-    """The fields of a message, by their own names."""
+    """Return a message's fields as ``name=value``, under the implementation's own names."""
     pairs = (
         f"{shortened(name, 60)}={abridged(json.dumps(value, ensure_ascii=False), 200)}"
         for name, value in record.fields.items()
@@ -111,21 +137,22 @@ def quoted_fields(record: QuotedRecord) -> str:
 
 
 def quoted_lines(record: QuotedRecord) -> Iterator[str]:
-    """A line of the wire with its remark, and below that its fields."""
+    """Yield a line with a record's event and remark, and a line with its fields."""
     yield as_line(f"line {record.line:<7} {quoted_what(record)}: {abridged(record.remark)}")
     if record.fields:
         yield as_line(f"{'':13}{quoted_fields(record)}")
 
 
 def finding_lines(finding: WireFinding, places: Mapping[str, str]) -> Iterator[str]:
-    """A finding with its messages. ``places`` has a further remark for some lines."""
+    """Yield a finding with its evidence. ``places`` has source locations, by line of the
+    recording."""
     yield ""
     yield as_line(f"{finding.rule}, line {finding.line}: {abridged(finding.summary)}")
     yield from textwrap.wrap(finding.explanation, 100, initial_indent="  ", subsequent_indent="  ")
     if finding.alternative:
         other = f"Another cause fits, too: {finding.alternative}."
         yield from textwrap.wrap(other, 100, initial_indent="  ", subsequent_indent="  ")
-    for each in finding.messages:
-        yield from (f"  {line}" for line in quoted_lines(each))
-        if place := places.get(str(each.line)):
+    for record in finding.messages:
+        yield from (f"  {line}" for line in quoted_lines(record))
+        if place := places.get(str(record.line)):
             yield as_line(f"{'':15}{place}")

@@ -1,4 +1,8 @@
-"""The voters of one configuration, and their quorums (§5.2, §6)."""
+"""Quorum arithmetic for one Raft configuration, simple or joint (§5.2, §6).
+
+The checks of recorded messages use it to count votes, and to find the index that a leader may
+commit.
+"""
 
 from __future__ import annotations
 
@@ -9,15 +13,16 @@ from model_check.wiretap.calls import NO_TERM
 from model_check.wiretap.format import ServerLabel
 
 ANY_INDEX: Final = 1 << 62
-"""A leader holds its whole log, also the part that it has not shown."""
+"""An index above all real ones. It is a leader's own match index: it holds its whole log."""
 HALF, MAJORITY, ALL = range(3)
-"""Shares of the voters. Of an odd number, `HALF` is a majority."""
+"""The shares of the voters that a quorum may need. Of four voters, they are 2, 3 and 4; of five, 3,
+3 and 5. The formula in `quorum_index` relies on the values 0 and 1."""
 Matches: TypeAlias = Mapping[ServerLabel, int]
 """By server, the highest index that it holds."""
 
 
 class Voters(NamedTuple):
-    """A joint configuration also has ``outgoing`` voters."""
+    """The voters of a configuration. A joint one also needs a quorum of its ``outgoing`` voters."""
 
     incoming: frozenset[ServerLabel]
     outgoing: frozenset[ServerLabel] = frozenset()
@@ -27,13 +32,20 @@ class Voters(NamedTuple):
         """The servers that have a vote."""
         return self.incoming | self.outgoing if self.outgoing else self.incoming
 
-    def held(self, matches: Matches, share: int) -> int:
-        """The highest index that this ``share`` of the voters hold; `NO_TERM` if there is none."""
+    def quorum_index(self, matches: Matches, share: int) -> int:
+        """Return the highest index that this ``share`` of the voters hold; `NO_TERM` if there is
+        none.
+
+        >>> Voters(frozenset("abc")).quorum_index({"a": 9, "b": 7, "c": 2}, MAJORITY)
+        7
+        """
         voters = self.incoming
         found = sorted([index for server, index in matches.items() if server in voters])
         needed = len(voters) if share == ALL else (len(voters) + 1 + share) // 2
         index = found[-needed] if len(found) >= needed > 0 else NO_TERM
-        return min(index, Voters(self.outgoing).held(matches, share)) if self.outgoing else index
+        if self.outgoing:
+            return min(index, Voters(self.outgoing).quorum_index(matches, share))
+        return index
 
     def include(self, servers: Collection[ServerLabel], share: int = MAJORITY) -> bool:
         """Whether ``servers`` are this ``share`` of the voters.
@@ -42,4 +54,4 @@ class Voters(NamedTuple):
         >>> joint.include("abd"), joint.include("acd")
         (False, True)
         """
-        return self.held(dict.fromkeys(servers, 0), share) == 0
+        return self.quorum_index(dict.fromkeys(servers, 0), share) == 0

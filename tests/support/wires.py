@@ -17,7 +17,7 @@ from model_check.raft.most_general import MostGeneralNode
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import kept_actions
 from model_check.wiretap.format import WireRecord
-from model_check.wiretap.judge import judge_wire
+from model_check.wiretap.judge import check_wire
 from spec.most_general.scope import Scope
 from tests.support.wire_dialects import DIALECTS, PAPER
 from tests.support.wire_edits import begun_at, with_noise
@@ -32,7 +32,7 @@ CHANGE_THEIR_VOTE = "candidate-clears-its-vote", "leader-recorded-as-vote"
 
 
 def judged(records, corrections=None):
-    return judge_wire(enumerate(msgspec.convert(records, list[WireRecord]), 1), corrections)
+    return check_wire(enumerate(msgspec.convert(records, list[WireRecord]), 1), corrections)
 
 
 def widened(bounds):
@@ -147,7 +147,7 @@ def verdict_on(subject, seed, steps=150, start=None):
     return judged(records_of(subject, seed, steps, start))
 
 
-def accusations(subject, verdict):
+def false_positives(subject, verdict):
     """The findings, but for those that rest on a RequestVote which breaks an assumption of the
     format. Only three subjects send such a one."""
 
@@ -195,7 +195,7 @@ def accused_in(batch, runs=BATCH):
         for seed in range(batch * BATCH, batch * BATCH + runs):
             is_long = seed % 5 == 0 or subject.startswith("general")
             verdict = verdict_on(subject, seed, 200 if is_long else 50, start)
-            found = accusations(subject, verdict)[:1]
+            found = false_positives(subject, verdict)[:1]
             accused += [(subject, seed, each.summary) for each in found]
             reached.update(verdict.reached)
             reached[verdict.verdict] += bool(verdict.reached["leaders"])

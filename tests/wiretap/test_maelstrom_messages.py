@@ -46,8 +46,8 @@ ACK = {"type": "append_ok", "term": 1, "success": True}
     ],
 )
 def test_a_request_is_told_from_a_reply(body, meaning):
-    gist = NodeDialect(FieldCorrections()).gist(body)
-    assert (gist and (gist.kind, gist.is_reply)) == meaning
+    found = NodeDialect(FieldCorrections()).classify(body)
+    assert (found and (found.kind, found.is_reply)) == meaning
 
 
 @pytest.fixture
@@ -65,9 +65,9 @@ def paired(tmp_path):
         (tmp_path / "log").write_text("\n".join(map(json.dumps, lines)))
         write_wire(tmp_path / "log", ["a", "b"], FieldCorrections(), tmp_path / "wire")
         records = list(map(json.loads, (tmp_path / "wire").read_text().splitlines()))
-        ids = {each["call"]: each["id"] for each in records if each["e"] == "deliver"}
-        handled = (each for each in records if each["e"] == "handled")
-        return [(ids[each["call"]], not each.get("uncertain")) for each in handled]
+        ids = {record["call"]: record["id"] for record in records if record["e"] == "deliver"}
+        handled = (record for record in records if record["e"] == "handled")
+        return [(ids[record["call"]], not record.get("uncertain")) for record in handled]
 
     return pair
 
@@ -142,7 +142,7 @@ def test_an_answer_is_a_result_a_failure_or_unknown(kind, reply, history):
     clients, request = asked(kind)
     message = answer(request, "error")
     clients.receive(message | {"body": message["body"] | reply}, 5)
-    assert [each.result for each in clients.history()] == history
+    assert [operation.result for operation in clients.history()] == history
     assert bool(clients.oddities) == ("type" in reply and history == [msgspec.UNSET])
 
 

@@ -8,11 +8,15 @@ from pathlib import Path
 
 import pytest
 from jsonschema import Draft202012Validator
+from msgspec import structs
 
 from model_check.cli import maelstrom as command
 from model_check.cli.main import run
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.stop_reason import StopReason
 from model_check.wiretap.maelstrom import cluster
-from model_check.wiretap.maelstrom.runs import judge_nodes
+from model_check.wiretap.maelstrom.answer import maelstrom_answer
+from model_check.wiretap.maelstrom.runs import MaelstromPlan, judge_nodes
 from model_check.wiretap.maelstrom.steering import FAULTS
 from spec import formats
 from tests.support.maelstrom_node import BUGS, StoreNode
@@ -33,7 +37,7 @@ def test_slow_nodes_get_runs_until_each_fault_has_reached_its_moment(tmp_path):
     report = judged_nodes(tmp_path, plan={"rate": 5, "seconds": 12}, timeout=2)
     assert report.verdict == "conforms"
     assert len(report.runs) > 3
-    assert {name for each in report.runs for name, n in each.faults.items() if n} == set(FAULTS)
+    assert {name for made in report.runs for name, n in made.faults.items() if n} == set(FAULTS)
 
 
 def test_a_run_in_which_no_fault_has_ended_is_inconclusive(tmp_path):
@@ -49,7 +53,7 @@ class NeverVotes(StoreNode):
         self.reply(source, body, type="request_vote_ok", term=self.term, vote_granted=False)
 
 
-class StandsOnce(StoreNode):
+class CampaignsOnce(StoreNode):
     def wait(self):
         super().wait()
         self.due += 1000 * bool(self.log)
@@ -96,12 +100,12 @@ def test_a_node_whose_reads_get_no_value_is_not_said_to_conform(tmp_path, answer
 
 
 def test_a_cluster_that_does_not_recover_is_not_said_to_conform(tmp_path):
-    report = judged_nodes(tmp_path, plan=SHORT | {"rate": 8, "runs": 2}, node=StandsOnce)
+    report = judged_nodes(tmp_path, plan=SHORT | {"rate": 8, "runs": 2}, node=CampaignsOnce)
     assert (report.verdict, len(report.runs), report.shown) == ("inconclusive", 2, 0)
     assert "though the network was whole" in report.reason
 
 
-def test_replies_that_are_not_recognised_accuse_nobody(tmp_path):
+def test_replies_that_are_not_recognised_cause_no_false_positive(tmp_path):
     def opaque(body):
         return {"type": "blob", "data": "..."} if body["type"].endswith("_ok") else body
 
@@ -141,7 +145,7 @@ def maelstrom(tmp_path, monkeypatch, capsys):
     """Runs the command on virtual nodes, and returns its exit code, last run and text."""
     monkeypatch.chdir(tmp_path)
 
-    def judge(*words, **options):
+    def check(*words, **options):
         def virtually(plan, *rest):
             return judge_nodes(replace(plan, start=virtual_start(**options)), *rest)
 
@@ -152,7 +156,7 @@ def maelstrom(tmp_path, monkeypatch, capsys):
         Draft202012Validator(formats.schema("maelstrom_report")).validate(report)
         return code, report["runs"][-1], capsys.readouterr().out
 
-    return judge
+    return check
 
 
 def test_the_saved_wire_and_fields_give_the_same_finding(maelstrom, capsys):
@@ -175,6 +179,32 @@ def test_a_stale_read_is_not_linearizable(maelstrom):
 def test_the_budget_ends_a_run_without_a_verdict(maelstrom):
     code, last, _ = maelstrom("--budget", "0.05", "--time-limit", "1h")
     assert (code, last["reason"][:21]) == (4, "stopped by the budget")
+
+
+@pytest.mark.parametrize(
+    ("plan", "options", "advice"),
+    [
+        ({"runs": 1, "seconds": 4.5}, {"timeout": 3}, "a longer --time-limit"),
+        (SHORT, {"node": NeverVotes}, "standard error"),
+        (SHORT, {"node": Proxy}, "--fields"),
+    ],
+)
+def test_the_advice_does_not_depend_on_the_wording_of_the_reason(tmp_path, plan, options, advice):
+    whole = MaelstromPlan(
+        command=["node"], directory=tmp_path, start=virtual_start(**options), **plan
+    )
+    result = judge_nodes(whole, Deadline())
+    reworded = result._replace(report=structs.replace(result.report, reason="other words"))
+    assert advice in maelstrom_answer(reworded, None).advice
+
+
+def test_a_stopped_run_gets_the_advice_for_its_limit(tmp_path):
+    def start(*_):
+        raise KeyboardInterrupt(StopReason("time", "other words"))
+
+    deadline = Deadline()
+    result = judge_nodes(MaelstromPlan(command=["node"], directory=tmp_path, start=start), deadline)
+    assert "--budget" in maelstrom_answer(result, deadline.ended).advice
 
 
 def test_every_fault_is_documented():

@@ -50,16 +50,22 @@ def stream(kind):
 
 
 def in_pieces(feed, data, size):
-    return [each for at in range(0, len(data), size) for each in feed(data[at : at + size])]
+    return [
+        transit
+        for start in range(0, len(data), size)
+        for transit in feed(data[start : start + size])
+    ]
 
 
 @pytest.mark.parametrize("size", [1, 7, 10_000])
 def test_a_short_frame_continues_the_one_before(size):
     body = chunk(ENTRIES[:20]) + chunk(ENTRIES[20:])
     found = in_pieces(stream("msgapp").from_callee, body, size)
-    assert {(each.sender, each.receiver, each.message.type) for each in found} == {(B, A, "MsgApp")}
+    assert {(transit.sender, transit.receiver, transit.message.type) for transit in found} == {
+        (B, A, "MsgApp")
+    }
     assert [
-        (m.term, m.log_term, m.log_index, [each.log_index for each in m.entries], m.commit)
+        (m.term, m.log_term, m.log_index, [sent.log_index for sent in m.entries], m.commit)
         for *_, m in found
     ] == [(3, 2, 7, [8], 0), (3, 3, 8, [9, 10], 8), (3, 3, 10, [], 10), (3, 3, 10, [11], 10)]
 
@@ -82,8 +88,8 @@ def test_one_connection_carries_posts_snapshots_and_other_requests(size):
     ]
     tap = ConnectionTap()
     found = in_pieces(tap.from_caller, b"".join(requests), size)
-    assert [each.message.type for each in found] == ["MsgVote", "MsgSnap", "MsgVote"]
-    assert {each[:3] for each in found} == {(b"c1", A, B)}
+    assert [transit.message.type for transit in found] == ["MsgVote", "MsgSnap", "MsgVote"]
+    assert {transit[:3] for transit in found} == {(b"c1", A, B)}
     assert (found[0].message.term, found[1].message.snapshot) == (300, (9, 2, [A], [B], []))
     assert tap.caller_urls == [URL]
     answer = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"
@@ -109,8 +115,8 @@ def test_changes_of_members_are_read():
     assert (change, node) == ("AddLearnerNode", B)
     add, remove = protobuf({1: 0, 2: A}), protobuf({1: 1, 2: B})
     changes = [{2: [add]}, {1: 2, 2: [add]}, {2: [add, remove]}, {}]
-    found = [decode_entry(entry(2, 5, protobuf(each), kind=2)) for each in changes]
-    assert [(len(each.changes), each.enters_joint) for each in found] == [
+    found = [decode_entry(entry(2, 5, protobuf(change), kind=2)) for change in changes]
+    assert [(len(decoded.changes), decoded.enters_joint) for decoded in found] == [
         (1, False),
         (1, True),
         (2, True),
@@ -139,7 +145,7 @@ def test_fields_of_later_versions_are_skipped():
         ("msgapp", ENTRIES + b"\1" + b"\xff" * 8, "200,000 entries"),
         ("msgapp", ENTRIES + continuation([b""], 0)[:9] + b"\xff" * 8, "longer than"),
     ],
-    ids=lambda each: each if isinstance(each, str) else "",
+    ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_a_damaged_stream_is_undecodable(kind, body, reason):
     with pytest.raises(Undecodable, match=reason):
@@ -158,7 +164,7 @@ def test_a_damaged_stream_is_undecodable(kind, body, reason):
         (post(bytes(MAX_MESSAGE + 1), A, URL), b"", "longer than"),
         (b"", NO_CONTENT, "answers before"),
     ],
-    ids=lambda each: each if isinstance(each, str) else "",
+    ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_other_traffic_is_undecodable(requests, responses, reason):
     tap = ConnectionTap()
@@ -183,7 +189,7 @@ def test_the_database_of_a_snapshot_is_not_kept():
     assert len([*tap.from_caller(snapshot_head(A, URL) + chunk(frame(SNAP)))]) == 1
     tracemalloc.start()
     try:
-        assert not [each for _ in range(500) for each in tap.from_caller(piece)]
+        assert not [transit for _ in range(500) for transit in tap.from_caller(piece)]
         assert tracemalloc.get_traced_memory()[1] < 1 << 20
     finally:
         tracemalloc.stop()

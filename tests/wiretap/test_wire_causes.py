@@ -28,7 +28,7 @@ def test_a_log_is_cut_by_a_late_request_after_a_restart(has_heartbeat, causes):
     script.append(0, 1, 1, (0, 0), [1])
     script.stand(1, 2, 2, (1, 1))
     assert cause_of(script) == causes
-    assert late in [each.line for each in script.verdict().findings[0].messages]
+    assert late in [record.line for record in script.verdict().findings[0].messages]
 
 
 @pytest.mark.parametrize(

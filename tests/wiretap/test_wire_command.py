@@ -11,7 +11,10 @@ from jsonschema import Draft202012Validator
 from model_check.bench import wires as bench
 from model_check.bench.installations import TimedProcess
 from model_check.cli.main import run
+from model_check.kernel.stop_reason import StopReason
+from model_check.wiretap.answer import wire_answer
 from model_check.wiretap.names import ROLES
+from model_check.wiretap.report import WireVerdict, wire_report
 from spec import formats
 from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
 from tests.support.paths import ROOT
@@ -27,7 +30,7 @@ def wire(tmp_path, monkeypatch, capsys):
     """Runs the command on bytes or records, and returns its exit code, report and text."""
     monkeypatch.chdir(tmp_path)
 
-    def judge(content, *options, fields=None):
+    def check(content, *options, fields=None):
         if isinstance(content, list):
             content = text_of(map(json.dumps, content)).encode()
         (tmp_path / "run.ndjson").write_bytes(content)
@@ -41,7 +44,7 @@ def wire(tmp_path, monkeypatch, capsys):
         REPORTS.validate(data := json.loads(report.read_text()))
         return code, data["wires"][0], text
 
-    return judge
+    return check
 
 
 def test_the_documented_example(wire):
@@ -66,7 +69,7 @@ def test_ordinary_variants_of_a_file(wire, variant):
     code, report, _ = wire(ENCODINGS.get(variant, str.encode)(text))
     (finding,) = report["findings"]
     assert (code, finding["rule"], report["lines"]) == (1, "RESTART-VOTE", 12)
-    assert [each["event"] for each in finding["messages"]] == [
+    assert [record["event"] for record in finding["messages"]] == [
         "send",
         "send",
         "handled",
@@ -143,7 +146,7 @@ def test_a_number_of_another_type_is_named(wire):
 def test_numbers_in_quotes_are_read(wire):
     quoted = re.sub(r'("\w*(?:Term|Index)"):(\d+)', r'\1:"\2"', EXAMPLE)
     assert '"Term":"1"' in quoted
-    assert [each["rule"] for each in wire(quoted.encode())[1]["findings"]] == ["RESTART-VOTE"]
+    assert [finding["rule"] for finding in wire(quoted.encode())[1]["findings"]] == ["RESTART-VOTE"]
 
 
 def test_the_limits_on_servers_and_numbers_hold(wire, monkeypatch):
@@ -217,7 +220,7 @@ def test_the_documented_corrections_are_followed(wire):
         script.apply(0, 1)
     assert wire(script.records)[0] == 4
     _, report, _ = wire(script.records, fields=BLOCKS["toml"])
-    assert [each["rule"] for each in report["findings"]] == ["COMMIT-QUORUM"]
+    assert [finding["rule"] for finding in report["findings"]] == ["COMMIT-QUORUM"]
     del script.records[report["findings"][0]["line"] - 1]
     assert wire(script.records, fields=BLOCKS["toml"])[0] == 0
 
@@ -270,7 +273,13 @@ def test_several_runs_have_the_worst_verdict(wire, tmp_path):
     assert text.startswith("violates: of 2 runs")
 
 
-def test_the_benchmark_judges_wires_that_conform(monkeypatch, capsys):
+@pytest.mark.parametrize(("lines", "advice"), [(0, "--budget"), (9, "--fields")])
+def test_only_a_wire_that_was_not_read_gets_the_advice_for_a_stop(lines, advice):
+    verdict = WireVerdict(file="run", verdict="inconclusive", reasons=["any words"], lines=lines)
+    assert advice in wire_answer(wire_report([verdict]), None, StopReason("time", "words")).advice
+
+
+def test_the_benchmark_checks_wires_that_conform(monkeypatch, capsys):
     def in_process(words):
         code = run(words[-2:])
         return TimedProcess(code, f"{capsys.readouterr().out}2048\n".encode(), "", 1, 0.5)
@@ -279,4 +288,4 @@ def test_the_benchmark_judges_wires_that_conform(monkeypatch, capsys):
     assert run(["bench", "wire", "--lines", "2000", "--json", "-"]) == 0
     report = json.loads(capsys.readouterr().out)
     Draft202012Validator(formats.schema("bench_wire_report")).validate(report)
-    assert [each["lines"] for each in report["wires"]] == [200, 2000]
+    assert [measured["lines"] for measured in report["wires"]] == [200, 2000]

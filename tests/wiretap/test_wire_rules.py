@@ -36,11 +36,7 @@ BREACHES = {
         s.append(1, 2, 2, (0, 0), [1, 1]),
         s.offer(1, 2, 2, (2, 1), [], 2),
     ),
-    "LeaderCompleteness": lambda s: (
-        s.apply(0, 1),
-        s.vote(2, 1, 2),
-        s.offer(2, 1, 2, (0, 0), [2]),
-    ),
+    "LeaderCompleteness": lambda s: (s.apply(0, 1), s.vote(2, 1, 2), s.offer(2, 1, 2, (0, 0), [2])),
     "FOLLOWER-PREV-MATCH": lambda s: s.append(0, 2, 1, (1, 1), [1]),
     "FOLLOWER-SPLICE-CONFLICT": lambda s: s.stand(1, 2, 2, (1, 1)),
     "RESTART-LOG": lambda s: (s.restart(1), s.stand(1, 2, 2, (1, 1))),
@@ -61,7 +57,7 @@ def test_a_breach_is_found_at_its_line_with_a_short_proof(rule):
     script = led()
     assert script.verdict().verdict == "conforms"
     BREACHES[rule](script)
-    (finding,) = (each for each in script.verdict().findings if each.rule == rule)
+    (finding,) = (finding for finding in script.verdict().findings if finding.rule == rule)
     last = len(script.records) - (script.records[-1]["e"] == "return")
     assert finding.line == last == finding.messages[-1].line
     assert 2 <= len(finding.messages) <= 5
@@ -216,11 +212,11 @@ def test_odd_but_legal_behaviour_conforms(behaviour):
         {"XLen": 3, "ConflictIndex": 3, "FollowerId": 3, "msg_id": 3, "in_reply_to": 3},
     ],
 )
-def test_other_numbers_in_an_acknowledgement_excuse_no_loss(said):
+def test_other_numbers_in_an_acknowledgement_hide_no_loss(said):
     script = led()
     script.append(0, 1, 1, (2, 1), [1, 1, 1], **said)
     script.stand(1, 2, 2, (4, 1))
-    assert [each.rule for each in script.verdict().findings] == ["FOLLOWER-SPLICE-CONFLICT"]
+    assert [finding.rule for finding in script.verdict().findings] == ["FOLLOWER-SPLICE-CONFLICT"]
 
 
 @pytest.mark.parametrize(("ends", "is_shown"), [((1, 1), True), ((0, 0), False)])
@@ -230,7 +226,7 @@ def test_a_loss_shows_the_late_request_at_whose_end_the_log_now_ends(ends, is_sh
     script.append(0, 1, 1, (0, 0), [1])
     script.stand(1, 2, 2, ends)
     (finding,) = script.verdict().findings
-    assert (line in [each.line for each in finding.messages]) == is_shown
+    assert (line in [record.line for record in finding.messages]) == is_shown
 
 
 def test_a_leader_must_keep_the_entries_whose_commit_needed_its_copy():
@@ -238,13 +234,13 @@ def test_a_leader_must_keep_the_entries_whose_commit_needed_its_copy():
     script.stand(0, 2, 2)
     assert script.verdict().verdict == "conforms"
     script.offer(0, 1, 1, (2, 1), [], 2)
-    assert [each.rule for each in script.verdict().findings] == ["FOLLOWER-SPLICE-CONFLICT"]
+    assert [finding.rule for finding in script.verdict().findings] == ["FOLLOWER-SPLICE-CONFLICT"]
 
 
 def hints_of(script):
     found = script.verdict()
     assert found.verdict == "conforms"
-    return [each.kind for each in found.hints]
+    return [hint.kind for hint in found.hints]
 
 
 def test_terms_without_a_leader_are_a_hint():

@@ -1,4 +1,4 @@
-"""Wires of correct servers are never accused, and those of bugs are, in every dialect.
+"""Wires of correct servers never have findings, and those of bugs do, in every dialect.
 
 ``tests/slow/wires`` has the large cases.
 """
@@ -19,7 +19,7 @@ from tests.support.wire_runs import Run
 from tests.support.wire_scripts import led
 from tests.support.wires import (
     CONTROLS,
-    accusations,
+    false_positives,
     judged,
     node_of,
     verdict_on,
@@ -29,24 +29,24 @@ from tests.support.wires import (
 
 FIGURE_8 = next(
     name
-    for name, each in MUTANTS.items()
-    if each.breaks == "COMMIT-CURRENT-TERM" and each.bounds.membership == "none"
+    for name, mutant in MUTANTS.items()
+    if mutant.breaks == "COMMIT-CURRENT-TERM" and mutant.bounds.membership == "none"
 )
 
 
-def test_the_core_is_never_accused():
+def test_the_core_gets_no_false_positive():
     verdicts = [verdict_on("core", seed) for seed in range(24)]
-    assert {each.verdict for each in verdicts} == {"conforms"}
-    assert any("begins late" in note for each in verdicts for note in each.notes)
-    assert any(it.kind == "ack" for each in verdicts for it in each.reading)
+    assert {verdict.verdict for verdict in verdicts} == {"conforms"}
+    assert any("begins late" in note for verdict in verdicts for note in verdict.notes)
+    assert any(reading.kind == "ack" for verdict in verdicts for reading in verdict.reading)
     for name in verdicts[0].reached:
-        assert any(each.reached[name] for each in verdicts), name
+        assert any(verdict.reached[name] for verdict in verdicts), name
 
 
 @pytest.mark.parametrize("subject", ["general", "general-free", *CONTROLS])
-def test_a_safe_departure_is_not_accused(subject):
+def test_a_safe_deviation_gets_no_false_positive(subject):
     verdict = verdict_on(subject, 0, steps=100)
-    assert accusations(subject, verdict) == []
+    assert false_positives(subject, verdict) == []
     assert verdict.reached["terms"]
 
 
@@ -68,14 +68,17 @@ def test_a_finding_survives_noise(bug, is_one_way):
 def test_a_proof_may_lie_in_parts_that_have_left_the_memory(monkeypatch):
     monkeypatch.setattr(storage, "BLOCKS_IN_MEMORY", 2)
     records = list(islice(busy_wire(), 3000))
-    first = next(each for each in records if each["e"] == "apply")
-    for each in records:
-        if each["e"] == "apply" and each["v"]["CommandIndex"] == 1:
-            each["v"]["Command"] = [1 << 80, "\ud800"]  # only pickle can pack these
+    first = next(record for record in records if record["e"] == "apply")
+    for record in records:
+        if record["e"] == "apply" and record["v"]["CommandIndex"] == 1:
+            record["v"]["Command"] = [1 << 80, "\ud800"]  # only pickle can pack these
     assert judged(records).verdict == "conforms"
     records.append({**first, "v": {"Command": "other", "CommandIndex": 1}})
     (finding,) = judged(records).findings
-    assert [each.fields["Command"] for each in finding.messages] == [[1 << 80, "\ud800"], "other"]
+    assert [record.fields["Command"] for record in finding.messages] == [
+        [1 << 80, "\ud800"],
+        "other",
+    ]
 
 
 @pytest.mark.parametrize(("method", "verdict"), [("ReadIndex", "conforms"), ("Get", "violates")])

@@ -10,7 +10,7 @@ from tests.support.wire_scripts import Script, led
 def outcome(script):
     """The broken rules, or else the verdict."""
     found = script.verdict()
-    return " ".join(each.rule for each in found.findings) or found.verdict
+    return " ".join(finding.rule for finding in found.findings) or found.verdict
 
 
 def after_a_late_request(prev, entries=()):
@@ -21,7 +21,7 @@ def after_a_late_request(prev, entries=()):
     return script
 
 
-def test_a_late_request_of_a_dead_leader_excuses_no_loss():
+def test_a_late_request_of_a_dead_leader_hides_no_loss():
     script = after_a_late_request((2, 1), [1])
     assert outcome(script) == "conforms"
     script.stand(1, 2, 2, (1, 1))
@@ -35,7 +35,7 @@ def test_a_late_request_from_another_log_makes_a_loss_inconclusive():
     assert "may have replaced" in script.verdict().withheld[0]
 
 
-def test_a_heartbeat_of_a_newer_leader_excuses_no_loss():
+def test_a_heartbeat_of_a_newer_leader_hides_no_loss():
     script = led()
     script.vote(0, 2, 2, (2, 1))
     script.deliver(script.send(0, 1, "Heartbeat", Term=2))
@@ -53,10 +53,10 @@ def test_a_heartbeat_of_a_newer_leader_excuses_no_loss():
 )
 def test_a_leader_that_shows_less_than_is_committed(last, prev, entries, result):
     script = Script(5)
-    for each in (1, 2):
-        script.vote(0, each, 1)
-    for each in (1, 2):
-        script.append(0, each, 1, (0, 0), [1, 1, 1])
+    for peer in (1, 2):
+        script.vote(0, peer, 1)
+    for peer in (1, 2):
+        script.append(0, peer, 1, (0, 0), [1, 1, 1])
     script.apply(0, 3)
     script.vote(3, 4, 2, last)
     call = script.deliver(script.stand(3, 1, 2, last))
@@ -88,8 +88,8 @@ def test_a_joint_configuration_needs_both_majorities(others, result):
     script = Script(5, voters=[0, 1, 2], changes="on_append")
     script.vote(0, 1, 1)
     joint = {"Members": {"voters": [0, 3, 4], "outgoing": [0, 1, 2]}}
-    for each in others:
-        script.append(0, each, 1, (0, 0), [(1, joint), 1])
+    for peer in others:
+        script.append(0, peer, 1, (0, 0), [(1, joint), 1])
     script.apply(0, 2)
     assert outcome(script) == result
 
@@ -100,8 +100,8 @@ def test_a_joint_configuration_needs_both_majorities(others, result):
 )
 def test_half_of_the_votes_suffice_only_after_an_unsent_tail(sent, result):
     script = Script(4, voters=[0, 1, 2, 3], changes="on_append")
-    for each in (1, 2):
-        script.vote(0, each, 1)
+    for peer in (1, 2):
+        script.vote(0, peer, 1)
     for index in sent:
         script.offer(0, 1, 1, (index - 1, int(index > 1)), [1])
     script.vote(0, 1, 2, (3, 1))
@@ -114,12 +114,12 @@ def test_half_of_the_voters_may_commit_only_in_a_cluster_without_changes(has_lea
     script = Script(4)
     if has_learner:
         script.restart(4, voter=False)
-    for each in (1, 2):
-        script.vote(0, each, 1)
+    for peer in (1, 2):
+        script.vote(0, peer, 1)
     script.append(0, 1, 1, (0, 0), [1])
     script.apply(0, 1)
     assert outcome(script) == result
-    assert any("half of the voters" in each for each in script.verdict().notes) != has_learner
+    assert any("half of the voters" in note for note in script.verdict().notes) != has_learner
 
 
 @pytest.mark.parametrize(("commit", "result"), [(100, "COMMIT-QUORUM"), (99, "inconclusive")])
@@ -161,9 +161,9 @@ def etcd():
 
 def replicate(script, index, entry, *followers):
     entries, before = [{"Term": 2, "Index": index} | entry], 1 if index == 4 else 2
-    for each in followers:
-        script.tell(0, each, "MsgApp", 2, index - 1, before, Entries=entries, Commit=index - 1)
-        script.tell(each, 0, "MsgAppResp", 2, index)
+    for peer in followers:
+        script.tell(0, peer, "MsgApp", 2, index - 1, before, Entries=entries, Commit=index - 1)
+        script.tell(peer, 0, "MsgAppResp", 2, index)
     script.tell(0, followers[0], "MsgHeartbeat", 2, Commit=index)
 
 
@@ -174,15 +174,15 @@ def test_the_changes_of_etcd_take_effect(voters, result):
     replicate(script, 4, {"Data": "x"}, 3)
     for index, change in enumerate(("AddLearnerNode", "AddNode", "UpdateNode"), 5):
         replicate(script, index, {"Type": "EntryConfChange", "Change": change, "Node": "id3"}, 1, 3)
-    for each in voters:
-        script.tell(0, each, "MsgVote", 3, 7, 2)
-        script.tell(each, 0, "MsgVoteResp", 3)
+    for peer in voters:
+        script.tell(0, peer, "MsgVote", 3, 7, 2)
+        script.tell(peer, 0, "MsgVoteResp", 3)
     script.tell(0, 1, "MsgHeartbeat", 3)
     assert outcome(script) == result
 
 
 @pytest.mark.parametrize(("name", "result"), [("new", "conforms"), ("id1", "RESTART-LOG")])
-def test_a_member_that_is_replaced_has_promised_nothing(name, result):
+def test_a_member_that_is_replaced_has_acknowledged_nothing(name, result):
     script = etcd()
     script.restart(1)
     script.tell(0, 1, "MsgApp", 2, 4, 2)
@@ -254,7 +254,7 @@ def test_a_one_way_heartbeat_confirms_no_entry(server, result):
 
 
 @pytest.mark.parametrize(("last", "result"), [(103, "conforms"), (102, "RESTART-LOG")])
-def test_an_acknowledgement_of_an_unknown_entry_is_a_promise(last, result):
+def test_an_acknowledgement_of_an_unknown_entry_is_binding(last, result):
     script = Script()
     script.tell(1, 0, "MsgAppResp", 7, 103)
     script.restart(1)
@@ -305,12 +305,12 @@ def test_a_late_start_says_what_is_not_checked():
         ),
     ],
 )
-def test_what_follows_a_late_start_is_judged(then, result):
+def test_what_follows_a_late_start_is_checked(then, result):
     then(script := begun_late())
     assert outcome(script) == result
 
 
-def test_a_commit_after_a_late_start_is_judged_once_all_followers_have_answered():
+def test_a_commit_after_a_late_start_is_checked_once_all_followers_have_answered():
     script = begun_late()
     for _ in range(2):
         script.append(0, 2, 7, (102, 7), [], 102)
@@ -337,7 +337,7 @@ def test_a_late_start_needs_the_origins_if_they_are_unusual():
 
 
 @pytest.mark.parametrize(("restarts", "result"), [(True, "RESTART-LOG"), (False, "conforms")])
-def test_a_pre_vote_shows_a_loss_unless_it_may_be_older_than_the_promise(restarts, result):
+def test_a_pre_vote_shows_a_loss_unless_it_may_be_older_than_the_ack(restarts, result):
     script = led()
     if restarts:
         script.restart(1)
@@ -349,8 +349,8 @@ def test_a_pre_vote_shows_a_loss_unless_it_may_be_older_than_the_promise(restart
 def test_after_a_late_start_only_new_elections_need_pre_votes(server, result):
     script = begun_late()
     script.records[1]["running"] = True
-    for each in {0, 1, 2} - {server}:
-        script.pre_vote(server, each, 8, (102, 7), granted=False)
+    for peer in {0, 1, 2} - {server}:
+        script.pre_vote(server, peer, 8, (102, 7), granted=False)
     script.stand(server, 0, 8, (102, 7))
     assert outcome(script) == result
 
@@ -363,7 +363,7 @@ def test_a_transfer_needs_no_pre_votes():
     assert outcome(script) == "conforms"
 
 
-def test_a_gap_leaves_the_findings_that_no_message_could_excuse():
+def test_a_gap_leaves_the_findings_that_no_message_could_explain():
     script = led()
     script.apply(2, 1)
     script.add("gap")

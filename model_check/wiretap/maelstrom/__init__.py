@@ -1,12 +1,15 @@
-"""Runs nodes that speak Maelstrom's protocol, and judges them: ``raft-ref maelstrom``.
+"""Tests a Raft implementation that was written for Jepsen's Maelstrom: ``raft-ref maelstrom``.
 
-`runs.judge_nodes` makes the runs and returns the report.
+Such a node is a process that exchanges JSON messages on standard input and output. This package
+takes Maelstrom's place: it starts the nodes, acts as their network and their clients, and injects
+faults. It then checks the recorded Raft messages (the *wire*) against Raft's rules, and the
+clients' history for linearizability. The entry point is `runs.judge_nodes`.
 
-- `protocol`: the messages, and the log of a run. `processes`: nodes behind pipes.
-- `clients`: the workload lin-kv, and its history. `services`: Maelstrom's own stores.
-- `dialect`: what a message between nodes is to Raft.
-- `network`: carries messages, and `steering` decides which are late or lost.
-- `cluster`: one run, from ``init`` to its end.
-- `conventions` and `pairing`: from the log of a run to its wire.
-- `report` and `text`: the verdict, as JSON and for a terminal.
+- `protocol` defines the messages and the log of a run. `processes` runs the nodes.
+- `clients` generates the key-value workload. `services` has the stores that Maelstrom offers.
+- `dialect` recognises Raft's requests and replies among the nodes' messages.
+- `network` carries the messages, and `steering` decides which are delayed or lost.
+- `cluster` is the event loop of one run.
+- `conventions` and `pairing` convert the log of a run into a wire.
+- `report`, `text` and `answer` present the verdict.
 """

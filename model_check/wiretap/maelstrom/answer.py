@@ -1,11 +1,15 @@
-"""The default answer of ``raft-ref maelstrom``."""
+"""Builds the short answer that ``raft-ref maelstrom`` prints by default.
+
+That command runs Raft nodes under network faults, and checks their recorded messages (the *wire*)
+and the clients' history. The answer has a headline, the *causes* (violations with their evidence),
+the *caveats* (whatever weakens the verdict), advice, and a command that repeats the check.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
 
-from model_check.linearizability.judging import HistoryOutcome
-from model_check.present.text.advice import next_step
+from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import ShortAnswer, rows_without
 from model_check.present.text.linearizable_answer import history_causes, history_replay
 from model_check.present.text.summary import count
@@ -17,31 +21,38 @@ from model_check.wiretap.answer import (
     wire_causes,
     wire_replay,
 )
-from model_check.wiretap.maelstrom.report import MaelstromReport
+from model_check.wiretap.maelstrom.runs import InconclusiveKind, MaelstromResult
 from model_check.wiretap.maelstrom.text import run_rows
 
 _DETAILS = "runs", "clients", "messages", "reached", "faults", "explore", "files"
-_ADVICE = {
-    "no fault has run": "run it again with a longer --time-limit",
-    "history was not decided": "run raft-ref linearizable on the history in the files",
-    "wire was not judged": CHECK_FIELDS,
+"""The labels of the rows of the full report that are not copied as caveats."""
+_ADVICE: dict[InconclusiveKind | None, str] = {
+    "no-fault": "run it again with a longer --time-limit",
+    "undecided-history": "run raft-ref linearizable on the history in the files",
+    "unchecked-wire": CHECK_FIELDS,
 }
+"""The advice after an inconclusive verdict. For other kinds of reasons, it is `_READ_LOGS`."""
+_READ_LOGS = "read each node's standard error in the files"
 
 
-def maelstrom_answer(report: MaelstromReport, history: HistoryOutcome | None) -> ShortAnswer:
-    """The verdict on all runs, with the findings of one, whose clients have this ``history``."""
+def maelstrom_answer(result: MaelstromResult, stopped_by: str | None) -> ShortAnswer:
+    """Return the answer: the totals of all runs, and the findings of the run that decides the
+    verdict. ``stopped_by`` is the reason why the command stopped early, if it did."""
+    report, history, inconclusive_kind = result
     shown, is_pass = report.runs[report.shown], report.verdict == "conforms"
     histories = [history] if history else []
     causes, replay = history_causes(histories), history_replay(histories)
-    advice = "--runs N makes more runs, and --seed N other ones" * is_pass
-    if report.verdict == "inconclusive":
-        advice = next_step(report.reason, "read each node's standard error in the files", _ADVICE)
+    advice = "--runs N makes more runs, and --seed N other ones" if is_pass else ""
+    if inconclusive_kind == "stopped":
+        advice = advice_after_stop(stopped_by, _READ_LOGS)
+    elif report.verdict == "inconclusive":
+        advice = _ADVICE.get(inconclusive_kind, _READ_LOGS)
     if (wire := shown.wire) and wire.findings:
         first, *later = wire_causes(wire.findings, {})
         causes = [first, *causes, *later]
         replay, advice = wire_replay(wire.file, shown.fields), explore_advice(wire.file)
-    reached = sum((Counter(it.wire.reached) for it in report.runs if it.wire), Counter[str]())
-    operations = sum(sum(each.operations.values()) for each in report.runs)
+    reached = sum((Counter(run.wire.reached) for run in report.runs if run.wire), Counter[str]())
+    operations = sum(sum(run.operations.values()) for run in report.runs)
     rows = ((label or "stderr", text) for label, text in run_rows(report))
     return ShortAnswer(
         headline=f"{report.verdict}: {report.reason}",

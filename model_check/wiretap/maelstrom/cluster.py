@@ -1,4 +1,10 @@
-"""One run: starts the nodes with ``init``, and carries all messages until the steering ends."""
+"""The event loop of one test run of Raft nodes that speak the protocol of Jepsen's Maelstrom.
+
+It sends each node ``init``, issues client requests at random times, and routes whatever the nodes
+write: to the simulated network, to a client, or to one of Maelstrom's services. `FaultSteering`
+sets the network's faults, and says which event to wait for next. All messages are logged, to be
+checked after the run. The callback ``on_tick`` may raise to interrupt the run.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +37,8 @@ from raft_ref.files.text import shortened
 
 MOST_LOGGED = 64 << 20
 """Bytes of messages after which a run ends."""
-_STARTER = "c0"
+_INIT_CLIENT = "c0"
+"""The name of the client that sends ``init``."""
 _TICK = 0.1
 """The most seconds between two calls of ``on_tick``."""
 
@@ -57,9 +64,9 @@ class MaelstromCluster:
         self._next_request, self._rate, self._logged = inf, rate, 0
         self.now = 0.0
         self.notes: dict[str, str] = {}
-        """By what was odd, the first example."""
+        """The first example of each kind of unexpected message."""
         self.unanswered: Counter[str] = Counter()
-        """By node, the requests of clients since its last reply to anybody."""
+        """By node, the number of client requests since its last reply to anybody."""
         self.cut_short = ""
         """Why the run has ended early, if it has."""
 
@@ -72,8 +79,8 @@ class MaelstromCluster:
         names = list(self._nodes.names)
         for name in names:
             body = {"type": "init", "msg_id": 1, "node_id": name, "node_ids": names}
-            self._to_node(_STARTER, {"src": _STARTER, "dest": name, "body": body})
-        self._carry(AwaitedEvent(seconds, lambda: not self._uninitialised), on_tick)
+            self._send_directly(_INIT_CLIENT, {"src": _INIT_CLIENT, "dest": name, "body": body})
+        self._run_until(AwaitedEvent(seconds, lambda: not self._uninitialised), on_tick)
         for name in self._uninitialised[:1]:
             reason = (
                 f"{name} has not answered init with init_ok in {seconds:g} s; end each message "
@@ -83,18 +90,20 @@ class MaelstromCluster:
         self.network.counts["late"] = 0
 
     def run(self, faults: FaultOrder | None, seconds: float, on_tick: Callable[[], None]) -> None:
-        """Make requests, under ``faults`` for ``seconds``.
+        """Run the workload for about ``seconds``, and inject ``faults`` if any are given.
 
         Raises:
             NodeFailed: if a node fails.
         """
         self._next_request = self._nodes.now()
         for awaited in self.steering.run(faults, seconds):
-            self._carry(awaited, on_tick)
+            self._run_until(awaited, on_tick)
             if self.cut_short:
                 return
 
-    def _carry(self, awaited: AwaitedEvent, on_tick: Callable[[], None]) -> None:
+    def _run_until(self, awaited: AwaitedEvent, on_tick: Callable[[], None]) -> None:
+        """Move messages and issue requests until the event occurs, its time is up, or the log is
+        full."""
         nodes, network = self._nodes, self.network
         while not awaited.has_come() and (now := nodes.now()) < awaited.until:
             self.now = now
@@ -105,12 +114,14 @@ class MaelstromCluster:
             for flight in network.arrivals(now):
                 self._deliver(flight.number, flight.message)
             if now >= self._next_request:
-                self._request(now)
+                self._issue_request(now)
             until = min(awaited.until, network.next_arrival, self._next_request, now + _TICK)
             for node, message in nodes.read(until):
                 self._route(node, message)
 
-    def _request(self, now: float) -> None:
+    def _issue_request(self, now: float) -> None:
+        """Send a client request to a random node, the leader, or the node that the fault
+        favours."""
         self._next_request = now + self._random.expovariate(self._rate)
         if self.steering.is_paused:
             return
@@ -118,31 +129,33 @@ class MaelstromCluster:
         node = self._random.choice([anyone, self.network.leader, self.steering.favourite])
         if request := self.clients.request(node or self.network.leader or anyone, now):
             self.unanswered[request["dest"]] += 1
-            self._to_node(request["src"], request)
+            self._send_directly(request["src"], request)
 
     def _route(self, node: str, message: NodeMessage) -> None:
-        number, now = self._sent(node, message), self._nodes.now()
+        """Log a message that a node has written, and pass it towards its destination."""
+        number, now = self._log_sent(node, message), self._nodes.now()
         target, body = message["dest"], message["body"]
         if target in self._nodes.names:
-            gist = self._dialect.gist(body) or NOT_RAFT
-            self.unanswered[node] *= not gist.is_reply
-            self.network.send(NodeFlight(number, node, target, gist, message), now)
-        elif target == _STARTER:
-            self._initialised(node, body)
+            meaning = self._dialect.classify(body) or NOT_RAFT
+            if meaning.is_reply:
+                self.unanswered[node] = 0
+            self.network.send(NodeFlight(number, node, target, meaning, message), now)
+        elif target == _INIT_CLIENT:
+            self._handle_init_reply(node, body)
         elif isinstance(target, str) and target in self.clients:
             self.unanswered[node] = 0
             self.clients.receive(message, now)
         elif target in SERVICES:
-            self._to_node(target, self._services.reply_to(message | {"src": node}))
+            self._send_directly(target, self._services.reply_to(message | {"src": node}))
         else:
             self.notes.setdefault(
                 "a message is sent to nobody", shortened(json.dumps(message), 200)
             )
             if "msg_id" in body and "in_reply_to" not in body and message.get("src") == node:
                 refusal = answer(message, "error", code=NODE_NOT_FOUND, text="no such node")
-                self._to_node("", refusal | {"src": str(target)})
+                self._send_directly("", refusal | {"src": str(target)})
 
-    def _initialised(self, node: str, body: dict[str, object]) -> None:
+    def _handle_init_reply(self, node: str, body: dict[str, object]) -> None:
         if node not in self._uninitialised:
             return
         if body.get("type") != "init_ok":
@@ -150,10 +163,12 @@ class MaelstromCluster:
             raise NodeFailed(node, reason, shortened(json.dumps(body), 500))
         self._uninitialised.remove(node)
 
-    def _to_node(self, by: str, message: NodeMessage) -> None:
-        self._deliver(self._sent(by, message), message)
+    def _send_directly(self, by: str, message: NodeMessage) -> None:
+        """Log a message of a client or a service, and deliver it at once, without faults."""
+        self._deliver(self._log_sent(by, message), message)
 
-    def _sent(self, by: str, message: NodeMessage) -> int:
+    def _log_sent(self, by: str, message: NodeMessage) -> int:
+        """Log a message as sent, and return the number that it gets."""
         number = next(self._numbers)
         self._write(LoggedMessage(self._milliseconds(), "sent", number, by, message))
         return number

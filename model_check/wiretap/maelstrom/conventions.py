@@ -1,7 +1,15 @@
-"""Conventions that no single message shows, but a whole run does.
+"""Infers conventions of a Raft implementation's messages that only a whole run reveals.
 
-Each is taken only if the run leaves no other reading. They become corrections, as of ``--fields``,
-and are saved with the wire.
+Maelstrom nodes choose their own message format, and field names do not always explain it. For
+example:
+
+- Entries are arrays such as ``[2, "write", 101]``, and only position 0 always fits the term.
+- Replies have no flag of success, but the types ``vote_granted`` and ``vote_denied``.
+- A *notice* has just a term and a commit index. If only leaders send it, it is a heartbeat.
+- A numeric field is sometimes missing and never 0, so the encoder omits zeros.
+
+A convention is adopted only if the run allows no other reading. Most become corrections for the
+parser, like those that a user gives with ``--fields``, and are saved with the recording.
 """
 
 from __future__ import annotations
@@ -14,81 +22,93 @@ from typing import Any
 from msgspec.structs import replace
 
 from model_check.wiretap.corrections import FieldCorrections
-from model_check.wiretap.maelstrom.dialect import NO, OF_LEADERS, YES, MessageGist, words_of
+from model_check.wiretap.maelstrom.dialect import LEADER_REQUESTS, NO, YES, MessageMeaning, words_of
 
-_OF_PROTOCOL = ("msg_id", "in_reply_to")
+_MAELSTROM_FIELDS = ("msg_id", "in_reply_to")
 
 
 class RunConventions:
-    """Collects the signs of the conventions of a run."""
+    """Collects evidence from each message of a run, and then derives the conventions."""
 
     def __init__(self) -> None:
         self._requests: dict[str, set[str]] = defaultdict(set)
-        """By kind, the methods."""
+        """The methods of each kind of request. The kind is empty if it is unknown."""
         self._replies: dict[str, set[str]] = defaultdict(set)
         """By kind, the types of the replies without a flag of success."""
         self._flagged: set[str] = set()
+        """The kinds of requests to which some reply has a flag of success."""
         self._numbers: dict[str, dict[str, int]] = defaultdict(lambda: defaultdict(int))
         """By method and field, in how many requests it has a number."""
         self._counts: dict[str, int] = defaultdict(int)
         self._has_zero: set[str] = set()
         self._leaders: set[tuple[str, int | None]] = set()
         self._notices: dict[str, set[tuple[str, int | None]]] = defaultdict(set)
-        """By method, the senders; each with its term, if it sent just that and a commit index."""
+        """By method, its senders: each with the term if the message was a notice, and else with
+        None."""
         self._first_term: int | None = None
         self._term_places: set[int] | None = None
         """The places in an entry that is an array at which its term may be."""
 
-    def add(self, gist: MessageGist, sender: str) -> None:
-        """Note a message."""
-        if gist.is_reply:
-            kind = "append" if gist.kind in OF_LEADERS else gist.kind
-            if gist.success is not None:
+    def add(self, meaning: MessageMeaning, sender: str) -> None:
+        """Record the evidence in one message."""
+        if meaning.is_reply:
+            kind = "append" if meaning.kind in LEADER_REQUESTS else meaning.kind
+            if meaning.success is not None:
                 self._flagged.add(kind)
-            elif isinstance(name := gist.fields.get("type"), str) and gist.kind != "heartbeat":
+            elif (
+                isinstance(name := meaning.fields.get("type"), str) and meaning.kind != "heartbeat"
+            ):
                 self._replies[kind].add(name)
             return
-        self._requests[gist.kind].add(gist.method)
-        self._counts[gist.method] += 1
-        if gist.is_of_leader and gist.term is not None:
-            self._leaders.add((sender, gist.term))
-        term = _term_of_notice(gist.fields) if gist.term is None else None
-        self._notices[gist.method].add((sender, term))
-        for name, value in gist.fields.items():
-            if type(value) is int and name not in _OF_PROTOCOL:
-                self._numbers[gist.method][name] += 1
-                self._has_zero |= {gist.method} if value == 0 else set()
-        if gist.kind == "append" and gist.term is not None:
-            self._first_term = gist.term if self._first_term is None else self._first_term
-            self._add_arrays(gist, is_first=gist.term == self._first_term)
+        self._requests[meaning.kind].add(meaning.method)
+        self._counts[meaning.method] += 1
+        if meaning.is_of_leader and meaning.term is not None:
+            self._leaders.add((sender, meaning.term))
+        term = _term_of_notice(meaning.fields) if meaning.term is None else None
+        self._notices[meaning.method].add((sender, term))
+        for name, value in meaning.fields.items():
+            if type(value) is int and name not in _MAELSTROM_FIELDS:
+                self._numbers[meaning.method][name] += 1
+                if value == 0:
+                    self._has_zero.add(meaning.method)
+        if meaning.kind == "append" and meaning.term is not None:
+            self._first_term = meaning.term if self._first_term is None else self._first_term
+            self._narrow_term_places(meaning, is_first=meaning.term == self._first_term)
 
-    def _add_arrays(self, gist: MessageGist, *, is_first: bool) -> None:
-        """The first leader has only entries of its own term, and no leader has later ones."""
-        lists = (each for each in gist.fields.values() if isinstance(each, list))
-        for entry in (each for entries in lists for each in entries if isinstance(each, list)):
+    def _narrow_term_places(self, meaning: MessageMeaning, *, is_first: bool) -> None:
+        """Rule out positions of an array entry that cannot be its term. The first leader has only
+        entries of its own term, and no leader has entries of a later term."""
+        lists = (value for value in meaning.fields.values() if isinstance(value, list))
+        for entry in (item for entries in lists for item in entries if isinstance(item, list)):
             places = {
                 place
                 for place, value in enumerate(entry)
-                if type(value) is int and gist.term is not None
-                if value == gist.term or (value < gist.term and not is_first)
+                if type(value) is int and meaning.term is not None
+                if value == meaning.term or (value < meaning.term and not is_first)
             }
             if places or not is_first:  # else it is a placeholder
                 known = self._term_places
                 self._term_places = places if known is None else known & places
 
     def omitted_zeros(self) -> dict[str, dict[str, int]]:
-        """By method, the fields that its encoder leaves out when they are 0, as Go's may."""
+        """Return, by method, the fields that its encoder leaves out when they are 0, as Go's
+        may."""
         return {
             method: zeros
             for method, counts in self._numbers.items()
             if method not in self._has_zero
-            if (zeros := {name: 0 for name, n in counts.items() if n < self._counts[method]})
+            if (
+                zeros := {name: 0 for name, count in counts.items() if count < self._counts[method]}
+            )
         }
 
     def corrections(self, given: FieldCorrections, unnamed_votes: set[str]) -> FieldCorrections:
-        """Those that are ``given``, and those that the run shows."""
+        """Return the user's ``given`` corrections, extended by the inferred ones. ``unnamed_votes``
+        are the methods that have the fields of a RequestVote, but no such name."""
         methods = dict(given.methods)
-        notices = sorted(name for name, each in self._notices.items() if each <= self._leaders)
+        notices = sorted(
+            name for name, senders in self._notices.items() if senders <= self._leaders
+        )
         # A leader was elected, so the only request that looks like a RequestVote is no pre-vote.
         is_only = len(unnamed_votes) == 1 and self._requests["vote"] == unnamed_votes
         if is_only and self._requests["append"] and self._requests[""] <= set(notices):
@@ -96,25 +116,28 @@ class RunConventions:
         for method in notices:
             methods.setdefault(method, "heartbeat")
         fields: dict[str, Any] = dict(given.fields)
-        for kind, role, text in self._roles():
+        for kind, role, text in self._inferred_fields():
             fields[kind] = {role: text, **fields.get(kind, {})}
         return replace(given, methods=methods, fields=fields)
 
-    def _roles(self) -> Iterator[tuple[str, str, str]]:
+    def _inferred_fields(self) -> Iterator[tuple[str, str, str]]:
+        """Yield the kind of value, the role and the field, for an entry's term and a reply's
+        success."""
         if self._term_places and len(self._term_places) == 1:
             yield "entry", "term", str(*self._term_places)
         for kind in ("vote", "append"):
             types = self._replies[kind] if kind not in self._flagged else set()
-            refusals = {each for each in types if _has_word(each, NO)}
+            refusals = {name for name in types if _has_word(name, NO)}
             if len(others := types - refusals) == 1 and (refusals or _has_word(min(others), YES)):
                 yield f"{kind} reply", "success", f"type={others.pop()}"
 
 
 def _term_of_notice(fields: dict[str, Any]) -> int | None:
+    """Return a message's term if, apart from strings, it has only that and a commit index."""
     others = [
         name
         for name, value in fields.items()
-        if name not in (*_OF_PROTOCOL, "term") and not isinstance(value, str)
+        if name not in (*_MAELSTROM_FIELDS, "term") and not isinstance(value, str)
     ]
     is_notice = len(others) == 1 and "commit" in others[0].lower()
     return fields["term"] if is_notice and type(fields.get("term")) is int else None

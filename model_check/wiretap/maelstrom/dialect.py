@@ -1,7 +1,9 @@
-"""Finds what a message between nodes is to Raft: a request, a reply, or neither.
+"""Classifies a message between Maelstrom nodes as a Raft request, a Raft reply, or neither.
 
-Maelstrom leaves these messages to the nodes. A reply need not have ``in_reply_to``, and a request
-may have it, so names and fields decide.
+Maelstrom leaves the format of these messages to each implementation: its *dialect*. A reply need
+not have ``in_reply_to``, and a request may have it, so names and fields decide. For example,
+``{"type": "request_vote_res", "term": 2, "granted": true}`` is a successful reply of the kind
+`vote`. The result is used to aim network faults, and to pair replies with requests.
 """
 
 from __future__ import annotations
@@ -11,47 +13,53 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from model_check.wiretap.corrections import FieldCorrections
-from model_check.wiretap.names import OF_RAFT
+from model_check.wiretap.names import RAFT_FIELD
 from model_check.wiretap.shapes import NotUnderstood, ShapeTable, kind_by_name
 from raft_ref.files.loggers import plain
 
-OF_LEADERS = ("append", "heartbeat", "snapshot")
+LEADER_REQUESTS = ("append", "heartbeat", "snapshot")
 
 YES = r"granted|accept(ed)?|success(ful)?|succeeded|approved|yes"
+"""The words in a message type that mean success, as `NO` has those that mean refusal."""
 NO = r"denied|deny|reject(ed|ion)?|refused?|fail(ed|ure)?|nack|nak|nok|no"
 _REPLY = re.compile(
     rf"{YES}|{NO}|ok|ack|res|resp|rsp|response|reply|result|answer|return|err|error|appended|voted"
 )
+"""A first or last word that marks a message type as a reply."""
 _HEARTBEAT = re.compile(
     r"(heart|beat|append|entries|request|req|rpc|raft|leader|args|send|msg|message)+"
 )
-_OF_CLIENTS = re.compile(r"(read|write|cas)(ok)?|.*(forward|fwd|proxy|proxied|redirect|client).*")
+"""A message type that has only words which fit a leader's request."""
+_CLIENT_TYPE = re.compile(r"(read|write|cas)(ok)?|.*(forward|fwd|proxy|proxied|redirect|client).*")
+"""The type of a client's request or answer that one node forwards to another."""
 _TAG = re.compile(r"(msg|message|rpc|raft|sub)?(type|kind)|rpc|method|tag|variant|phase")
+"""The name of a field that holds the type of a message."""
 _MOST_WRAPPERS = 3
 
 
-class MessageGist(NamedTuple):
-    """A message of Raft."""
+class MessageMeaning(NamedTuple):
+    """The meaning of a Raft message, as far as it was recognised."""
 
     method: str
     fields: dict[str, Any]
     """Its body, without wrappers."""
     kind: str
-    """That of the request, as in `MethodKind`; empty if it is not known."""
+    """The `MethodKind` of the request, or of the request that it answers; empty if unknown."""
     is_reply: bool = False
     term: int | None = None
     success: bool | None = None
-    """None if no field says."""
+    """Whether a reply grants or accepts; None if no field says."""
     entries: int = 0
+    """The number of entries that it carries."""
     end: int = 0
     """The index of the last entry that a leader's request names."""
 
     @property
     def is_of_leader(self) -> bool:
         """Whether it is a request that only leaders send."""
-        return not self.is_reply and self.kind in OF_LEADERS
+        return not self.is_reply and self.kind in LEADER_REQUESTS
 
-    def asks(self, *kinds: str) -> bool:
+    def is_request_of(self, *kinds: str) -> bool:
         """Whether it is a request of one of these kinds."""
         return not self.is_reply and self.kind in kinds
 
@@ -68,8 +76,12 @@ class NodeDialect:
         self.others: set[str] = set()
         """The types of messages that have nothing of Raft, and are not for clients."""
 
-    def gist(self, body: Mapping[str, Any]) -> MessageGist | None:
-        """None for a message that is not one of Raft, such as a forwarded request."""
+    def classify(self, body: Mapping[str, Any]) -> MessageMeaning | None:
+        """Return the meaning of a message; None if it is not Raft's, such as a forwarded request.
+
+        It is a reply if its name says so, or if it has a flag of success. A false flag alone does
+        not decide, since some nodes use one structure for requests and replies.
+        """
         names, fields = _unwrapped(body)
         method = self._method(names)
         kind = self._methods.get(method) or kind_by_name(method) or ""
@@ -93,40 +105,45 @@ class NodeDialect:
         return reply if request.term is None and fields.get("in_reply_to") else request
 
     def _method(self, names: list[str]) -> str:
-        given = [each for each in names if each in self._methods]
-        known = [each for each in names if kind_by_name(each)]
+        """Choose the method among a message's names: one that the user has given, else one that
+        sounds like Raft, else the innermost. A vote that another name marks as a pre-vote gets a
+        prefix."""
+        given = [name for name in names if name in self._methods]
+        known = [name for name in names if kind_by_name(name)]
         method = (given or known or names[::-1])[0]
-        is_pre = any(plain(each) == "pre" or kind_by_name(each) == "pre-vote" for each in names)
+        is_pre = any(plain(name) == "pre" or kind_by_name(name) == "pre-vote" for name in names)
         return f"pre_vote {method}" if is_pre and kind_by_name(method) == "vote" else method
 
-    def _as_reply(self, method: str, fields: dict[str, Any], kind: str) -> MessageGist:
+    def _as_reply(self, method: str, fields: dict[str, Any], kind: str) -> MessageMeaning:
+        """Read a message as a reply, with its term and its flag of success if it has them."""
         term = None
-        for each in ("vote", "append") if kind not in OF_LEADERS else ("append",):
+        for request_kind in ("vote", "append") if kind not in LEADER_REQUESTS else ("append",):
             try:
-                term, success, *_ = self._shapes.shape(method, f"{each} reply", fields).read(fields)
+                shape = self._shapes.shape(method, f"{request_kind} reply", fields)
+                term, success, *_ = shape.read(fields)
             except NotUnderstood:
                 continue
             if success is not None:
-                return MessageGist(method, fields, kind, True, term, success)
-        return MessageGist(method, fields, kind, True, term)
+                return MessageMeaning(method, fields, kind, True, term, success)
+        return MessageMeaning(method, fields, kind, True, term)
 
-    def as_request(self, method: str, fields: dict[str, Any]) -> MessageGist | None:
-        """A message that is no reply; None if it has nothing of Raft."""
+    def as_request(self, method: str, fields: dict[str, Any]) -> MessageMeaning | None:
+        """Read a message as a request. Return None if nothing in it suggests Raft."""
         shape = self._shapes.shape(method, "", fields)
         if shape.kind == "other":
             if not shape.problem:
                 return None
             shape = self._shapes.shape(method, "vote", fields)
             if shape.problem:
-                return MessageGist(method, fields, "")
+                return MessageMeaning(method, fields, "")
             self.unnamed_votes.add(method)
         try:
             term, index, _, entries, *_, is_pre = shape.read(fields)
-        except NotUnderstood:  # it is still of use for steering
-            lists = [len(each) for each in fields.values() if isinstance(each, list)]
-            return MessageGist(method, fields, shape.kind, entries=max(lists, default=0))
+        except NotUnderstood:  # its kind is enough to aim faults
+            lists = [len(value) for value in fields.values() if isinstance(value, list)]
+            return MessageMeaning(method, fields, shape.kind, entries=max(lists, default=0))
         kind, count = "pre-vote" if is_pre else shape.kind, len(entries or ())
-        return MessageGist(method, fields, kind, False, term, None, count, (index or 0) + count)
+        return MessageMeaning(method, fields, kind, False, term, None, count, (index or 0) + count)
 
 
 def words_of(name: str) -> list[str]:
@@ -135,7 +152,7 @@ def words_of(name: str) -> list[str]:
     >>> words_of("AppendEntriesRPC_ok")
     ['append', 'entries', 'rpc', 'ok']
     """
-    return [each.lower() for each in re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)]
+    return [word.lower() for word in re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)]
 
 
 def _names_reply(name: str) -> bool:
@@ -145,39 +162,42 @@ def _names_reply(name: str) -> bool:
 
 
 def _is_for_clients(method: str, fields: Mapping[str, Any]) -> bool:
-    """A forwarded request may name a term, but can change no log."""
+    """Return whether a message is an error or forwarded client traffic. Such a message may have a
+    term, but no entries and no commit index."""
     replicates = any(re.search("commit|entries", plain(name)) for name in fields if fields[name])
-    return method == "error" or bool(_OF_CLIENTS.fullmatch(plain(method)) and not replicates)
+    return method == "error" or bool(_CLIENT_TYPE.fullmatch(plain(method)) and not replicates)
 
 
 def _unwrapped(body: Mapping[str, Any]) -> tuple[list[str], dict[str, Any]]:
-    """All that may be the name of a message, from the outside in, and its fields."""
+    """Return the possible names of a message, from the outside in, and its fields without wrappers.
+
+    >>> _unwrapped({"type": "raft", "RequestVote": {"term": 2}})
+    (['raft', 'RequestVote'], {'type': 'raft', 'term': 2})
+    """
     names, fields = _tags(body) or [""], dict(body)
     for _ in range(_MOST_WRAPPERS):
-        inner = [name for name, each in fields.items() if _has_raft(each, _MOST_WRAPPERS)]
+        inner = [name for name, value in fields.items() if _has_raft_field(value, _MOST_WRAPPERS)]
         outer = [plain(name) for name in fields if name not in inner]
-        if len(inner) != 1 or any(OF_RAFT.search(each) and each != "term" for each in outer):
+        if len(inner) != 1 or any(RAFT_FIELD.search(name) and name != "term" for name in outer):
             break
         wrapped = fields[inner[0]]
         if "term" in outer and "term" in map(plain, wrapped):  # such as the last entry of a log
             break
         names += [inner[0], *_tags(wrapped)]
-        fields = {name: each for name, each in fields.items() if name != inner[0]} | wrapped
+        fields = {name: value for name, value in fields.items() if name != inner[0]} | wrapped
     return names, fields
 
 
 def _tags(value: Mapping[str, Any]) -> list[str]:
-    return [
-        each for name, each in value.items() if type(each) is str and _TAG.fullmatch(plain(name))
-    ]
+    return [tag for name, tag in value.items() if type(tag) is str and _TAG.fullmatch(plain(name))]
 
 
-def _has_raft(value: object, depth: int) -> bool:
+def _has_raft_field(value: object, depth: int) -> bool:
     if not (depth and isinstance(value, dict)):
         return False
     return any(
-        OF_RAFT.search(plain(name))
+        RAFT_FIELD.search(plain(name))
         or re.search("grant|succ", plain(name))
-        or _has_raft(each, depth - 1)
-        for name, each in value.items()
+        or _has_raft_field(content, depth - 1)
+        for name, content in value.items()
     )

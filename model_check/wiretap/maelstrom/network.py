@@ -1,4 +1,8 @@
-"""The network between the nodes: it delays, holds and loses messages as it is told."""
+"""The simulated network between Raft nodes under test, which delays, holds and loses messages.
+
+A fault sets `NodeNetwork.fate`, a function that decides what happens to each message. The network
+also infers from the traffic who leads and who asks for votes, so that faults can be aimed.
+"""
 
 from __future__ import annotations
 
@@ -8,35 +12,36 @@ from collections.abc import Callable, Iterator
 from math import inf
 from typing import NamedTuple, TypeAlias
 
-from model_check.wiretap.maelstrom.dialect import MessageGist
+from model_check.wiretap.maelstrom.dialect import MessageMeaning
 from model_check.wiretap.maelstrom.protocol import NodeMessage
 
 AT_ONCE, HELD, LOST = 0.0, inf, -1.0
+"""The special delays: none, until `NodeNetwork.release` is called, and never delivered."""
 _BURST = 0.5
-"""The seconds of its capacity that a link takes at once."""
-NOT_RAFT = MessageGist("", {}, "other")
+"""The largest burst that a link accepts, in seconds of its capacity."""
+NOT_RAFT = MessageMeaning("", {}, "other")
 
 
 class NodeFlight(NamedTuple):
-    """A message from one node to another."""
+    """A message in flight from one node to another, with its meaning in Raft."""
 
     number: int
     source: str
     target: str
-    gist: MessageGist
+    meaning: MessageMeaning
     message: NodeMessage
 
-    def touches(self, *nodes: str) -> bool:
-        """Whether one of ``nodes`` is at one end, and none at the other."""
+    def crosses(self, *nodes: str) -> bool:
+        """Return whether the message passes between ``nodes`` and the rest of the cluster."""
         return (self.source in nodes) != (self.target in nodes)
 
 
 FlightFate: TypeAlias = Callable[[NodeFlight], float]
-"""Gives the delay of a message in seconds, `HELD` or `LOST`."""
+"""A function that returns the delay of a message in seconds, `HELD` or `LOST`."""
 
 
 class NodeNetwork:
-    """The messages in flight, and what those that were sent show of the cluster."""
+    """The messages in flight, and what the traffic has shown of leaders and elections."""
 
     def __init__(self, capacity: float) -> None:
         """A link carries ``capacity`` messages a second, and loses the rest. Nodes that answer each
@@ -48,18 +53,20 @@ class NodeNetwork:
         self._due: list[tuple[float, int, NodeFlight]] = []
         self.counts: Counter[str] = Counter()
         self.leader: str | None = None
-        """The last to begin to act as one."""
+        """The node that most recently began to act as the leader."""
         self.leaderships = 0
+        """The number of times that a node has begun to lead."""
         self.appends: Counter[str] = Counter()
         """By sender, the number of a leader's requests."""
         self.campaigns: Counter[str] = Counter()
         """By sender, the number of its requests for votes and pre-votes."""
         self.first_campaign: float | None = None
+        """The time of the first request for a vote or a pre-vote."""
         self._term: int | None = None
         self._may_lead: set[str] = set()
 
     def send(self, flight: NodeFlight, now: float) -> None:
-        """Take a message."""
+        """Schedule, hold or lose a message, as `fate` and the capacity of its link decide."""
         self._observe(flight, now)
         delay = AT_ONCE if flight.source == flight.target else self.fate(flight)
         self.counts["sent"] += 1
@@ -86,27 +93,29 @@ class NodeNetwork:
 
     @property
     def next_arrival(self) -> float:
-        """Its time; infinite if nothing is on its way."""
+        """The time of the next delivery; infinite if none is scheduled."""
         return self._due[0][0] if self._due else inf
 
     def arrivals(self, now: float) -> Iterator[NodeFlight]:
-        """The messages whose time has come."""
+        """Remove and yield the messages that are due."""
         while self.next_arrival <= now:
             yield heapq.heappop(self._due)[2]
 
     def _observe(self, flight: NodeFlight, now: float) -> None:
-        gist, source = flight.gist, flight.source
-        if gist.asks("vote", "pre-vote"):
+        """Count requests, and notice a new leader by a leader's request with a higher term. If
+        terms cannot be read, its sender must have asked for votes since it last began to lead."""
+        meaning, source = flight.meaning, flight.source
+        if meaning.is_request_of("vote", "pre-vote"):
             self.campaigns[source] += 1
             self._may_lead.add(source)
             self.first_campaign = self.first_campaign or now
-        elif gist.is_of_leader:
+        elif meaning.is_of_leader:
             self.appends[source] += 1
-            if gist.term is None or self._term is None:
+            if meaning.term is None or self._term is None:
                 is_new = source in self._may_lead or self.leader is None
             else:
-                is_new = gist.term > self._term
+                is_new = meaning.term > self._term
             if is_new:
-                self.leader, self._term = source, gist.term
+                self.leader, self._term = source, meaning.term
                 self.leaderships += 1
                 self._may_lead.discard(source)

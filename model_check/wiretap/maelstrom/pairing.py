@@ -1,7 +1,14 @@
-"""From the log of a run to its wire: pairs each reply with the request that it answers.
+"""Converts the message log of a Maelstrom run into a *wire*, the recording that the checker reads.
 
-``in_reply_to`` says which that is. Without it, a reply belongs to the one request of its kind that
-is open. If there are several, it is recorded for each as ``uncertain``, which accuses nobody.
+The log has separate messages, but a wire has calls: a request's ``send`` and ``deliver``, and its
+reply's ``handled`` and ``return``. So each reply must be paired with the request that it answers.
+``in_reply_to`` says which that is. Without it, a reply belongs to the only open request of its
+kind.
+
+If several are open, the reply is marked ``uncertain``, and paired with the furthest request of each
+kind and term. For example, requests up to index 5 and up to 7 are open, and one success comes back.
+The leader may then count index 7, but the follower is not required to hold it, so neither gets a
+false positive. Nodes never restart here, so each has one *life*, the number of its run in the wire.
 """
 
 from __future__ import annotations
@@ -26,46 +33,54 @@ from model_check.wiretap.format import (
     WireRecord,
 )
 from model_check.wiretap.maelstrom.conventions import RunConventions
-from model_check.wiretap.maelstrom.dialect import OF_LEADERS, MessageGist, NodeDialect
+from model_check.wiretap.maelstrom.dialect import LEADER_REQUESTS, MessageMeaning, NodeDialect
 from model_check.wiretap.maelstrom.protocol import LoggedMessage, logged_in
 from raft_ref.files.text import listed
 
-OPEN_FOR, LONGEST_PAUSE = 2000, 250
-"""Milliseconds: after so long, a request is taken as ignored; and the most that a node's silence
-counts towards that, since its process may not have been running."""
+OPEN_FOR = 2000
+"""The milliseconds of a node's running time after which an unanswered request counts as ignored."""
+LONGEST_PAUSE = 250
+"""The most milliseconds of a silence that count as running time: the process may have stalled."""
 
 
 class PairedWire(NamedTuple):
-    """How a wire was made."""
+    """The field corrections with which to read a written wire, and notes for the user."""
 
     corrections: FieldCorrections
     notes: list[str]
-    doubt: str
+    inconclusive_reason: str
     """Why the wire may lack replies; empty if nothing suggests that."""
 
 
 def write_wire(log: Path, names: Sequence[str], given: FieldCorrections, path: Path) -> PairedWire:
-    """Write the wire of the run in ``log`` to ``path``."""
+    """Write the wire of the run in ``log`` to ``path``.
+
+    A first pass infers the nodes' conventions. If some reply then fits no open request, pairing by
+    open requests is unreliable, and the wire is written again without it.
+    """
     conventions, dialect = RunConventions(), NodeDialect(given)
     for line in logged_in(log):
-        if gist := _gist(line, names, dialect):
-            conventions.add(gist, line.by)
+        if meaning := _meaning_of(line, names, dialect):
+            conventions.add(meaning, line.by)
     corrections = conventions.corrections(given, dialect.unnamed_votes)
     zeros = conventions.omitted_zeros()
 
-    def written(*, is_wary: bool) -> ReplyPairing:
-        pairing = ReplyPairing(names, NodeDialect(corrections), zeros, is_wary=is_wary)
+    def written(*, trusts_only_ids: bool) -> ReplyPairing:
+        pairing = ReplyPairing(
+            names, NodeDialect(corrections), zeros, trusts_only_ids=trusts_only_ids
+        )
         with path.open("wb") as file:
             records = pairing.records(logged_in(log))
-            file.writelines(msgspec.json.encode(each) + b"\n" for each in records)
+            file.writelines(msgspec.json.encode(record) + b"\n" for record in records)
         return pairing
 
-    pairing = written(is_wary=False)
+    pairing = written(trusts_only_ids=False)
     if pairing.counts["unasked"]:
-        pairing = written(is_wary=True)
+        pairing = written(trusts_only_ids=True)
     dialect = pairing.dialect
     notes = [
-        f"{method} leaves out {listed(each)}; that is read as 0" for method, each in zeros.items()
+        f"{method} leaves out {listed(omitted)}; that is read as 0"
+        for method, omitted in zeros.items()
     ]
     if uncertain := pairing.counts["uncertain"]:
         notes.append(
@@ -75,34 +90,43 @@ def write_wire(log: Path, names: Sequence[str], given: FieldCorrections, path: P
     unanswered = sorted((pairing.asked - pairing.answered) & {"vote", "append"})
     others = f"messages of these types were not taken as Raft's: {listed(sorted(dialect.others))}"
     if dialect.others and unanswered:
-        doubt = f"no reply to any {unanswered[0]} request was recognised, and {others}"
-        return PairedWire(corrections, notes, doubt)
-    return PairedWire(corrections, notes + [others] * bool(dialect.others), "")
+        inconclusive_reason = (
+            f"no reply to any {unanswered[0]} request was recognised, and {others}"
+        )
+        return PairedWire(corrections, notes, inconclusive_reason)
+    if dialect.others:
+        notes.append(others)
+    return PairedWire(corrections, notes, "")
 
 
-def _gist(
+def _meaning_of(
     line: LoggedMessage,
     names: Sequence[str],
     dialect: NodeDialect,
     zeros: Mapping[str, dict[str, int]] | None = None,
-) -> MessageGist | None:
+) -> MessageMeaning | None:
+    """Return the meaning of a Raft message between nodes, with omitted ``zeros`` restored; else
+    None."""
     if line.message is None or line.by not in names or line.message["dest"] not in names:
         return None
-    gist = dialect.gist(line.message["body"])
-    if gist and zeros and gist.method in zeros and not gist.is_reply:
-        return dialect.as_request(gist.method, zeros[gist.method] | gist.fields)
-    return gist
+    meaning = dialect.classify(line.message["body"])
+    if meaning and zeros and meaning.method in zeros and not meaning.is_reply:
+        return dialect.as_request(meaning.method, zeros[meaning.method] | meaning.fields)
+    return meaning
 
 
 @dataclass(slots=True, eq=False)
 class _DeliveredRequest:
+    """A request that has reached its receiver."""
+
     number: int
-    gist: MessageGist
+    meaning: MessageMeaning
     call: int | None
-    """That of its delivery, until a reply has been recorded for it."""
+    """The number of the call that its delivery began; None once a reply has been recorded for
+    it."""
     since: float
     """The running time of its receiver at the delivery."""
-    is_doubtful: bool = False
+    may_be_answered: bool = False
     """Whether a reply has come that may have been its own."""
 
 
@@ -111,17 +135,17 @@ class _RequestsOfLink:
     """The requests that one node has got from another."""
 
     by_id: dict[int | str, _DeliveredRequest | None] = field(default_factory=dict)
-    """None for an id that several have."""
+    """The requests by ``msg_id``; None for an id that several requests have."""
     open: list[_DeliveredRequest] = field(default_factory=list)
-    unplaced: int = 0
-    """The number of replies that the doubtful ones have got."""
+    uncertain_replies: int = 0
+    """The number of replies that belong to some of the open requests which `may_be_answered`."""
     furthest: dict[tuple[str, int | None], _DeliveredRequest] = field(default_factory=dict)
-    """By kind and term, of all."""
+    """By kind and term, the request that reaches the highest index, open or not."""
 
 
 class ReplyPairing:
-    """Makes the records of a wire. If ``is_wary``, only ``in_reply_to`` makes a reply certain: that
-    is for nodes which reply without being asked, or twice."""
+    """Makes the records of a wire. With ``trusts_only_ids``, only ``in_reply_to`` makes a reply
+    certain: that is for nodes which reply without being asked, or twice."""
 
     def __init__(
         self,
@@ -129,14 +153,20 @@ class ReplyPairing:
         dialect: NodeDialect,
         zeros: Mapping[str, dict[str, int]],
         *,
-        is_wary: bool,
+        trusts_only_ids: bool,
     ) -> None:
-        self._names, self.dialect, self._zeros, self._is_wary = names, dialect, zeros, is_wary
+        self._names, self.dialect, self._zeros, self._trusts_only_ids = (
+            names,
+            dialect,
+            zeros,
+            trusts_only_ids,
+        )
         self._lives = {name: life for life, name in enumerate(names, 1)}
         self._links: dict[tuple[str, str], _RequestsOfLink] = defaultdict(_RequestsOfLink)
-        self._requests: dict[int, tuple[str, str, MessageGist]] = {}
+        self._requests: dict[int, tuple[str, str, MessageMeaning]] = {}
+        """The sender, the receiver and the meaning of each request in flight, by message number."""
         self._replies: dict[int, list[int]] = {}
-        """Both by the number of a message in flight; for a reply, the calls that it may end."""
+        """The calls that each reply in flight may end, by message number."""
         self._running: dict[str, tuple[float, float]] = defaultdict(lambda: (0.0, 0.0))
         """By node: for how long it is known to have run, and the time of its last message."""
         self._items: dict[bytes, int] = {}
@@ -144,10 +174,10 @@ class ReplyPairing:
         self.counts: Counter[str] = Counter()
         self.asked: set[str] = set()
         self.answered: set[str] = set()
-        """Both: kinds of requests."""
+        """The kinds of requests that got a reply, as `asked` has the kinds that were delivered."""
 
     def records(self, log: Iterable[LoggedMessage]) -> Iterator[WireRecord]:
-        """The wire of a log."""
+        """Yield the records of the wire for a message log."""
         yield from (UpRecord(server=name, life=life) for name, life in self._lives.items())
         for line in log:
             if line.message is not None:
@@ -159,38 +189,46 @@ class ReplyPairing:
                 yield from (ReturnRecord(t=line.t, call=call) for call in calls)
 
     def _sent(self, line: LoggedMessage, target: str) -> Iterator[WireRecord]:
+        """Yield the records for a request or a reply that a node has sent."""
         running, last = self._running[line.by]
         self._running[line.by] = running + min(line.t - last, LONGEST_PAUSE), line.t
-        gist = _gist(line, self._names, self.dialect, self._zeros)
-        if gist is None:
+        meaning = _meaning_of(line, self._names, self.dialect, self._zeros)
+        if meaning is None:
             return
         link = self._links[target, line.by]
-        named = link.by_id.get(_id(gist.fields.get("in_reply_to")))
-        if gist.is_reply or (named and named.gist.method == gist.method):
-            yield from self._reply(line, gist, link, named)
+        named = link.by_id.get(_id(meaning.fields.get("in_reply_to")))
+        if meaning.is_reply or (named and named.meaning.method == meaning.method):
+            yield from self._reply(line, meaning, link, named)
             return
         fields = {}
-        for name, value in gist.fields.items():
-            is_entries = isinstance(value, list) and all(type(x) in (dict, list) for x in value)
-            fields[name] = (yield from self._runs(value)) if is_entries else value
+        for name, value in meaning.fields.items():
+            is_entries = isinstance(value, list) and all(
+                type(item) in (dict, list) for item in value
+            )
+            fields[name] = (yield from self._number_entries(value)) if is_entries else value
         self._requests[line.id] = (
             line.by,
             target,
-            gist._replace(fields={"id": fields.get("msg_id")}),
+            meaning._replace(fields={"id": fields.get("msg_id")}),
         )
         life = self._lives[line.by]
-        yield SendRecord(t=line.t, id=line.id, life=life, to=target, method=gist.method, v=fields)
+        yield SendRecord(
+            t=line.t, id=line.id, life=life, to=target, method=meaning.method, v=fields
+        )
 
-    def _runs(self, entries: list[Any]) -> Generator[ItemRecord, None, list[list[int]]]:
-        """Leaders repeat their logs, so each entry is written once. An array gets its places as the
-        names of its fields."""
+    def _number_entries(self, entries: list[Any]) -> Generator[ItemRecord, None, list[list[int]]]:
+        """Yield a numbered record for each new entry, and return ``entries`` as ranges of those
+        numbers. Leaders repeat their logs, so this saves space. An array gets its positions as
+        field names."""
         runs: list[list[int]] = []
         for entry in entries:
             known = len(self._items)
             number = self._items.setdefault(msgspec.json.encode(entry), known)
             if number == known:
                 is_array = isinstance(entry, list)
-                value = {str(n): each for n, each in enumerate(entry)} if is_array else entry
+                value = (
+                    {str(place): part for place, part in enumerate(entry)} if is_array else entry
+                )
                 yield ItemRecord(n=number, v=value)
             if runs and runs[-1][1] == number - 1:
                 runs[-1][1] = number
@@ -199,36 +237,40 @@ class ReplyPairing:
         return runs
 
     def _delivered(self, line: LoggedMessage) -> DeliverRecord:
-        source, target, gist = self._requests.pop(line.id)
+        """Open a call for a request that has arrived, and return its record."""
+        source, target, meaning = self._requests.pop(line.id)
         link, call = self._links[source, target], next(self._calls)
-        request = _DeliveredRequest(line.id, gist, call, self._running[target][0])
-        if (number := _id(gist.fields["id"])) != "":
+        request = _DeliveredRequest(line.id, meaning, call, self._running[target][0])
+        if (number := _id(meaning.fields["id"])) != "":
             link.by_id[number] = None if number in link.by_id else request
         link.open.append(request)
-        self.asked.add(gist.kind)
-        if gist.end >= link.furthest.setdefault((gist.kind, gist.term), request).gist.end:
-            link.furthest[gist.kind, gist.term] = request
+        self.asked.add(meaning.kind)
+        furthest = link.furthest.setdefault((meaning.kind, meaning.term), request)
+        if meaning.end >= furthest.meaning.end:
+            link.furthest[meaning.kind, meaning.term] = request
         return DeliverRecord(t=line.t, id=line.id, call=call, life=self._lives[target])
 
     def _reply(
         self,
         line: LoggedMessage,
-        gist: MessageGist,
+        meaning: MessageMeaning,
         link: _RequestsOfLink,
         named: _DeliveredRequest | None,
     ) -> Iterator[WireRecord]:
+        """Yield a reply's record for each request that it may answer. ``named`` is the request that
+        its ``in_reply_to`` names, if any."""
         oldest = self._running[line.by][0] - OPEN_FOR
-        link.open = [each for each in link.open if each.since >= oldest]
-        if named and _may_answer(gist, named.gist):
+        link.open = [request for request in link.open if request.since >= oldest]
+        if named and _may_answer(meaning, named.meaning):
             requests, is_certain = [named], named.call is not None
-            link.open = [each for each in link.open if each is not named]
-        elif gist.kind or gist.term is not None:
-            requests, is_certain = self._answered(gist, link)
-            is_certain &= bool(gist.kind) or not gist.fields.get("in_reply_to")
+            link.open = [request for request in link.open if request is not named]
+        elif meaning.kind or meaning.term is not None:
+            requests, is_certain = self._pair_without_id(meaning, link)
+            is_certain &= bool(meaning.kind) or not meaning.fields.get("in_reply_to")
         else:
-            self.dialect.others.add(gist.method)
+            self.dialect.others.add(meaning.method)
             return
-        self.answered.update(each.gist.kind for each in requests)
+        self.answered.update(request.meaning.kind for request in requests)
         self.counts["replies"] += 1
         self.counts["uncertain"] += not is_certain
         calls = self._replies[line.id] = []
@@ -238,26 +280,33 @@ class ReplyPairing:
                 call, life = next(self._calls), self._lives[line.by]
                 yield DeliverRecord(t=line.t, id=request.number, call=call, life=life)
             calls.append(call)
-            yield HandledRecord(t=line.t, call=call, v=gist.fields, uncertain=not is_certain)
+            yield HandledRecord(t=line.t, call=call, v=meaning.fields, uncertain=not is_certain)
 
-    def _answered(
-        self, reply: MessageGist, link: _RequestsOfLink
+    def _pair_without_id(
+        self, reply: MessageMeaning, link: _RequestsOfLink
     ) -> tuple[list[_DeliveredRequest], bool]:
-        """The requests that a reply without an id may answer, and whether that is certain."""
-        if sum(each.is_doubtful for each in link.open) <= link.unplaced:
-            link.open, link.unplaced = [each for each in link.open if not each.is_doubtful], 0
-        found = [] if self._is_wary else _fitting(reply, link.open)
+        """Return the requests that a reply without an id may answer, and whether that is certain.
+        Ambiguous requests are closed once as many replies have come as there are such requests."""
+        if sum(request.may_be_answered for request in link.open) <= link.uncertain_replies:
+            link.open, link.uncertain_replies = (
+                [request for request in link.open if not request.may_be_answered],
+                0,
+            )
+        found = [] if self._trusts_only_ids else _answerable(reply, link.open)
         if not found:
-            found = _fitting(reply, link.furthest.values())
+            found = _answerable(reply, link.furthest.values())
             self.counts["unasked"] += 1
-        elif len(found) == 1 and not found[0].is_doubtful:
+        elif len(found) == 1 and not found[0].may_be_answered:
             link.open.remove(found[0])
             return found, True
         else:
-            link.unplaced += 1
+            link.uncertain_replies += 1
         furthest = {}
-        for each in sorted(found, key=lambda each: each.gist.end):
-            each.is_doubtful, furthest[each.gist.kind, each.gist.term] = True, each
+        for request in sorted(found, key=lambda request: request.meaning.end):
+            request.may_be_answered, furthest[request.meaning.kind, request.meaning.term] = (
+                True,
+                request,
+            )
         return list(furthest.values()), False
 
 
@@ -265,19 +314,27 @@ def _id(value: object) -> int | str:
     return value if isinstance(value, int | str) else ""
 
 
-def _may_answer(reply: MessageGist, request: MessageGist) -> bool:
-    """A pre-vote may be answered like a vote, and a snapshot like entries."""
-    if reply.kind in OF_LEADERS:
-        return request.kind in (*OF_LEADERS, "")
+def _may_answer(reply: MessageMeaning, request: MessageMeaning) -> bool:
+    """Return whether the kinds fit. A pre-vote may be answered like a vote, and a snapshot like an
+    AppendEntries. An unknown, empty kind fits all."""
+    if reply.kind in LEADER_REQUESTS:
+        return request.kind in (*LEADER_REQUESTS, "")
     if reply.kind == "vote":
         return request.kind in ("vote", "pre-vote", "")
     return reply.kind in (request.kind, "") or not request.kind
 
 
-def _fitting(reply: MessageGist, requests: Iterable[_DeliveredRequest]) -> list[_DeliveredRequest]:
-    """No correct node accepts a request of a past term, so one is taken only if no other fits."""
-    found = [each for each in requests if _may_answer(reply, each.gist)]
+def _answerable(
+    reply: MessageMeaning, requests: Iterable[_DeliveredRequest]
+) -> list[_DeliveredRequest]:
+    """Return the requests that a reply may answer. No correct node accepts a request of a past
+    term, so a success is paired with such a request only if no other fits."""
+    found = [request for request in requests if _may_answer(reply, request.meaning)]
     if not reply.success or reply.term is None:
         return found
-    current = [each for each in found if each.gist.term is None or each.gist.term >= reply.term]
+    current = [
+        request
+        for request in found
+        if request.meaning.term is None or request.meaning.term >= reply.term
+    ]
     return current or found

@@ -1,4 +1,8 @@
-"""Nodes as processes, with a message on each line of their standard input and output."""
+"""Runs the nodes under test as child processes that speak the protocol of Jepsen's Maelstrom.
+
+Each line of a node's standard input and output is a JSON message. One thread serves all pipes
+without blocking. If a node exits or writes anything else, `NodeFailed` tells the user what to fix.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +34,9 @@ _CHUNK = 1 << 16
 
 @dataclass(slots=True)
 class _NodeProcess:
+    """A node's process, the input that its pipe has not yet taken, and its unfinished output
+    line."""
+
     name: str
     process: subprocess.Popen[bytes]
     stdin: int
@@ -39,7 +46,8 @@ class _NodeProcess:
 
 @contextmanager
 def started(command: Sequence[str], names: Sequence[str], directory: Path) -> Iterator[NodeGroup]:
-    """A process for each name, until the context ends. Its standard error is in ``directory``.
+    """Start a process for each name, and kill them when the context ends. Their standard error goes
+    to files in ``directory``.
 
     Raises:
         NodeFailed: if the command cannot be started.
@@ -82,14 +90,16 @@ def _stderr_of(node: str, directory: Path) -> Path:
 
 
 def _kill(process: subprocess.Popen[bytes]) -> None:
-    """With its group, since a command is often a script that starts the node."""
+    """Kill a process with its group, since a command is often a script that starts the node."""
     with suppress(ProcessLookupError, PermissionError):  # the latter for a zombie, on macOS
         os.killpg(process.pid, signal.SIGKILL)
 
 
 class _NodeProcesses:
+    """The `NodeGroup` of real processes, on the real clock."""
+
     def __init__(self, nodes: Sequence[_NodeProcess], selector: selectors.BaseSelector) -> None:
-        self._nodes, self._selector = {each.name: each for each in nodes}, selector
+        self._nodes, self._selector = {node.name: node for node in nodes}, selector
         self.names: Sequence[str] = list(self._nodes)
         self._start = time.monotonic()
 
@@ -97,12 +107,12 @@ class _NodeProcesses:
         return time.monotonic() - self._start
 
     def write(self, node: str, message: NodeMessage) -> None:
-        own = self._nodes[node]
-        if not own.unwritten:
-            self._selector.register(own.stdin, selectors.EVENT_WRITE, own)
-        own.unwritten += msgspec.json.encode(message) + b"\n"
-        self._flush(own)
-        if len(own.unwritten) > 2 * MAX_LINE:
+        receiver = self._nodes[node]
+        if not receiver.unwritten:
+            self._selector.register(receiver.stdin, selectors.EVENT_WRITE, receiver)
+        receiver.unwritten += msgspec.json.encode(message) + b"\n"
+        self._flush(receiver)
+        if len(receiver.unwritten) > 2 * MAX_LINE:
             raise NodeFailed(node, f"{node} no longer reads its standard input")
 
     def read(self, until: float) -> Iterator[tuple[str, NodeMessage]]:
@@ -112,11 +122,11 @@ class _NodeProcesses:
                 self._flush(node)
                 continue
             chunk = os.read(key.fd, _CHUNK)
-            node.unread += chunk
+            node.unread += chunk or b"\n"  # the end of the output also ends its last line
             if b"\n" in chunk or not chunk:
-                *lines, node.unread = (node.unread + b"\n" * (not chunk)).split(b"\n")
+                *lines, node.unread = node.unread.split(b"\n")
                 for line in filter(bytearray.strip, lines):
-                    yield node.name, _message(node.name, bytes(line).removeprefix(BOM_UTF8))
+                    yield node.name, _parse_message(node.name, bytes(line).removeprefix(BOM_UTF8))
             if not chunk:
                 raise NodeFailed(node.name, f"{node.name} {self._how_it_ended(node)}")
             if len(node.unread) > MAX_LINE:
@@ -127,6 +137,7 @@ class _NodeProcesses:
         return _excerpt(self._nodes[node].unread)
 
     def _flush(self, node: _NodeProcess) -> None:
+        """Write as much of a node's pending input as its pipe takes."""
         if not node.unwritten:
             return
         try:
@@ -149,9 +160,10 @@ class _NodeProcesses:
         return f"ended with exit code {code} {when}; a node must run until it is stopped"
 
 
-def _message(node: str, line: bytes) -> NodeMessage:
+def _parse_message(node: str, line: bytes) -> NodeMessage:
+    """Parse a line of a node's output, or raise `NodeFailed` with the likely mistake."""
     problem = f"is nested more than {MAX_NESTING - 2} deep"
-    if not is_too_deep(line, MAX_NESTING - 2):  # its log and its wire add two levels
+    if not is_too_deep(line, MAX_NESTING - 2):  # the recordings add two levels
         try:
             found = msgspec.json.decode(line)
         except (msgspec.DecodeError, UnicodeError):

@@ -1,4 +1,8 @@
-"""The messages of Maelstrom's protocol, and the log in which a run keeps them."""
+"""The basic types for testing Raft nodes that speak the protocol of Jepsen's Maelstrom.
+
+These are its JSON messages and error codes, the interface to a group of running nodes, and the log
+in which a run keeps every message for the checks that follow.
+"""
 
 from __future__ import annotations
 
@@ -31,13 +35,14 @@ class NodeGroup(Protocol):
     names: Sequence[str]
 
     def now(self) -> float:
-        """The seconds since they were started."""
+        """Return the seconds since the nodes were started."""
 
     def write(self, node: str, message: NodeMessage) -> None:
         """Give a message to a node, without waiting for it."""
 
     def read(self, until: float) -> Iterator[tuple[str, NodeMessage]]:
-        """The lines written, each after its node. If there are none, wait at most ``until``.
+        """Yield each new message with the name of its node. If there is none, wait at most until
+        the time ``until``.
 
         Raises:
             NodeFailed: after the messages that came before the failure.
@@ -48,24 +53,25 @@ class NodeGroup(Protocol):
 
 
 class LoggedMessage(Struct, omit_defaults=True):
-    """A line of ``messages.ndjson``. A message that is lost has no second line."""
+    """A line of ``messages.ndjson``. A message has a line when it is sent, and a second line with
+    the same ``id`` and no content if it is delivered to a node."""
 
     t: float
-    """In milliseconds."""
+    """The milliseconds since the nodes were started."""
     e: Literal["sent", "delivered"]
     id: int
     by: str = ""
-    """Who wrote it. A node that forwards a request may leave the client in ``src``."""
+    """The real sender. A node that forwards a request may leave the client in ``src``."""
     message: NodeMessage | None = None
 
 
 def logged_in(path: Path) -> Iterator[LoggedMessage]:
-    """The lines of a log."""
+    """Yield the lines of a message log."""
     with path.open("rb") as file:
         yield from map(msgspec.json.Decoder(LoggedMessage).decode, file)
 
 
 def answer(request: NodeMessage, kind: str, **fields: object) -> NodeMessage:
-    """The reply to a request."""
+    """Return a reply to ``request`` with the type ``kind`` and these fields."""
     body = {"type": kind, "in_reply_to": request["body"].get("msg_id"), **fields}
     return {"src": request["dest"], "dest": request["src"], "body": body}

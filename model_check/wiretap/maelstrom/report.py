@@ -1,4 +1,9 @@
-"""The verdict of ``raft-ref maelstrom``, which is also its JSON."""
+"""The result of ``raft-ref maelstrom``, which it also writes as JSON.
+
+That command runs several clusters of Raft nodes under network faults. Each run gets two checks: its
+recorded messages (the *wire*) against Raft's rules, and its clients' history for linearizability.
+The docstrings are also the descriptions in the JSON schema.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ from model_check.wiretap.report import WireVerdict
 NodesWord: TypeAlias = Literal[
     "violates", "not-linearizable", "node-failed", "inconclusive", "conforms"
 ]
-"""From the worst to the best."""
+"""The possible verdicts, from the worst to the best."""
 
 
 class NodeFailurePart(ReportPart, frozen=True, kw_only=True):
@@ -25,7 +30,7 @@ class NodeFailurePart(ReportPart, frozen=True, kw_only=True):
     output: str
     """The beginning of the line of standard output that is at fault, if one is."""
     stderr: Sequence[str]
-    """Its last lines, unless standard output is at fault."""
+    """The last lines of standard error, unless standard output is at fault."""
 
 
 class ClientsVerdict(ReportPart, frozen=True, kw_only=True):
@@ -47,21 +52,22 @@ class MaelstromRunPart(ReportPart, frozen=True, kw_only=True):
     nodes: Count
     seconds: float = 0
     directory: str
-    """It has the messages, the wire, the history, and the standard error of each node."""
+    """The directory with the messages, the wire, the history, and each node's standard error."""
     wire: WireVerdict | None = None
-    """Null, like the history, if the nodes have not started."""
+    """The verdict on the recorded messages. Null, like the history, if the nodes have not
+    started."""
     fields: str | None = None
     """The file for --fields with which the wire was read, if it needs one."""
     history: ClientsVerdict | None = None
     failure: NodeFailurePart | None = None
     operations: Mapping[str, Count] = field(default_factory=dict)
-    """By outcome."""
+    """The number of client operations with each outcome."""
     messages: Mapping[str, Count] = field(default_factory=dict)
-    """Between nodes: how many were sent, late and lost."""
+    """The numbers of messages between nodes that were sent, late and lost."""
     faults: Mapping[str, Count] = field(default_factory=dict)
-    """How often each fault has reached the moment that it is aimed at."""
+    """How often each fault has brought about the situation that it aims at."""
     hints: Sequence[str] = ()
-    """Signs in the clients' answers. They prove nothing, like those of the wire."""
+    """Patterns in the answers to clients that suggest a bug, but prove no violation."""
     notes: Sequence[str] = ()
 
 
@@ -70,10 +76,10 @@ class MaelstromReport(Report, frozen=True, kw_only=True):
 
     command: Literal["maelstrom"] = "maelstrom"
     verdict: NodesWord
-    """The worst of all runs. They end at the first that has a finding or a failed node."""
+    """The worst verdict of all runs. The runs end at the first finding or failed node."""
     reason: str
     node: Sequence[str]
     """The command that starts a node."""
     runs: Sequence[MaelstromRunPart]
     shown: Count
-    """The place of the run that has this verdict, from 0."""
+    """The position in `runs` of the run that has this verdict, from 0."""

@@ -1,6 +1,7 @@
-"""The services that Maelstrom offers to nodes: three key-value stores, and timestamps.
+"""The services that Jepsen's Maelstrom offers to nodes: three key-value stores, and timestamps.
 
-All stores are linearizable here, which is one of the behaviours that each of them may have.
+``raft-ref maelstrom`` takes Maelstrom's place, so it must answer the nodes that use them. All
+stores are linearizable here, which the weaker ``seq-kv`` and ``lww-kv`` also allow.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ class MaelstromServices:
     def reply_to(self, request: NodeMessage) -> NodeMessage:
         """Execute a request to one of the `SERVICES`."""
         body, store = request["body"], self._stores[request["dest"]]
-        kind, key = body.get("type"), _text(body.get("key"))
+        kind, key = body.get("type"), _canonical_json(body.get("key"))
         if kind not in (("ts",) if request["dest"] == "lin-tso" else ("read", "write", "cas")):
             return answer(request, "error", code=NOT_SUPPORTED, text="no such operation")
         if kind == "ts":
@@ -41,12 +42,17 @@ class MaelstromServices:
             return answer(request, "error", code=NO_SUCH_KEY, text="the key does not exist")
         if kind == "read":
             return answer(request, "read_ok", value=store[key])
-        if kind == "cas" and key in store and _text(store[key]) != _text(body.get("from")):
+        if (
+            kind == "cas"
+            and key in store
+            and _canonical_json(store[key]) != _canonical_json(body.get("from"))
+        ):
             return answer(request, "error", code=PRECONDITION_FAILED, text="it has another value")
         store[key] = body.get("value" if kind == "write" else "to")
         return answer(request, f"{kind}_ok")
 
 
-def _text(value: object) -> bytes:
-    """For comparisons: Python would take true, 1 and 1.0 for equal, and Maelstrom does not."""
+def _canonical_json(value: object) -> bytes:
+    """Return a value as JSON, for comparisons: Python takes true, 1 and 1.0 for equal, and
+    Maelstrom does not."""
     return msgspec.json.encode(value, order="sorted")

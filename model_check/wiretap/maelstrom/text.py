@@ -1,4 +1,9 @@
-"""The verdict of ``raft-ref maelstrom`` as text."""
+"""Formats the full report of ``raft-ref maelstrom`` as text, which ``--verbose`` prints.
+
+That command runs Raft nodes under network faults, and checks their recorded messages (the *wire*)
+and the clients' history. Totals cover all runs. Details are those of the *shown* run, which decides
+the verdict. The *reading* says which of the nodes' fields were taken for which of Raft's.
+"""
 
 from __future__ import annotations
 
@@ -8,12 +13,18 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from model_check.present.text.rows import as_line, as_rows
 from model_check.wiretap.maelstrom.report import MaelstromReport
-from model_check.wiretap.text import LATER_FINDINGS, REMEDY, finding_lines, reading_rows
-from raft_ref.files.text import listed
+from model_check.wiretap.text import (
+    LATER_FINDINGS,
+    REMEDY,
+    finding_lines,
+    hint_row,
+    not_reached_row,
+    reading_rows,
+)
 
 
 def maelstrom_lines(report: MaelstromReport) -> Iterator[str]:
-    """The verdict, what all runs have reached, and the findings of one."""
+    """Yield the verdict, the summary, the reading, and the violations of the shown run."""
     wire, history = report.runs[report.shown].wire, report.runs[report.shown].history
     yield as_line(f"{report.verdict}: {report.reason}")
     yield from as_rows(run_rows(report))
@@ -21,19 +32,22 @@ def maelstrom_lines(report: MaelstromReport) -> Iterator[str]:
         yield from as_rows(reading_rows(wire))
         for finding in wire.findings:
             yield from finding_lines(finding, {})
-        if wire.findings[1:]:
+        if len(wire.findings) > 1:
             yield from ("", LATER_FINDINGS)
     if history is not None and history.details:
         yield from ("", as_line(f"not linearizable: {history.explanation}"), *history.details)
 
 
 def run_rows(report: MaelstromReport) -> Iterator[tuple[str, str]]:
-    """All but the findings and the reading."""
+    """Yield the summary as pairs of label and text: a node's failure, totals, hints, notes and
+    files."""
     shown = report.runs[report.shown]
     if failure := shown.failure:
-        yield "node failed", failure.reason * (report.verdict != "node-failed")
+        yield "node failed", "" if report.verdict == "node-failed" else failure.reason
         yield "output", failure.output
-        yield from (("" if n else "stderr", line) for n, line in enumerate(failure.stderr))
+        yield from (
+            ("" if position else "stderr", line) for position, line in enumerate(failure.stderr)
+        )
     if shown.wire is None:
         return
     which = f"seed {shown.seed}, {shown.nodes} nodes, {shown.seconds:g} s"
@@ -42,8 +56,7 @@ def run_rows(report: MaelstromReport) -> Iterator[tuple[str, str]]:
     yield from (("unknown", reason) for reason in shown.wire.reasons if reason not in report.reason)
     if shown.wire.unread:
         yield "remedy", REMEDY
-    for hint in shown.wire.hints:
-        yield "hint", f"{hint.text}. See line {listed(hint.lines)}"
+    yield from map(hint_row, shown.wire.hints)
     yield from (("hint", text) for text in shown.hints)
     yield from (("note", text) for text in (*shown.notes, *shown.wire.notes))
     yield "files", f"{shown.directory}: wire, history, all messages, and each node's standard error"
@@ -53,27 +66,26 @@ def run_rows(report: MaelstromReport) -> Iterator[tuple[str, str]]:
 
 
 def _reached_rows(report: MaelstromReport) -> Iterator[tuple[str, str]]:
+    """Yield the totals of all runs, and the events and faults that no run has had."""
     runs = report.runs
     reached = _total(run.wire.reached for run in runs if run.wire)
     faults, history = _total(run.faults for run in runs), runs[report.shown].history
     del reached["servers"]
     verdict = f"; {history.verdict.replace('-', ' ')}" if history else ""
     operations = _total(run.operations for run in runs)
-    yield "clients", ", ".join(f"{n:,} {name}" for name, n in operations.items()) + verdict
+    yield "clients", ", ".join(f"{count:,} {name}" for name, count in operations.items()) + verdict
     messages = _total(run.messages for run in runs)
-    yield "messages", ", ".join(f"{n:,} {name}" for name, n in messages.items())
+    yield "messages", ", ".join(f"{count:,} {name}" for name, count in messages.items())
     for label, counts in (("reached", reached), ("faults", faults)):
-        yield label, ", ".join(f"{name} {n:,}" for name, n in counts.items() if n)
+        yield label, ", ".join(f"{name} {count:,}" for name, count in counts.items() if count)
     lacking = [name for name in ("leaders", "committed entries", "snapshots") if not reached[name]]
-    lacking += [name for name, n in faults.items() if not n]
-    yield (
-        "not reached",
-        f"{', '.join([*lacking, 'restarts'])}: the verdict says nothing about these",
-    )
+    lacking += [name for name, count in faults.items() if not count]
+    yield not_reached_row([*lacking, "restarts"])  # nodes are never restarted
 
 
 def _total(parts: Iterable[Mapping[str, int]]) -> Counter[str]:
+    """Return the sum of the counts by name, keeping zeros."""
     total: Counter[str] = Counter()
-    for each in parts:
-        total.update(each)
+    for counts in parts:
+        total.update(counts)
     return total

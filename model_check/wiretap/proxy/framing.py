@@ -1,7 +1,9 @@
-"""Finds the messages in the four kinds of HTTP bodies that etcd's members exchange.
+"""Splits the HTTP bodies that etcd's members exchange into Raft messages, for the recording proxy.
 
-A format is a generator. It yields how many bytes it needs next, and is sent them; or it yields a
-message. `FramedBody` runs it on bytes as they arrive.
+There are four kinds of bodies: a single message, a snapshot, the general stream, and the stream of
+entries (msgappv2). The last three are parsed by a `BodyFormat`, a generator that yields either a
+message or the number of bytes that it needs next. So ``data = yield 8`` reads eight bytes.
+`FramedBody` runs such a generator on bytes as they arrive.
 """
 
 from __future__ import annotations
@@ -44,13 +46,13 @@ class PipelineBody:
         self._data = bytearray()
 
     def feed(self, data: bytes) -> Iterator[RaftMessage]:
-        """None yet."""
-        _limited(len(self._data) + len(data))
+        """Buffer the bytes, and return no message: it is complete only at the end of the body."""
+        _checked_length(len(self._data) + len(data))
         self._data += data
         return iter(())
 
     def end(self) -> Iterator[RaftMessage]:
-        """The message."""
+        """Decode the buffered bytes, and return their message."""
         return filter(None, [decode_message(bytes(self._data))])
 
 
@@ -80,31 +82,34 @@ class FramedBody:
         self._data.clear()
 
     def end(self) -> Iterator[RaftMessage]:
-        """None: the receiver drops a frame that is cut off, too."""
+        """Return no message: the receiver, too, drops a frame that is cut off."""
         return iter(())
 
 
 def one_frame() -> BodyFormat:
-    """A length and a message. A snapshot begins so, and the database follows."""
-    if message := decode_message((yield _limited(_number((yield 8))))):
+    """Parse an 8-byte length and a message. A snapshot begins so, and the database follows."""
+    length = _checked_length(_big_endian((yield 8)))
+    if message := decode_message((yield length)):
         yield message
 
 
 def message_stream() -> BodyFormat:
-    """The stream for everything but entries and snapshots."""
+    """Parse the stream for everything but entries and snapshots."""
     while True:
         yield from one_frame()
 
 
 def msgappv2_stream() -> BodyFormat:
-    """The stream for entries. A frame that continues the one before has no term and no index."""
+    """Parse the stream for entries, whose frames are whole messages or continue the message
+    before."""
     before: RaftMessage | None = None
     while True:
         kind = yield 1
         if kind == _KEEP_ALIVE:
             continue
         if kind == _WHOLE:
-            before = decode_message((yield _limited(_number((yield 8)))))
+            length = _checked_length(_big_endian((yield 8)))
+            before = decode_message((yield length))
         elif kind == _ENTRIES and before:
             before = yield from _continuation(before)
         else:
@@ -114,23 +119,25 @@ def msgappv2_stream() -> BodyFormat:
 
 
 def _continuation(before: RaftMessage) -> Generator[int, bytes, RaftMessage]:
-    count, entries, total = _number((yield 8)), [], 0
+    """Parse a frame that has only entries and a commit index. It continues the message ``before``:
+    if that ended at index 7 in term 2, the result has prevLogIndex=7 and prevLogTerm=2."""
+    count, entries, total = _big_endian((yield 8)), [], 0
     if count > MAX_REPEATED:
         raise Undecodable(f"a message has over {MAX_REPEATED:,} entries")
     for _ in range(count):
-        length = _number((yield 8))
-        total = _limited(total + length)
+        length = _big_endian((yield 8))
+        total = _checked_length(total + length)
         entries.append(decode_entry((yield length)))
     previous = before.entries[-1].log_index if before.entries else before.log_index
-    commit = in_range(_number((yield 8)))
+    commit = in_range(_big_endian((yield 8)))
     return RaftMessage("MsgApp", before.to, before.term, before.term, previous, entries, commit)
 
 
-def _number(data: bytes) -> int:
+def _big_endian(data: bytes) -> int:
     return int.from_bytes(data, "big")
 
 
-def _limited(length: int) -> int:
+def _checked_length(length: int) -> int:
     if length > MAX_MESSAGE:
         raise Undecodable(f"a message is longer than {size(MAX_MESSAGE)}")
     return length

@@ -1,8 +1,8 @@
-"""The members behind the proxy, and their processes.
+"""The addresses of the etcd members behind the recording proxy, and the detection of their crashes.
 
 A proxy cannot see a crash. It takes a process for dead only on hard evidence: its port, which had
-accepted connections, refuses them, and all its connections have ended. A restart that is quicker
-than that goes unnoticed, which can hide evidence, but accuses nobody.
+accepted connections, refuses them, and all its connections have ended. A quicker restart goes
+unnoticed. That can hide a violation from the later check, but causes no false positive.
 """
 
 from __future__ import annotations
@@ -22,19 +22,20 @@ CONNECT_SECONDS = 5.0
 _HOLD_SECONDS = 1.0
 """How long a connection that watches a member stays open. etcd may wait for it when it stops."""
 _RETRY_SECONDS = 0.005
+"""The pause between two connections to a member that was running."""
 _ABSENT_SECONDS = 0.05
-"""Between two attempts to reach a member that is known to be down."""
+"""The pause between two attempts to reach a member that is known to be down."""
 
 
 @dataclass(eq=False, slots=True)
 class MemberProcess:
-    """A member from one start to its death."""
+    """One run of a member's process, from its start to its exit."""
 
     name: str
     was_running: bool = False
     """Whether it may have run before the recording began."""
     connections: int = 0
-    """The connections through the proxy that it has not ended."""
+    """The number of its connections through the proxy that it has not closed."""
     has_ended: bool = False
 
 
@@ -44,12 +45,13 @@ class ProxiedMember:
 
     name: str
     proxy: Address
-    """Where the proxy listens for it."""
+    """The address on which the proxy listens for this member."""
     peer: Address
-    """Where it listens itself."""
+    """The address on which the member itself listens."""
     is_spare: bool = False
+    """Whether it is outside the initial cluster, and may join later."""
     process: MemberProcess = field(init=False)
-    """The one that runs, or else the next."""
+    """The running process, or the next process if the member is down."""
 
     def __post_init__(self) -> None:
         self.process = MemberProcess(self.name, was_running=True)
@@ -61,7 +63,8 @@ class ProxiedMember:
         return f"http://{Address(host, self.proxy.port)}"
 
     def listens_on(self, address: Address) -> bool:
-        """Whether a connection from the proxy to this address would come back to it."""
+        """Return whether a connection to ``address`` would loop back to this member's port of the
+        proxy."""
         is_local = address.is_loopback or address.is_any
         is_wide = self.proxy.is_any or (address.is_any and self.proxy.is_loopback)
         return address == self.proxy or (address.port == self.proxy.port and is_local and is_wide)
@@ -81,12 +84,13 @@ class ProxiedMember:
 
 
 def member_at(members: Iterable[ProxiedMember], urls: Sequence[str]) -> ProxiedMember | None:
-    """The member that has these peer URLs; None if one of them bypasses the proxy."""
-    return next((each for each in members if urls and all(map(each.is_at, urls))), None)
+    """Return the member that has these peer URLs; None if any of the URLs bypasses the proxy."""
+    return next((member for member in members if urls and all(map(member.is_at, urls))), None)
 
 
 async def watch(member: ProxiedMember, on_death: Callable[[MemberProcess], None]) -> None:
-    """Keep an idle connection to a member, and end its process when it has died."""
+    """Keep an idle connection to a member, until cancelled. Whenever its process has died, mark
+    that process as ended, and call ``on_death``."""
     was_reached, refusals = False, 0
     while True:
         try:

@@ -1,4 +1,8 @@
-"""The file of a recording. It has no buffer, so a kill loses nothing that was passed on."""
+"""Writes the file in which the proxy records etcd's Raft messages (a *wire*).
+
+The file has no buffer, so killing the proxy loses no message that was passed on. If the disk fills
+up, the file ends with a *gap* record, which tells the checker that later messages are missing.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +33,8 @@ class WireFile:
         self._path, self._warn = path, warn
         self.is_cut_off = False
         self._size = self._last_line_at = 0
+        """The bytes written, and the offset of the last write that is long enough for a gap to
+        replace."""
         try:
             self._file = path.open("xb", buffering=0)
         except FileExistsError:
@@ -47,7 +53,7 @@ class WireFile:
             return
         lines = _ENCODER.encode_lines(records)
         try:
-            self._put(lines)
+            self._write_all(lines)
         except OSError as error:
             self._cut_off(f"cannot write {self._path}: {error.strerror}")
             return
@@ -59,15 +65,16 @@ class WireFile:
         """Close the file."""
         self._file.close()
 
-    def _put(self, lines: bytes) -> None:
+    def _write_all(self, lines: bytes) -> None:
         while lines:
             lines = lines[self._file.write(lines) :]
 
     def _cut_off(self, problem: str) -> None:
-        """The gap replaces the last records, since a full disk has no other room for it."""
+        """End the file with a gap. It overwrites the last records, since a full disk has no other
+        room."""
         try:
             self._file.seek(self._last_line_at)
-            self._put(_LAST_LINE)
+            self._write_all(_LAST_LINE)
             self._file.truncate()
         except OSError:
             # Without a gap, the file is true only if nothing more passes.

@@ -1,7 +1,8 @@
-"""Follows both directions of one connection of rafthttp, etcd's transport over HTTP/1.1.
+"""Extracts the Raft messages from one connection of rafthttp, etcd's transport over HTTP/1.1.
 
-The caller sends single messages and snapshots by POST. Most messages go the other way: the
-receiver opens a stream by GET, and they are the body of the response.
+The recording proxy feeds in the bytes of both directions. The *caller* has opened the connection to
+the *callee*, and sends single messages and snapshots by POST. Most messages go the other way: the
+caller opens a stream by GET, and receives them as the endless body of the response.
 """
 
 from __future__ import annotations
@@ -27,13 +28,15 @@ _POSTS: dict[bytes, Callable[[], Body]] = {
     b"/raft": PipelineBody,
     b"/raft/snapshot": lambda: FramedBody(one_frame()),
 }
+"""The parser of a POST's body, by path."""
 _STREAMS = {b"/raft/stream/message": message_stream, b"/raft/stream/msgapp": msgappv2_stream}
+"""The format of a stream, by its path without the member ID at the end."""
 _PROBE = b"/raft/probing"
 _MOST_UNANSWERED = 100
 
 
 class Transit(NamedTuple):
-    """A message on its way."""
+    """A decoded message, with its cluster, its sender and its receiver."""
 
     cluster_id: bytes
     sender: MemberId
@@ -54,19 +57,20 @@ class _Request(NamedTuple):
 
 
 class _Carrier(NamedTuple):
-    """A body with messages."""
+    """An HTTP body that carries Raft messages, and the members between which they travel."""
 
     body: Body
     request: _Request
     sender: MemberId
     receiver: MemberId | None
-    """None if each message names its own."""
+    """The receiver of all messages; None if each message names its own."""
 
     def transits(self, event: h11.Data | h11.EndOfMessage) -> Iterator[Transit]:
+        """Yield the messages that a piece of the body, or its end, completes."""
         cluster_id = self.request.headers.get(b"x-etcd-cluster-id", b"")
         messages = self.body.feed(event.data) if isinstance(event, h11.Data) else self.body.end()
-        for each in messages:
-            yield Transit(cluster_id, self.sender, self.receiver or each.to, each)
+        for message in messages:
+            yield Transit(cluster_id, self.sender, self.receiver or message.to, message)
 
 
 class ConnectionTap:
@@ -110,6 +114,8 @@ class ConnectionTap:
                     self._response_parser, data = None, parser.trailing_data[0]
 
     def _begin_request(self, head: h11.Request) -> _Carrier | None:
+        """Queue a request until its response comes, and return its body's parser if it posts a
+        message."""
         request = _Request(head.method, head.target.partition(b"?")[0], dict(head.headers))
         if not head.target.startswith(b"/") or len(self._unanswered) >= _MOST_UNANSWERED:
             raise Undecodable("a connection has requests that etcd does not send")
@@ -124,6 +130,7 @@ class ConnectionTap:
         return None
 
     def _expect_response(self) -> h11.Connection:
+        """Return a parser for the response to the oldest unanswered request."""
         if not self._unanswered:
             raise Undecodable("a member answers before it has a whole request")
         parser = h11.Connection(h11.CLIENT)

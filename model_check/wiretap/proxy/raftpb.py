@@ -1,4 +1,8 @@
-"""Decodes the Raft messages of etcd 3.4 to 3.7: the protocol buffers of ``raftpb/raft.proto``."""
+"""Decodes the Raft messages of etcd 3.4 to 3.7, for the proxy that records them.
+
+They are the protocol buffers of etcd's ``raftpb/raft.proto``, and the numbers in the code are the
+field numbers of that file. A small decoder here takes the place of a protobuf library.
+"""
 
 from __future__ import annotations
 
@@ -27,12 +31,12 @@ _MESSAGE_TYPES = {
     17: "MsgPreVote",
     18: "MsgPreVoteResp",
 }
-"""The other types never leave a server."""
+"""The names of the message types, by number. The other types never leave a server."""
 _ENTRY_TYPES = dict(enumerate(("EntryNormal", "EntryConfChange", "EntryConfChangeV2")))
 _CHANGE_TYPES = dict(enumerate(("AddNode", "RemoveNode", "UpdateNode", "AddLearnerNode")))
 _VARINT, _BYTES = 0, 2
 _FIXED_SIZES = {1: 8, 5: 4}
-"""By wire type."""
+"""The sizes in bytes of protobuf's fixed-width encodings, by their wire type."""
 
 
 class Undecodable(Exception):
@@ -69,7 +73,8 @@ class SnapshotMetadata(NamedTuple):
 
 
 class RaftMessage(NamedTuple):
-    """A message. Its field ``from`` is left out: a forwarded one has another than its sender."""
+    """A Raft message. Its field ``from`` is left out: in a forwarded message, it is not the
+    sender."""
 
     type: str
     to: MemberId
@@ -85,7 +90,8 @@ class RaftMessage(NamedTuple):
 
 
 def decode_message(data: bytes) -> RaftMessage | None:
-    """None for the keep-alive of a stream, a heartbeat from nobody to nobody."""
+    """Decode a message. Return None for a stream's keep-alive, a heartbeat from nobody to
+    nobody."""
     fields = _ProtobufFields(data)
     kind, to = fields.name(1, _MESSAGE_TYPES, "message"), MemberId(fields.number(2))
     if kind == "MsgHeartbeat" and not to and not fields.number(3):
@@ -101,14 +107,14 @@ def decode_message(data: bytes) -> RaftMessage | None:
         reject=bool(fields.number(10)),
         reject_hint=in_range(fields.number(11)),
         context=fields.string(12),
-        snapshot=_metadata(_ProtobufFields(fields.string(9)).string(2))
+        snapshot=_decode_metadata(_ProtobufFields(fields.string(9)).string(2))
         if kind == "MsgSnap"
         else None,
     )
 
 
 def decode_entry(data: bytes) -> RaftEntry:
-    """An entry, with the changes of members that it has."""
+    """Decode a log entry, with its membership changes if it has any."""
     fields = _ProtobufFields(data)
     kind = fields.name(1, _ENTRY_TYPES, "entry")
     entry = RaftEntry(
@@ -118,26 +124,33 @@ def decode_entry(data: bytes) -> RaftEntry:
         return entry
     change = _ProtobufFields(entry.data)
     if kind == "EntryConfChange":
-        one = change.name(2, _CHANGE_TYPES, "change"), MemberId(change.number(3)), change.string(4)
-        return entry._replace(changes=(RaftConfChange(*one),))
+        parts = (
+            change.name(2, _CHANGE_TYPES, "change"),
+            MemberId(change.number(3)),
+            change.string(4),
+        )
+        return entry._replace(changes=(RaftConfChange(*parts),))
     changes = tuple(
-        RaftConfChange(each.name(1, _CHANGE_TYPES, "change"), MemberId(each.number(2)))
-        for each in map(_ProtobufFields, change.strings(2))
+        RaftConfChange(single.name(1, _CHANGE_TYPES, "change"), MemberId(single.number(2)))
+        for single in map(_ProtobufFields, change.strings(2))
     )
     return entry._replace(changes=changes, enters_joint=len(changes) > 1 or change.number(1) != 0)
 
 
 def in_range(number: int) -> int:
-    """A term or an index, if a wire can have it."""
+    """Return a term or an index unchanged; raise `Undecodable` if it is too large for a
+    recording."""
     if number > MOST:
         raise Undecodable("a term or an index is above 2^53 - 1")
     return number
 
 
-def _metadata(data: bytes) -> SnapshotMetadata:
+def _decode_metadata(data: bytes) -> SnapshotMetadata:
     fields = _ProtobufFields(data)
     configuration = _ProtobufFields(fields.string(1))
-    voters, learners, outgoing = ([*map(MemberId, configuration.numbers(n))] for n in (1, 2, 3))
+    voters, learners, outgoing = (
+        [*map(MemberId, configuration.numbers(field))] for field in (1, 2, 3)
+    )
     return SnapshotMetadata(
         in_range(fields.number(2)), in_range(fields.number(3)), voters, learners, outgoing
     )
@@ -148,12 +161,12 @@ class _ProtobufFields:
 
     def __init__(self, data: bytes) -> None:
         self._values: dict[int, list[int | bytes]] = {}
-        at = 0
+        offset = 0
         for _ in range(MAX_REPEATED):
-            if at == len(data):
+            if offset == len(data):
                 return
-            key, at = _varint(data, at)
-            value, at = _value(data, at, key & 7)
+            key, offset = _varint(data, offset)
+            value, offset = _value(data, offset, key & 7)
             self._values.setdefault(key >> 3, []).append(value)
         raise Undecodable(f"a message has {MAX_REPEATED:,} fields or more")
 
@@ -164,9 +177,9 @@ class _ProtobufFields:
         return value
 
     def numbers(self, field: int) -> list[int]:
-        """Only the plain encoding: etcd does not pack repeated numbers."""
+        """Return the numbers of a repeated field. etcd never uses the packed encoding."""
         values = self._values.get(field, ())
-        numbers = [each for each in values if isinstance(each, int)]
+        numbers = [value for value in values if isinstance(value, int)]
         if len(numbers) < len(values):
             raise Undecodable("a message has bytes in place of a number")
         return numbers
@@ -176,33 +189,42 @@ class _ProtobufFields:
 
     def strings(self, field: int) -> list[bytes]:
         values = self._values.get(field, ())
-        strings = [each for each in values if isinstance(each, bytes)]
+        strings = [value for value in values if isinstance(value, bytes)]
         if len(strings) < len(values):
             raise Undecodable("a message has a number in place of bytes")
         return strings
 
     def name(self, field: int, names: dict[int, str], subject: str) -> str:
+        """Return the name of an enum field's value. ``subject`` is for the error message."""
         name = names.get(self.number(field))
         if name is None:
             raise Undecodable(f"the type of one {subject} is unknown")
         return name
 
 
-def _value(data: bytes, at: int, wire_type: int) -> tuple[int | bytes, int]:
-    """A value, and the position after it."""
+def _value(data: bytes, offset: int, wire_type: int) -> tuple[int | bytes, int]:
+    """Return the value at ``offset``, and the offset after it."""
     if wire_type == _VARINT:
-        return _varint(data, at)
-    size, at = _varint(data, at) if wire_type == _BYTES else (_FIXED_SIZES.get(wire_type, -1), at)
-    if not 0 <= size <= len(data) - at:
+        return _varint(data, offset)
+    size, offset = (
+        _varint(data, offset) if wire_type == _BYTES else (_FIXED_SIZES.get(wire_type, -1), offset)
+    )
+    if not 0 <= size <= len(data) - offset:
         raise Undecodable("a message is no protocol buffer")
-    return data[at : at + size], at + size
+    return data[offset : offset + size], offset + size
 
 
-def _varint(data: bytes, at: int) -> tuple[int, int]:
-    """A number, and the position after it."""
+def _varint(data: bytes, offset: int) -> tuple[int, int]:
+    """Return the variable-length integer at ``offset``, and the offset after it.
+
+    >>> _varint(bytes([0x96, 0x01]), 0)
+    (150, 2)
+    """
     value = shift = 0
-    for byte in data[at : at + 10]:
-        value, shift, at = value | (byte & 0x7F) << shift, shift + 7, at + 1
+    for byte in data[offset : offset + 10]:
+        value |= (byte & 0x7F) << shift
+        shift += 7
+        offset += 1
         if byte < 0x80:
-            return value, at
+            return value, offset
     raise Undecodable("a message is no protocol buffer")

@@ -1,10 +1,13 @@
-"""Turns messages into the records of a wire; see ``spec/formats/wire_format.md``.
+"""Writes the etcd messages that pass the proxy as a *wire*: the recording that ``raft-ref wire``
+checks.
 
-A server of the wire is a member ID. So a member that is removed, and added again with an empty
-directory, is a new server, and has lost nothing.
+Each member ID is one server of the recording. So a member that is removed, and added again with an
+empty directory, is a new server, and is not reported for losing its log. A *life* numbers one run
+of a server's process. A *gap* record says that messages may be missing from there on. See
+``spec/formats/wire_format.md``.
 
-Values are replaced by digests. Their key is random and never stored, so that nobody can test a
-guess of a short value.
+Users' data is replaced by keyed digests. The key is random and never stored, so that nobody can
+test a guess of a short value.
 """
 
 from __future__ import annotations
@@ -40,22 +43,25 @@ from model_check.wiretap.proxy.voters import (
 
 _TRANSFER = b"CampaignTransfer"
 _BOOTSTRAP_TERM = 1
-"""A new cluster begins with an entry of this term for each member. No leader ever has it."""
+"""The term of the entries, one for each member, with which a new cluster begins. It has no
+leader."""
 
 
 @dataclass(slots=True)
 class RecordedCounts:
-    """How much a recording has."""
+    """The totals of a recording, for its summary."""
 
     messages: int = 0
     servers: int = 0
     restarts: int = 0
     gaps: set[str] = field(default_factory=set)
-    """Their reasons."""
+    """The reasons for its gaps."""
 
 
 @dataclass(slots=True)
 class _Server:
+    """A member ID's name in the recording, with its latest process and life."""
+
     name: str
     process: MemberProcess | None = None
     life: int = 0
@@ -78,7 +84,8 @@ class EtcdRecorder:
     async def message(
         self, transit: Transit, sender: MemberProcess, receiver: MemberProcess
     ) -> bool:
-        """Write a message. False if it must be dropped instead, as any network may do."""
+        """Record a message as sent and delivered. Return False if the proxy must drop it instead,
+        as any network may: the voters are not known yet, or one of the two processes has ended."""
         if self._cluster_id is None and not await self._begin(transit):
             return False
         if sender.has_ended or receiver.has_ended:
@@ -86,10 +93,13 @@ class EtcdRecorder:
         if transit.cluster_id != self._cluster_id:
             self.gap("members of a second cluster use the proxy; give each cluster a recording")
         elif not self._file.is_cut_off:
-            source = self._living(transit.sender, sender)
-            target = self._living(transit.receiver, receiver)
+            source = self._running_server(transit.sender, sender)
+            target = self._running_server(transit.receiver, receiver)
             number = self.counts.messages = self.counts.messages + 1
-            method, value = transit.message.type, self._value(transit.sender, transit.message)
+            method, value = (
+                transit.message.type,
+                self._message_fields(transit.sender, transit.message),
+            )
             self._file.write(
                 SendRecord(
                     id=number, life=source.life, to=target.name, method=method, v=value, t=self._now
@@ -129,31 +139,39 @@ class EtcdRecorder:
                 if first is None:
                     self._warn("no message passes until a majority of the voters runs")
                     return False
-                self._describe(first, transit.message)
+                self._write_cluster(first, transit.message)
             self._cluster_id = transit.cluster_id
             return True
 
-    def _describe(self, first: FirstMembers, message: RaftMessage) -> None:
+    def _write_cluster(self, first: FirstMembers, message: RaftMessage) -> None:
+        """Write the first voters, and whether the cluster is new. A new cluster of three has not
+        run before, and its first ``message`` asks for a vote with a log of three entries of term
+        1."""
         self._first = first
-        names = {each: self._server(each, at.name).name for each, at in first.members.items()}
+        names = {
+            member_id: self._server(member_id, member.name).name
+            for member_id, member in first.members.items()
+        }
         is_new = (
             first.is_new
-            and not any(each.process.was_running for each in self._members)
+            and not any(member.process.was_running for member in self._members)
             and message.type in ("MsgVote", "MsgPreVote")
             and (message.log_term, message.log_index) == (_BOOTSTRAP_TERM, len(first.voters))
         )
-        voters = sorted(names[each] for each in first.voters)
+        voters = sorted(names[voter] for voter in first.voters)
         bootstrap = len(voters) if is_new else None
         self._file.write(ClusterRecord(voters=[*voters], changes="on_apply", bootstrap=bootstrap))
 
     def _server(self, member_id: MemberId, name: str) -> _Server:
+        """Return the server with this ID. A new server gets ``name``, with the ID added if that is
+        taken."""
         if member_id not in self._servers:
-            is_taken = any(each.name == name for each in self._servers.values())
+            is_taken = any(server.name == name for server in self._servers.values())
             self._servers[member_id] = _Server(f"{name}-{member_id:x}" if is_taken else name)
         return self._servers[member_id]
 
-    def _living(self, member_id: MemberId, process: MemberProcess) -> _Server:
-        """The server with this ID, whose present life is that of ``process``."""
+    def _running_server(self, member_id: MemberId, process: MemberProcess) -> _Server:
+        """Return the server with this ID, and record its start if ``process`` is new."""
         server, counts = self._server(member_id, process.name), self.counts
         if server.process is not process:
             is_first = server.process is None
@@ -173,7 +191,8 @@ class EtcdRecorder:
             )
         return server
 
-    def _value(self, sender: MemberId, message: RaftMessage) -> dict[str, Any]:
+    def _message_fields(self, sender: MemberId, message: RaftMessage) -> dict[str, Any]:
+        """Return the fields to record for a message, without those that are zero or empty."""
         value: dict[str, Any] = {
             "From": f"{sender:x}",
             "Term": message.term,
@@ -182,7 +201,7 @@ class EtcdRecorder:
             "Commit": message.commit,
             "Reject": message.reject,
             "RejectHint": message.reject_hint,
-            "Entries": [*map(self._entry, message.entries)],
+            "Entries": [*map(self._entry_fields, message.entries)],
             "Context": message.context == _TRANSFER and _TRANSFER.decode(),
         }
         if snapshot := message.snapshot:
@@ -193,26 +212,30 @@ class EtcdRecorder:
             }
             last = {"Index": snapshot.log_index, "Term": snapshot.term}
             value["Snapshot"] = {"Metadata": {**last, "ConfState": configuration}}
-        return {name: each for name, each in value.items() if each}
+        return {name: content for name, content in value.items() if content}
 
-    def _entry(self, entry: RaftEntry) -> dict[str, Any]:
+    def _entry_fields(self, entry: RaftEntry) -> dict[str, Any]:
+        """Return the fields to record for a log entry, with a digest in place of its data."""
         digest = hashlib.blake2b(entry.data, digest_size=8, key=self._key).hexdigest()
         value = {"Term": entry.term, "Index": entry.log_index, "Data": digest if entry.data else ""}
         if entry.type == "EntryNormal":
             return value
-        changes = [*map(self._change, entry.changes)]
+        changes = [*map(self._change_fields, entry.changes)]
         if entry.type == "EntryConfChange":
             return {**value, "Type": entry.type, **changes[0]}
         return {**value, "Type": entry.type, "Changes": changes, "Joint": entry.enters_joint}
 
-    def _change(self, change: RaftConfChange) -> dict[str, str]:
+    def _change_fields(self, change: RaftConfChange) -> dict[str, str]:
+        """Return the fields of a membership change. Record a gap if it moves a member off the
+        proxy."""
         if change.type == "UpdateNode" and not member_at(self._members, _peer_urls(change)):
             self.gap(f"member {change.node:x} gets a peer URL that is not the proxy's")
         return {"Change": change.type, "Node": self._label(change.node)}
 
     def _label(self, member_id: MemberId) -> str:
-        """A first member has its name, since it may never send its ID. Later ones keep their IDs,
-        so that an entry reads the same before and after they start."""
+        """Return how configurations refer to a member. An initial member has its name, since it may
+        never send its ID. A later member keeps its ID, so that an entry reads the same before and
+        after that member starts."""
         is_first = self._first is not None and member_id in self._first.members
         return self._servers[member_id].name if is_first else f"{member_id:x}"
 

@@ -1,4 +1,10 @@
-"""Listens on the proxy's ports, and copies each connection's bytes to and from its member."""
+"""The TCP proxy that records the Raft messages between the members of an etcd cluster.
+
+It listens on one port for each member, and copies each connection's bytes to and from that member.
+Messages are decoded and written to the file before their last bytes are passed on. A connection
+that cannot be decoded is still relayed, and the recording gets a *gap*: a record that says that
+messages may be missing.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +29,7 @@ from model_check.wiretap.proxy.recorder import EtcdRecorder, RecordedCounts
 
 _READ_SIZE = 1 << 16
 _TLS_RECORDS = (b"\x15\x03", b"\x16\x03")
-"""How an alert and a handshake begin."""
+"""The first bytes of a TLS alert and of a TLS handshake."""
 NO_TLS = "TLS cannot be recorded: give the members http:// peer URLs, and no --peer-* flags for TLS"
 
 
@@ -55,8 +61,8 @@ async def record(
     with ExitStack() as stack:
         # First the ports, so that a busy one leaves no empty file behind.
         servers = [
-            stack.enter_context(closing(await _bind(each, partial(accept, each))))
-            for each in members
+            stack.enter_context(closing(await _bind(member, partial(accept, member))))
+            for member in members
         ]
         file = stack.enter_context(closing(WireFile(path, warn)))
         recorder = EtcdRecorder(members, file, warn)
@@ -110,7 +116,7 @@ class _Connection:
         self._member, self._recorder, self._warn = member, recorder, warn
         self._tap: ConnectionTap | None = ConnectionTap()
         # A connection belongs to the processes that ran when it was opened.
-        self._processes = {each: each.process for each in members}
+        self._processes = {peer: peer.process for peer in members}
         self._callee = member.process
         self._caller: MemberProcess | None = None
 
@@ -132,7 +138,10 @@ class _Connection:
         *,
         is_caller: bool,
     ) -> None:
-        self._callee.connections += not is_caller
+        """Record and copy one direction until it ends. ``back`` writes to the peer of ``source``,
+        and ``is_caller`` says whether that peer is the caller."""
+        if not is_caller:  # the caller's connection is counted once the caller is identified
+            self._callee.connections += 1
         try:
             data = await source.read(_READ_SIZE)
             if data.startswith(_TLS_RECORDS):
@@ -174,6 +183,8 @@ class _Connection:
             self._recorder.gap(f"at the port for {self._member.name}, {problem}")
 
     def _identify_caller(self, tap: ConnectionTap) -> MemberProcess | None:
+        """Find the caller's process by the peer URLs in its requests. Count the connection for it,
+        since a process with open connections is not taken for dead."""
         if member := member_at(self._processes, tap.caller_urls):
             self._caller = self._processes[member]
             self._caller.connections += 1

@@ -1,4 +1,9 @@
-"""What ``raft-ref record etcd`` prints."""
+"""The output of ``raft-ref record etcd``, a proxy that records the Raft messages of an etcd
+cluster.
+
+At the start it prints the flags that route the members' traffic through the proxy, and at the end a
+summary. A *spare* is a member that joins later. A *gap* means that some traffic was not recorded.
+"""
 
 from __future__ import annotations
 
@@ -11,23 +16,24 @@ from model_check.wiretap.proxy.recorder import RecordedCounts
 
 
 def instructions(members: Sequence[ProxiedMember], path: Path) -> Iterator[str]:
-    """The flags of each member, in a line that begins with its name."""
+    """Yield a heading, and for each member a line with its name and the flags to start etcd
+    with."""
     yield f"recording to {path} until Ctrl-C; start each member with its flags:"
     for count, member in enumerate(members, start=1):
         # Spares come last, and are taken to join in their order.
-        known = [*members[:count], *(each for each in members[count:] if not each.is_spare)]
+        known = [*members[:count], *(peer for peer in members[count:] if not peer.is_spare)]
         flags = {
             "name": member.name,
             "listen-peer-urls": f"http://{member.peer}",
             "initial-advertise-peer-urls": member.advertised_url,
-            "initial-cluster": ",".join(f"{each.name}={each.advertised_url}" for each in known),
+            "initial-cluster": ",".join(f"{peer.name}={peer.advertised_url}" for peer in known),
             **({"initial-cluster-state": "existing"} if member.is_spare else {}),
         }
         yield f"{member.name}: " + " ".join(f"--{name}={value}" for name, value in flags.items())
 
 
 def summary(counts: RecordedCounts, path: Path) -> Iterator[str]:
-    """What was recorded, and what to do next."""
+    """Yield the totals of the recording, and the command that checks it."""
     if not counts.messages:
         yield "inconclusive: no message was recorded; do the members advertise the proxy's ports?"
         return
