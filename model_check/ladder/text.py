@@ -101,8 +101,8 @@ def _random_runs(result: PlanResult[F]) -> int:
 
 
 def _describe_other_searches(result: PlanResult[F]) -> str:
-    """Return the number of searches that ran and are not guided runs, in words; empty for none."""
-    number = sum(not (search.rung.steps or search.is_skipped) for search in result.results)
+    """Return the number of completed searches other than guided runs, in words; empty for none."""
+    number = sum(not search.rung.steps for search in result.completed)
     kind = "scripted or bounded search"
     return count(number, kind, f"{kind}es") if number else ""
 
@@ -276,8 +276,8 @@ def _limit_caveats(result: PlanResult[F]) -> Iterator[Caveat]:
     if not result.faults:
         found, missed = len(result.detection.found), len(result.detection.missed)
         share = f"{found} of {found + missed}"
-        whole = f"not a proof: the same searches catch {share} bugs planted in the reference Raft"
-        yield "limits", whole, f"not a proof: catches {share} planted bugs"
+        whole = f"not a proof: the same searches catch {share} known Raft bugs"
+        yield "limits", whole, f"not a proof: catches {share} known bugs"
         if result.steps:
             sizes, brief_sizes = _describe_sizes(result)
             yield "limits", f"runs had {sizes}", sizes, brief_sizes

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import runpy
 import sys
 import threading
@@ -17,6 +18,7 @@ from model_check.cli.main import run
 from model_check.kernel.deadline import COMPILING
 from model_check.kernel.stop_reason import StopReason
 from model_check.ladder.plan import RUNGS
+from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.runs.stored import recorded_runs
 from model_check.wiretap.answer import wire_causes
@@ -90,6 +92,15 @@ def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
     text = flat(answer(4, "check --workers 1"))
     assert text.startswith("inconclusive: ")
     assert "limits not a proof" in text
+
+
+def test_a_pass_of_the_plan_begins_with_the_work_that_was_done(answer, monkeypatch):
+    first = replace(next(rung for rung in RUNGS["core"] if rung.steps), steps=20)
+    monkeypatch.setattr(ladder, "ladder", lambda *_: (first,))
+    monkeypatch.setattr(PlanResult, "doubt", None)
+    text = answer(0, "check --workers 1")
+    assert re.match(r"holds: no violation found in [1-9]\d* random runs\n", text)
+    assert "not a proof" in text
 
 
 def test_a_failure_of_conform_is_replayed_as_printed(answer):

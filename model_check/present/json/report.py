@@ -19,7 +19,6 @@ from model_check.kernel.explore import Beam, Exploration
 from model_check.kernel.means import EngineName
 from model_check.kernel.node import M
 from model_check.kernel.option import options_of
-from model_check.kernel.stop_reason import StopReason
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from raft_ref.files.text import printable_json
 from spec.milestones import MILESTONES, RaftMilestone
@@ -70,9 +69,9 @@ def as_json(report: Report, change: Callable[[dict[str, Any]], dict[str, Any]] =
     return printable_json(data, indent=2) + "\n"
 
 
-def _as_builtin(value: StopReason | msgspec.Raw) -> object:
-    """Return the JSON value of an object that msgspec cannot convert by itself."""
-    return str(value) if isinstance(value, StopReason) else msgspec.json.decode(value)
+def _as_builtin(value: str | msgspec.Raw) -> object:
+    """Return the JSON value of what msgspec cannot convert: a subclass of `str`, or raw JSON."""
+    return str(value) if isinstance(value, str) else msgspec.json.decode(value)
 
 
 # --- bounds --------------------------------------------------------------------------------------
