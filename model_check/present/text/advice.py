@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 
 from model_check.kernel.stop_reason import StopLimit, limit_of
@@ -20,15 +19,3 @@ def advice_after_stop(stopped_by: str | None, otherwise: str) -> str:
     the reason does not carry its limit.
     """
     return _ADVICE_BY_LIMIT.get(limit_of(stopped_by), otherwise)
-
-
-_OF_STOPS = {
-    r"the budget of \S+ seconds": "run it again with a larger --budget",
-    "an interrupt": "run it again, and let it finish",
-}
-
-
-def next_step(reason: str, otherwise: str, own: Mapping[str, str] | None = None) -> str:
-    """The advice of the first pattern that occurs in ``reason``; a command's ``own`` come first."""
-    known = {**(own or {}), **_OF_STOPS}
-    return next((text for pattern, text in known.items() if re.search(pattern, reason)), otherwise)
