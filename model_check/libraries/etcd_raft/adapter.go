@@ -1,6 +1,11 @@
-// An adapter for go.etcd.io/raft/v3: an application around a RawNode, driven one event at a time.
+// This program is the adapter for go.etcd.io/raft/v3: an application around the library's RawNode,
+// through which the checker raft-ref drives the library and compares it with the rules of Raft.
 //
-// This file passes events to the node, and ready.go does what the node asks for in return.
+// raft-ref sends one event at a time to one server, such as a timeout, a message or a restart. The
+// adapter answers with the server's outputs and its new state. There is no real clock, network or
+// disk. protocol.go, which the build adds, implements this protocol and declares its types.
+//
+// This file passes events to the node, and ready.go does the work that the node asks for in return.
 package main
 
 import (
@@ -18,6 +23,8 @@ func main() {
 	Serve(start)
 }
 
+// start reads the options of a cluster, and returns the adapter's capabilities with a constructor
+// for its servers.
 func start(cluster Cluster) (Adapter, error) {
 	byID := map[uint64]*settings{}
 	for _, id := range cluster.Nodes {
@@ -28,17 +35,19 @@ func start(cluster Cluster) (Adapter, error) {
 	}
 	adapter := byID[1].declarations()
 	adapter.NewServer = func(id uint64, snapshot Position) Server {
-		s := &server{settings: byID[id], durable: firstImage(cluster.Voters, snapshot)}
+		s := &server{settings: byID[id], durable: initialImage(cluster.Voters, snapshot)}
 		s.restart()
 		return s
 	}
 	return adapter, nil
 }
 
+// A server is a RawNode with the application around it: a simulated disk and a state machine.
 type server struct {
 	*settings
-	durable image
-	// readsBegun survives a crash, so that the context of each read is unique.
+	// durable is the synced content of the disk, from which a restart begins.
+	durable diskImage
+	// readsBegun counts the reads. It survives a crash, so that the context of each read is unique.
 	readsBegun uint64
 	volatile
 }
@@ -48,28 +57,32 @@ type volatile struct {
 	node    *raft.RawNode
 	storage storage
 	// stable is the log of storage, as it was read back after each write.
-	stable outline
-	// written is ahead of the durable image after a write that needed no sync.
-	written image
-	writes  []write
+	stable storedState
+	// written is the content of the disk, including the writes that needed no sync.
+	written diskImage
+	// writes wait for the disk, the oldest first.
+	writes []write
 	// applyQueue has the MsgStorageApply that wait for the apply thread.
 	applyQueue []pbMessage
 	machine    stateMachine
 	reads      reads
-	// stamps belong to the messages that the node has made for its next Ready.
-	stamps []stamp
-	out    Outputs
+	// annotations has an element for each message that the node has queued for its next Ready.
+	annotations []annotation
+	// out collects the outputs of the current event.
+	out Outputs
 }
 
+// restart discards the volatile state, and starts a new node from the disk.
 func (s *server) restart() {
 	s.volatile = volatile{storage: s.durable.load(), written: s.durable, machine: s.durable.snapshot}
 	config := s.config
 	config.Storage, config.Applied = s.storage, s.machine.applied
 	s.node = must(raft.NewRawNode(&config))
-	s.reads.follow(s.node.BasicStatus())
+	s.reads.trackLeader(s.node.BasicStatus())
 	s.readBack(0)
 }
 
+// Handle processes one event, and returns the messages, applied entries and answers that result.
 func (s *server) Handle(event Event) (out Outputs) {
 	s.dispatch(event)
 	s.settle()
@@ -111,7 +124,8 @@ func (s *server) dispatch(event Event) {
 	}
 }
 
-// propose reports only a refusal: the library names no index, and may lose a proposal without notice.
+// propose submits a client's command. Only a refusal is reported: the library returns no index, and
+// may lose a proposal without notice.
 func (s *server) propose(command string) {
 	err := s.node.Propose([]byte(command))
 	checkStep(err)
@@ -131,7 +145,7 @@ func (s *server) otherLeader() uint64 {
 	return s.node.BasicStatus().Lead
 }
 
-// checkStep accepts the errors by which the library declines a proposal or a message.
+// checkStep panics on an error, unless the library has merely declined a proposal or a message.
 func checkStep(err error) {
 	if !errors.Is(err, raft.ErrProposalDropped) && !errors.Is(err, raft.ErrStepPeerNotFound) {
 		check(err)

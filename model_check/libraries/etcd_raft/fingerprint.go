@@ -1,4 +1,6 @@
-// The fingerprint: all fields of the server and its node, also of those that a fork adds.
+// This file computes a server's fingerprint, by which the checker raft-ref recognizes a state that
+// it has explored before. The fingerprint encodes the internal fields of the library's node and of
+// the application around it. It finds them by reflection, and so covers fields that a fork adds.
 
 package main
 
@@ -24,17 +26,18 @@ var unhashed = map[string]bool{
 	"raft.msgs": true, "raft.msgsAfterAppend": true, "volatile.stamps": true,
 }
 
-// scratch is reused, to save allocations.
+// scratch is the buffer for the encoding. It is reused to save allocations.
 var scratch []byte
 
+// Fingerprint returns the encoding of the server, and of the queued responses to itself.
 func (s *server) Fingerprint() string {
 	scratch = appendValue(scratch[:0], reflect.ValueOf(s))
 	isForOther := func(m pbMessage) bool { return get(m.To) != s.config.ID }
-	own := slices.DeleteFunc(slices.Clone(s.unsentResponses()), isForOther)
-	return string(appendValue(scratch, reflect.ValueOf(own)))
+	toSelf := slices.DeleteFunc(slices.Clone(s.unsentResponses()), isForOther)
+	return string(appendValue(scratch, reflect.ValueOf(toSelf)))
 }
 
-// appendValue encodes a value. It follows pointers, and sorts maps.
+// appendValue appends the encoding of a value to out. It follows pointers, and sorts maps.
 func appendValue(out []byte, value reflect.Value) []byte {
 	switch value.Kind() {
 	case reflect.Pointer, reflect.Interface:
@@ -57,12 +60,16 @@ func appendValue(out []byte, value reflect.Value) []byte {
 	return appendScalar(out, value)
 }
 
-// A longer queue of entries or messages counts by its length and its ends, or each step of a burst
-// would visit all of it. No exploration has such a queue, and the State has the whole log.
+// longestQueue is the length up to which a list is encoded in full. Of a longer list of entries or
+// messages, only the length and queueEnd elements at either end count: of 100 entries, the first
+// and the last four. Otherwise each step would visit the thousands of entries of a burst of
+// commands. No exhaustive search has such a list, and the State has the whole log.
 const longestQueue, queueEnd = 64, 4
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+// appendList encodes a slice or an array. A slice of numbers is copied as raw memory, or is reduced
+// to two checksums if it is long.
 func appendList(out []byte, list reflect.Value) []byte {
 	length, item := list.Len(), list.Type().Elem()
 	out = binary.AppendVarint(out, int64(length))
@@ -82,13 +89,14 @@ func appendList(out []byte, list reflect.Value) []byte {
 	return out
 }
 
-// isNumeric tells whether a type has neither pointers nor padding.
-func isNumeric(of reflect.Type) bool {
-	if of.Kind() != reflect.Struct {
-		return of.Kind() == reflect.Uint8 || of.Kind() == reflect.Uint64
+// isNumeric reports whether a type is a byte, a uint64 or a struct of uint64s, and so has neither
+// pointers nor padding.
+func isNumeric(typ reflect.Type) bool {
+	if typ.Kind() != reflect.Struct {
+		return typ.Kind() == reflect.Uint8 || typ.Kind() == reflect.Uint64
 	}
-	for i := range of.NumField() {
-		if of.Field(i).Type.Kind() != reflect.Uint64 {
+	for i := range typ.NumField() {
+		if typ.Field(i).Type.Kind() != reflect.Uint64 {
 			return false
 		}
 	}
@@ -111,30 +119,33 @@ func appendScalar(out []byte, value reflect.Value) []byte {
 	return append(out, 0)
 }
 
+// appendMap encodes the pairs of a map in sorted order, since Go iterates in a random order.
 func appendMap(out []byte, value reflect.Value) []byte {
 	out = binary.AppendVarint(out, int64(value.Len()))
 	start, pairs := len(out), make([][]byte, 0, 8)
-	for each := value.MapRange(); each.Next(); {
+	for iterator := value.MapRange(); iterator.Next(); {
 		from := len(out)
-		out = appendValue(appendValue(out, each.Key()), each.Value())
+		out = appendValue(appendValue(out, iterator.Key()), iterator.Value())
 		pairs = append(pairs, out[from:])
 	}
 	slices.SortFunc(pairs, bytes.Compare)
 	return append(out[:start], bytes.Join(pairs, nil)...)
 }
 
+// fieldsByType caches the results of hashedFields.
 var fieldsByType = map[reflect.Type][]int{}
 
-func hashedFields(of reflect.Type) []int {
-	indexes, isKnown := fieldsByType[of]
+// hashedFields returns the indexes of the fields of a struct type that count for the fingerprint.
+func hashedFields(typ reflect.Type) []int {
+	indexes, isKnown := fieldsByType[typ]
 	if !isKnown {
-		isProtobuf := strings.HasSuffix(of.PkgPath(), "/raftpb") // its private fields are caches
-		for i := range of.NumField() {
-			if field := of.Field(i); !unhashed[of.Name()+"."+field.Name] && (field.IsExported() || !isProtobuf) {
+		isProtobuf := strings.HasSuffix(typ.PkgPath(), "/raftpb") // its private fields are caches
+		for i := range typ.NumField() {
+			if field := typ.Field(i); !unhashed[typ.Name()+"."+field.Name] && (field.IsExported() || !isProtobuf) {
 				indexes = append(indexes, i)
 			}
 		}
-		fieldsByType[of] = indexes
+		fieldsByType[typ] = indexes
 	}
 	return indexes
 }

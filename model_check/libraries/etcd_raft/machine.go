@@ -1,4 +1,6 @@
-// The state machine, and its snapshots.
+// This file applies committed entries, and takes and restores snapshots. It is the state machine of
+// the adapter, the program through which the checker raft-ref drives etcd's Raft library one event
+// at a time.
 
 package main
 
@@ -7,23 +9,28 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// stateMachine keeps no commands, since raft-ref checks them as they are applied.
+// A stateMachine is the last applied index, and the configuration as of that index. It keeps no
+// commands, since raft-ref checks them as they are applied.
 type stateMachine struct {
 	applied uint64
-	// conf is the library's result of the applied changes, and members is the adapter's.
+	// conf is the configuration as the library has computed it. members is the adapter's own
+	// result.
 	conf    *pb.ConfState
 	members Members
 }
 
+// machineIn returns the state machine that a snapshot holds.
 func machineIn(snapshot pbSnapshot) stateMachine {
 	conf := pointer(snapshot.Metadata.ConfState)
 	return stateMachine{lastIncluded(snapshot).Index, conf, membersOf(conf)}
 }
 
+// lastIncluded returns the index and term of the last entry that a snapshot covers.
 func lastIncluded(snapshot pbSnapshot) Position {
 	return Position{get(snapshot.Metadata.Index), get(snapshot.Metadata.Term)}
 }
 
+// apply applies committed entries, and reports them to raft-ref.
 func (s *server) apply(committed []pbEntry) {
 	var described []Entry
 	described, s.machine.members = describeEntries(committed, s.machine.members)
@@ -36,13 +43,14 @@ func (s *server) apply(committed []pbEntry) {
 	}
 }
 
+// applyChange passes a committed membership change to the node.
 func (s *server) applyChange(change pb.ConfChangeI) {
 	if s.hasWorkarounds && !raft.IsEmptySnap(s.unstable().snapshot) {
 		return // the node has the members of a later snapshot already, and would change those
 	}
 	s.machine.conf = s.node.ApplyConfChange(change)
 	if s.storage.isCompacted() { // a new member refuses a snapshot that does not name it
-		s.storage.offer(s.machine)
+		s.storage.createSnapshot(s.machine)
 	}
 }
 
@@ -62,7 +70,7 @@ func (s *server) compact(index uint64) {
 	if index > s.machine.applied || s.machine.applied > s.written.commit {
 		return
 	}
-	s.storage.offer(s.machine)
+	s.storage.createSnapshot(s.machine)
 	check(s.storage.Compact(index))
 	s.written = s.written.compacted(index)
 	s.written.snapshot = s.machine

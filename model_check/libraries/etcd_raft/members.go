@@ -1,5 +1,9 @@
-// Membership changes. The library's entries hold differences, and the protocol has whole
-// configurations. The adapter converts them by itself, so that the rules can check the library's result.
+// This file translates membership changes for the adapter, the program through which the checker
+// raft-ref drives etcd's Raft library one event at a time.
+//
+// raft-ref names whole configurations (Members), such as voters {1, 2, 3}, while the library's
+// entries hold differences, such as "add voter 3". The adapter converts in both directions without
+// the library's help, so that raft-ref can check the library's result.
 
 package main
 
@@ -19,7 +23,7 @@ func (s *server) change(wanted Members) {
 	old, change := s.inMemory().membersAt(math.MaxUint64), &pb.ConfChangeV2{}
 	var single pb.ConfChangeI
 	for _, id := range s.nodes {
-		if kind := wanted.placeOf(id); kind != old.placeOf(id) {
+		if kind := wanted.changeTypeFor(id); kind != old.changeTypeFor(id) {
 			single = changeV1(kind, id)
 			change.Changes = append(change.Changes, single.AsV2().Changes...)
 		}
@@ -36,7 +40,9 @@ func (s *server) change(wanted Members) {
 	checkStep(s.node.ProposeConfChange(change))
 }
 
-// jointTransition varies with the server and the change, so that each kind occurs.
+// jointTransition returns the way to enter and leave a joint configuration that changes this number
+// of servers. The choice varies with that number and the server's id, so that all three ways are
+// tested.
 func (s *server) jointTransition(changes int) pb.ConfChangeTransition {
 	switch {
 	case !s.autoLeaves || (int(s.config.ID)+changes)%2 == 1:
@@ -47,7 +53,8 @@ func (s *server) jointTransition(changes int) pb.ConfChangeTransition {
 	return pb.ConfChangeTransitionAuto
 }
 
-// leaveExplicitJoint ends a joint configuration that the library leaves to the application.
+// leaveExplicitJoint proposes the end of a joint configuration that the library does not end by
+// itself.
 func (s *server) leaveExplicitJoint() {
 	conf, last := s.machine.conf, s.inMemory().membersAt(math.MaxUint64)
 	if len(conf.VotersOutgoing) > 0 && !get(conf.AutoLeave) && len(last.Outgoing) > 0 {
@@ -55,8 +62,9 @@ func (s *server) leaveExplicitJoint() {
 	}
 }
 
-// placeOf returns the kind of change that gives a server its place among these members.
-func (m Members) placeOf(id uint64) pb.ConfChangeType {
+// changeTypeFor returns the type of change that makes a server what it is in m: a voter, a learner
+// or a non-member.
+func (m Members) changeTypeFor(id uint64) pb.ConfChangeType {
 	switch {
 	case slices.Contains(m.Voters, id):
 		return pb.ConfChangeAddNode
@@ -66,16 +74,16 @@ func (m Members) placeOf(id uint64) pb.ConfChangeType {
 	return pb.ConfChangeRemoveNode
 }
 
-// after returns the members after a change. An empty change leaves a joint configuration.
+// after returns the members after a change. An empty change ends a joint configuration.
 func (m Members) after(change pb.ConfChangeI) Members {
 	v2, next := change.AsV2(), Members{Voters: m.Voters, Learners: m.Learners}
 	if get(v2.Transition) != pb.ConfChangeTransitionAuto || len(v2.Changes) > 1 {
 		next.Outgoing = m.Voters
 	}
-	for _, each := range v2.Changes {
-		id, kind := changedServer(each), get(each.Type)
-		next.Voters = including(next.Voters, id, kind == pb.ConfChangeAddNode)
-		next.Learners = including(next.Learners, id, kind == pb.ConfChangeAddLearnerNode)
+	for _, single := range v2.Changes {
+		id, kind := changedServer(single), get(single.Type)
+		next.Voters = withMembership(next.Voters, id, kind == pb.ConfChangeAddNode)
+		next.Learners = withMembership(next.Learners, id, kind == pb.ConfChangeAddLearnerNode)
 	}
 	return next
 }
@@ -101,15 +109,15 @@ func membersOf(conf *pb.ConfState) Members {
 	return Members{sorted(conf.Voters), sorted(conf.VotersOutgoing), sorted(conf.Learners, conf.LearnersNext)}
 }
 
-// including returns a copy of ids with or without id.
-func including(ids []uint64, id uint64, isIncluded bool) []uint64 {
+// withMembership returns a sorted copy of ids that contains id if and only if isIncluded.
+func withMembership(ids []uint64, id uint64, isIncluded bool) []uint64 {
 	if isIncluded {
 		return sorted(ids, []uint64{id})
 	}
-	return slices.DeleteFunc(sorted(ids), func(each uint64) bool { return each == id })
+	return slices.DeleteFunc(sorted(ids), func(other uint64) bool { return other == id })
 }
 
-// sorted returns the union of some lists as a new one.
+// sorted returns the union of the lists as a new sorted list.
 func sorted(lists ...[]uint64) []uint64 {
 	ids := slices.Concat(lists...)
 	slices.Sort(ids)

@@ -1,4 +1,10 @@
-// The library's messages and entries in the terms of the protocol.
+// This file translates messages for the adapter, the program through which the checker raft-ref
+// drives etcd's Raft library one event at a time.
+//
+// raft-ref acts as the network. It gets each message in two forms: a description in the terms of
+// the Raft paper, which it checks, and an opaque payload, which it hands back on delivery. A round
+// is a number that a heartbeat carries and its reply echoes. It shows that the reply was sent after
+// a read began.
 
 package main
 
@@ -11,49 +17,51 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// stamp has the facts that the protocol wants, and that a message of the library lacks. They are
-// noted when the node makes the message, since it may leave much later.
-type stamp struct {
+// An annotation holds the facts about a message that raft-ref needs and the library's message
+// lacks. They are noted when the node creates the message, since it may be sent much later.
+type annotation struct {
 	round   uint64  // of a heartbeat, or of its answer
 	term    uint64  // of the sender of a MsgReadIndex
 	members Members // before the entries of a MsgApp
 }
 
-// stampNewMessages stamps the messages of the node's last step, which has received this round.
-func (s *server) stampNewMessages(received uint64) {
-	s.reads.follow(s.node.BasicStatus())
-	for _, m := range s.unsent()[len(s.stamps):] {
-		var made stamp
+// annotateNewMessages annotates the messages that the node has queued since the last call. received
+// is the round of the message that was just delivered, or 0.
+func (s *server) annotateNewMessages(received uint64) {
+	s.reads.trackLeader(s.node.BasicStatus())
+	for _, m := range s.unsent()[len(s.annotations):] {
+		var noted annotation
 		switch get(m.Type) {
 		case pb.MsgHeartbeat:
-			made.round = s.reads.roundOf(m)
+			noted.round = s.reads.roundOf(m)
 		case pb.MsgHeartbeatResp:
-			made.round = received
+			noted.round = received
 		case pb.MsgReadIndex:
-			made.term = s.reads.term
+			noted.term = s.reads.term
 		case pb.MsgApp:
 			if slices.ContainsFunc(m.Entries, isChange) {
-				made.members = s.inMemory().membersAt(get(m.Index))
+				noted.members = s.inMemory().membersAt(get(m.Index))
 			}
 		}
-		s.stamps = append(s.stamps, made)
+		s.annotations = append(s.annotations, noted)
 	}
 }
 
-// encodeAll returns the messages for other servers, each once. The first ones have these stamps.
-func (s *server) encodeAll(messages []pbMessage, stamps []stamp) []Message {
+// encodeAll converts the messages for other servers to raft-ref's form, without duplicates.
+// annotations[i], if it exists, belongs to messages[i].
+func (s *server) encodeAll(messages []pbMessage, annotations []annotation) []Message {
 	encoded, seen := []Message{}, map[string]bool{}
 	for i, m := range messages {
 		if to := get(m.To); to == s.config.ID || raft.IsLocalMsgTarget(to) {
 			continue
 		}
-		var made stamp
-		if i < len(stamps) {
-			made = stamps[i]
+		var noted annotation
+		if i < len(annotations) {
+			noted = annotations[i]
 		}
-		if payload := encodePayload(m, made); !seen[payload] {
+		if payload := encodePayload(m, noted); !seen[payload] {
 			seen[payload] = true
-			kind, fields := s.describe(m, made)
+			kind, fields := s.describe(m, noted)
 			encoded = append(encoded, Message{s.config.ID, get(m.To), kind, fields, payload})
 		}
 	}
@@ -61,10 +69,11 @@ func (s *server) encodeAll(messages []pbMessage, stamps []stamp) []Message {
 }
 
 // encodePayload returns the round, followed by the library's own encoding.
-func encodePayload(m pbMessage, made stamp) string {
-	return base64.StdEncoding.EncodeToString(append(binary.AppendUvarint(nil, made.round), must(marshal(m))...))
+func encodePayload(m pbMessage, noted annotation) string {
+	return base64.StdEncoding.EncodeToString(append(binary.AppendUvarint(nil, noted.round), must(marshal(m))...))
 }
 
+// deliver decodes a payload, and passes the message to the node.
 func (s *server) deliver(payload string) {
 	data, err := base64.StdEncoding.DecodeString(payload)
 	round, size := binary.Uvarint(data)
@@ -76,10 +85,11 @@ func (s *server) deliver(payload string) {
 		s.reads.round++
 	}
 	checkStep(s.node.Step(pass(m)))
-	s.stampNewMessages(round)
+	s.annotateNewMessages(round)
 }
 
-func (s *server) describe(m pbMessage, made stamp) (kind string, fields Fields) {
+// describe returns the kind and the fields of a message in the terms of the paper.
+func (s *server) describe(m pbMessage, noted annotation) (kind string, fields Fields) {
 	term, index, logTerm, ok := get(m.Term), get(m.Index), get(m.LogTerm), !get(m.Reject)
 	switch get(m.Type) {
 	case pb.MsgPreVote:
@@ -92,14 +102,14 @@ func (s *server) describe(m pbMessage, made stamp) (kind string, fields Fields) 
 	case pb.MsgVoteResp:
 		return "RequestVoteReply", Fields{"term": term, "vote_granted": ok}
 	case pb.MsgApp, pb.MsgHeartbeat: // a heartbeat compares no logs, and has index 0
-		entries, _ := describeEntries(m.Entries, made.members)
+		entries, _ := describeEntries(m.Entries, noted.members)
 		return "AppendEntries", Fields{"term": term, "prev_log_index": index, "prev_log_term": logTerm,
-			"entries": entries, "leader_commit": get(m.Commit), "round": made.round}
+			"entries": entries, "leader_commit": get(m.Commit), "round": noted.round}
 	case pb.MsgAppResp, pb.MsgHeartbeatResp:
 		if !ok {
 			index = 0
 		}
-		return "AppendEntriesReply", Fields{"term": term, "success": ok, "match_index": index, "round": made.round}
+		return "AppendEntriesReply", Fields{"term": term, "success": ok, "match_index": index, "round": noted.round}
 	case pb.MsgSnap:
 		last := lastIncluded(pass(m.Snapshot))
 		return "raft.InstallSnapshot", Fields{"term": term, "last_included_index": last.Index,
@@ -108,16 +118,17 @@ func (s *server) describe(m pbMessage, made stamp) (kind string, fields Fields) 
 		return "raft.TimeoutNow", Fields{"term": term}
 	case pb.MsgReadIndex:
 		if origin := get(m.From); origin != s.config.ID {
-			return "raft.RelayedReadIndex", Fields{"term": made.term, "id": readNumber(m), "origin": origin}
+			return "raft.RelayedReadIndex", Fields{"term": noted.term, "id": readNumber(m), "origin": origin}
 		}
-		return "raft.ReadIndex", Fields{"term": made.term, "id": readNumber(m)}
+		return "raft.ReadIndex", Fields{"term": noted.term, "id": readNumber(m)}
 	case pb.MsgReadIndexResp:
 		return "raft.ReadIndexReply", Fields{"term": term, "id": readNumber(m), "index": index}
 	}
 	return get(m.Type).String(), Fields{"origin": get(m.From)}
 }
 
-// describeEntries takes the members before the entries, and also returns those after them.
+// describeEntries returns entries in raft-ref's form, and the configuration after them. members is
+// the configuration before them.
 func describeEntries(entries []pbEntry, members Members) ([]Entry, Members) {
 	described := make([]Entry, len(entries))
 	for i, entry := range entries {

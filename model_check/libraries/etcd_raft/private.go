@@ -1,4 +1,7 @@
-// The private fields of the library that the adapter needs. It writes only the counters of the timers.
+// This file gives access, by reflection, to unexported fields of the RawNode of etcd's Raft
+// library. The adapter, through which the checker raft-ref drives that library, needs them to
+// report the node's log and queued messages, and to fire a chosen timer. It writes only the timers'
+// counters.
 
 package main
 
@@ -15,10 +18,11 @@ func (s *server) electionElapsed() *int { return private[int](s, "raft.electionE
 
 func (s *server) heartbeatElapsed() *int { return private[int](s, "raft.heartbeatElapsed") }
 
-// unsent returns the first messages of the next Ready.
+// unsent returns the messages that the node has queued for its next Ready, apart from
+// unsentResponses.
 func (s *server) unsent() []pbMessage { return *private[[]pbMessage](s, "raft.msgs") }
 
-// unsentResponses returns the votes and acknowledgements that follow them.
+// unsentResponses returns the queued votes and acknowledgements, which must wait for a write.
 func (s *server) unsentResponses() []pbMessage {
 	return *private[[]pbMessage](s, "raft.msgsAfterAppend")
 }
@@ -31,15 +35,15 @@ func (s *server) unstable() update {
 	}
 }
 
-// confState returns the configuration by which the node counts.
+// confState returns the configuration that the node uses for its quorums.
 func (s *server) confState() *pb.ConfState {
 	return pointer(private[tracker.ProgressTracker](s, "raft.trk").ConfState())
 }
 
-// fieldIndexes caches the search for each path.
+// fieldIndexes caches the result of findField for each path.
 var fieldIndexes = map[string][]int{}
 
-// private returns the address of a field of the RawNode.
+// private returns the address of the RawNode's field at a path such as "raft.msgs".
 func private[T any](s *server, path string) *T {
 	node := reflect.ValueOf(s.node).Elem()
 	indexes, isKnown := fieldIndexes[path]
@@ -50,6 +54,8 @@ func private[T any](s *server, path string) *T {
 	return (*T)(node.FieldByIndex(indexes).Addr().UnsafePointer())
 }
 
+// findField resolves a dotted path to the indexes that FieldByIndex takes. It panics with an
+// AdapterError if the field is missing or has another type.
 func findField(within reflect.Type, path string, wanted reflect.Type) (indexes []int) {
 	missing := AdapterError(fmt.Sprintf(
 		"this version of the library has no field RawNode.%s of type %v: adapt private.go", path, wanted))

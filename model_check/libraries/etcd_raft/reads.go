@@ -1,5 +1,10 @@
-// Reads. The adapter counts the protocol's rounds by itself, so that the rules can check how the
-// library matches heartbeats with reads.
+// This file serves linearizable reads (ReadIndex) in the adapter, the program through which the
+// checker raft-ref drives etcd's Raft library one event at a time. A read waits until the library
+// returns an index for it, and then until that index is applied.
+//
+// Each read at a leader begins a round: a number that later heartbeats carry and their replies
+// echo. The adapter counts rounds by itself, so that raft-ref can check that the library confirms a
+// read only with replies that were sent after the read began.
 
 package main
 
@@ -13,25 +18,30 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
+// reads is the state of a server's reads in the current term.
 type reads struct {
 	pending []pendingRead
 	// term and leader are those under which the pending reads began.
 	term, leader uint64
-	round        uint64
-	// With leases: the last round that has expired, and the last before a quorum check.
+	// round is the last round that has begun.
+	round uint64
+	// expired is the last round whose lease has expired, and checked is the last round before the
+	// latest quorum check. Only lease reads use them.
 	expired, checked uint64
 }
 
+// A pendingRead is a read that has not been answered.
 type pendingRead struct {
-	// id is the protocol's, and number is the count in the context.
+	// id is raft-ref's name for the read. number is its sequence number at this server.
 	id, number uint64
-	// index must be applied before the answer.
+	// index is the read index, which must be applied before the answer, or noIndex.
 	index uint64
 }
 
 // noIndex stands for an index that the library has not returned yet.
 const noIndex = math.MaxUint64
 
+// read begins a read. A non-leader ignores it, unless follower reads are on and it knows a leader.
 func (s *server) read(id uint64) {
 	if s.leads() {
 		s.reads.round++
@@ -43,18 +53,21 @@ func (s *server) read(id uint64) {
 	s.node.ReadIndex(s.readContext(s.readsBegun))
 }
 
+// readContext returns the bytes by which the library identifies a read. They are unique in the
+// cluster.
 func (s *server) readContext(number uint64) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(nil, number), s.config.ID)
 }
 
-// readNumber returns the count in the context of a MsgReadIndex or its answer.
+// readNumber returns the sequence number in the context of a MsgReadIndex or its answer.
 func readNumber(m pbMessage) uint64 {
 	number, _ := binary.Uvarint(m.Entries[0].Data)
 	return number
 }
 
-// follow gives up the pending reads if the leader has changed: the library drops them silently.
-func (r *reads) follow(status raft.BasicStatus) {
+// trackLeader gives up the pending reads if the term or the leader has changed, since the library
+// then drops them silently.
+func (r *reads) trackLeader(status raft.BasicStatus) {
 	if term := get(status.Term); term != r.term {
 		*r = reads{term: term}
 	}
@@ -71,6 +84,7 @@ func (r *reads) roundOf(heartbeat pbMessage) uint64 {
 	return r.round
 }
 
+// noteReadIndexes stores the indexes that the library has returned for pending reads.
 func (s *server) noteReadIndexes(states []raft.ReadState) {
 	byNumber := func(read pendingRead, number uint64) int { return cmp.Compare(read.number, number) }
 	for _, state := range states {
@@ -82,6 +96,7 @@ func (s *server) noteReadIndexes(states []raft.ReadState) {
 	}
 }
 
+// answerReads answers and removes the pending reads whose index is applied.
 func (s *server) answerReads() {
 	s.reads.pending = slices.DeleteFunc(s.reads.pending, func(read pendingRead) bool {
 		isReady := read.index <= s.machine.applied
@@ -92,6 +107,7 @@ func (s *server) answerReads() {
 	})
 }
 
+// describe returns the state of the reads in raft-ref's form.
 func (r *reads) describe() *Reads {
 	ids := make([]uint64, len(r.pending))
 	for i, read := range r.pending {

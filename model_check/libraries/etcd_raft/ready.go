@@ -1,5 +1,11 @@
-// The library's two ways to hand out work: Ready with Advance, and AsyncStorageWrites.
-// In both, the node goes on taking events while a write is outstanding.
+// This file does the work that a node hands out: it stores entries, sends messages and applies
+// entries. It is part of the adapter, the program through which the checker raft-ref drives etcd's
+// Raft library one event at a time.
+//
+// The library has two interfaces for this work: Ready with Advance, and AsyncStorageWrites, which
+// sends messages to an append thread and an apply thread. Here those threads are queues. With a
+// slow disk, a write waits for raft-ref's event "persist", and the apply thread for "apply_turn".
+// The node goes on taking events meanwhile, so a crash can come before a write is complete.
 
 package main
 
@@ -14,9 +20,10 @@ import (
 type write struct {
 	update
 	mustSync bool
-	// messages leave after the write.
+	// messages are sent to other servers after the write.
 	messages []Message
-	// After it, the node gets either Advance for ready, or the responses.
+	// ready is passed to Advance after the write. If it is nil, the node gets the responses
+	// instead.
 	ready     *raft.Ready
 	responses []pbMessage
 }
@@ -24,7 +31,7 @@ type write struct {
 // settle does all work that need not wait for "persist" or "apply_turn".
 func (s *server) settle() {
 	for {
-		s.stampNewMessages(0)
+		s.annotateNewMessages(0)
 		switch {
 		case len(s.writes) > 0 && !(s.hasSlowDisk && s.writes[0].mustSync):
 			s.completeWrite()
@@ -38,8 +45,10 @@ func (s *server) settle() {
 	}
 }
 
+// awaitsAdvance reports whether a Ready is still being written, so that the next must not be taken.
 func (s *server) awaitsAdvance() bool { return !s.config.AsyncStorageWrites && len(s.writes) > 0 }
 
+// takeReady takes the node's next Ready, and queues its work.
 func (s *server) takeReady() {
 	ready := s.node.Ready()
 	s.noteReadIndexes(ready.ReadStates)
@@ -49,11 +58,11 @@ func (s *server) takeReady() {
 		s.writes = append(s.writes, write{
 			update:   update{ready.HardState, ready.Snapshot, ready.Entries},
 			mustSync: ready.MustSync || !raft.IsEmptySnap(ready.Snapshot),
-			messages: s.encodeAll(ready.Messages, s.stamps),
+			messages: s.encodeAll(ready.Messages, s.annotations),
 			ready:    &ready,
 		})
 	}
-	s.stamps = nil
+	s.annotations = nil
 }
 
 // routeAsync passes messages to the append thread, the apply thread and the network.
@@ -66,7 +75,7 @@ func (s *server) routeAsync(messages []pbMessage) {
 			s.applyQueue = append(s.applyQueue, m)
 		}
 	}
-	for _, m := range s.encodeAll(messages, s.stamps) {
+	for _, m := range s.encodeAll(messages, s.annotations) {
 		queue := &s.out.Messages
 		if s.hasWorkarounds && m.Kind == "RequestVote" && len(s.writes) > 0 {
 			// Otherwise the server may lead a term that a crash makes it forget, and lead it again.
@@ -76,7 +85,7 @@ func (s *server) routeAsync(messages []pbMessage) {
 	}
 }
 
-// writeFor reads a MsgStorageAppend.
+// writeFor returns the write that a MsgStorageAppend asks for.
 func (s *server) writeFor(m pbMessage) write {
 	hard := pass(&pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit})
 	u := update{hard, pass(m.Snapshot), slices.Clip(m.Entries)}
@@ -86,12 +95,13 @@ func (s *server) writeFor(m pbMessage) write {
 // enqueue passes a write to the append thread. If that is far behind, it syncs once for several
 // writes: a group commit.
 func (s *server) enqueue(w write) {
-	if len(s.writes) < s.mostWrites || !s.writes[len(s.writes)-1].absorb(w) {
+	if len(s.writes) < s.maxWrites || !s.writes[len(s.writes)-1].absorb(w) {
 		s.writes = append(s.writes, w)
 	}
 }
 
-// absorb adds the next write, unless that replaces entries of this one.
+// absorb merges the next write into w, and reports whether it could. A write that has a snapshot,
+// or replaces entries of w, is not merged.
 func (w *write) absorb(next write) bool {
 	follows := len(w.entries) == 0 || len(next.entries) == 0 || next.lastKept() == get(w.entries[len(w.entries)-1].Index)
 	if !follows || !raft.IsEmptySnap(next.snapshot) {
@@ -110,7 +120,7 @@ func (w *write) absorb(next write) bool {
 	return true
 }
 
-// completeWrite stores the oldest write, and does what has waited for it.
+// completeWrite stores the oldest write, sends the messages that waited for it, and tells the node.
 func (s *server) completeWrite() {
 	w := s.writes[0]
 	s.writes = s.writes[1:]

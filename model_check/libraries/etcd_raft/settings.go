@@ -1,4 +1,8 @@
-// The options, which library.toml describes, and the features that follow from them.
+// This file reads the options of the adapter, the program through which the checker raft-ref drives
+// etcd's Raft library one event at a time. From the options follow each server's raft.Config, and
+// the capabilities that the adapter declares. library.toml describes the options.
+//
+// Many defaults differ from server to server, so that one cluster tests several configurations.
 
 package main
 
@@ -15,12 +19,13 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// settings are those of one server.
+// settings is the configuration of one server: the library's Config, and the application's choices.
 type settings struct {
 	config raft.Config
 	nodes  []uint64
-	// mostWrites is the number of outstanding writes from which on they are grouped.
-	mostWrites int
+	// maxWrites is the number of outstanding writes at which further writes are merged into the
+	// last.
+	maxWrites int
 
 	hasTransfer, hasSnapshots, hasMembership, autoLeaves bool
 	hasReads, followersRead, hasLeases, hasSlowDisk      bool
@@ -30,17 +35,19 @@ type settings struct {
 	hasWorkarounds bool
 }
 
-// limits has defaults: those of server 1, 2, 3 and so on, which then repeat. Sizes are in bytes.
+// limits holds the defaults for sizes, in bytes, and for the window of messages in flight. The
+// servers take the values of a list in turn: with {0, 0, 12}, servers 3 and 6 get 12.
 type limits struct {
 	message, committed, uncommitted, window []uint64
 	isAsync                                 []bool
-	mostWrites                              int
+	maxWrites                               int
 }
 
 const large = 1 << 20
 
-// A short run reaches the narrow limits, and a burst of thousands of commands the wide ones. The
-// messages of a synchronous server wait for its disk, so it has a small window.
+// narrow and wide are the two sets of defaults. A short run reaches the narrow limits, and a burst
+// of thousands of commands reaches the wide limits. The messages of a synchronous server wait for
+// its disk, so it has a small window.
 var (
 	narrow = limits{
 		message:     []uint64{0, large, 24},
@@ -48,7 +55,7 @@ var (
 		uncommitted: []uint64{0, 0, 12},
 		window:      []uint64{4, 2, 256, 1, 3},
 		isAsync:     []bool{false, true, true},
-		mostWrites:  16,
+		maxWrites:   16,
 	}
 	wide = limits{
 		message:     []uint64{large, large, 4096},
@@ -56,10 +63,11 @@ var (
 		uncommitted: []uint64{0, 0, large},
 		window:      []uint64{8192, 2, 300},
 		isAsync:     []bool{true, false, true},
-		mostWrites:  3,
+		maxWrites:   3,
 	}
 )
 
+// newSettings returns the settings of server id, or an error for an invalid option.
 func newSettings(id uint64, cluster Cluster) (*settings, error) {
 	o, defaults := options{id: id, given: cluster.Options}, narrow
 	if o.flag("wide_limits", false) {
@@ -82,7 +90,7 @@ func newSettings(id uint64, cluster Cluster) (*settings, error) {
 			MaxInflightMsgs:           int(o.number("max_inflight_msgs", defaults.window...)),
 		},
 		nodes:          cluster.Nodes,
-		mostWrites:     defaults.mostWrites,
+		maxWrites:      defaults.maxWrites,
 		hasTransfer:    o.flag("transfer", true),
 		hasSnapshots:   o.flag("snapshots", true),
 		hasMembership:  o.flag("membership", true),
@@ -119,6 +127,8 @@ func (s *settings) validate() error {
 	return nil
 }
 
+// declarations returns the adapter's capabilities. Features are the extensions of Raft that are on.
+// Reports are the optional events and fields that the adapter supports.
 func (s *settings) declarations() Adapter {
 	a := Adapter{Name: "etcd-raft", HarmlessKinds: []string{"MsgProp", "MsgTransferLeader"}}
 	declare := func(isOn bool, features, reports string) {
@@ -161,6 +171,8 @@ func (o *options) number(name string, defaults ...uint64) uint64 {
 	return option(o, name, defaults, "a number from 0 to 2^63-1", parse)
 }
 
+// option returns the parsed value of an option, or this server's default if it is not given. It
+// leaves a parse error in o.err.
 func option[T any](o *options, name string, defaults []T, expected string, parse func(string) (T, error)) T {
 	o.known = append(o.known, name)
 	text, isGiven := o.given[name]
@@ -174,7 +186,7 @@ func option[T any](o *options, name string, defaults []T, expected string, parse
 	return value
 }
 
-// finish reports an unknown option or a wrong value.
+// finish returns an error if an option is unknown or has an invalid value.
 func (o *options) finish() error {
 	for _, name := range slices.Sorted(maps.Keys(o.given)) {
 		if !slices.Contains(o.known, name) {
@@ -184,7 +196,7 @@ func (o *options) finish() error {
 	return o.err
 }
 
-// quietLogger saves the time for formatting lines that nobody reads.
+// A quietLogger drops informational lines, to save the time for formatting them.
 type quietLogger struct{ raft.Logger }
 
 func (quietLogger) Infof(string, ...any) {}

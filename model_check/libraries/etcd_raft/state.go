@@ -1,4 +1,6 @@
-// The observable state of a server.
+// This file describes a server's state, which is checked against the rules of Raft after each
+// event. It is part of the adapter, the program through which the checker raft-ref drives etcd's
+// Raft library one event at a time.
 
 package main
 
@@ -16,6 +18,8 @@ var roles = map[raft.StateType]string{
 	raft.StateLeader:       "leader",
 }
 
+// State returns the server's term, vote, log, role and commit index, and the state of each optional
+// feature that is on.
 func (s *server) State() State {
 	status := s.node.BasicStatus()
 	state := State{
@@ -38,18 +42,21 @@ func (s *server) State() State {
 }
 
 // inMemory returns the term, the vote and the log as the node sees them.
-func (s *server) inMemory() outline {
+func (s *server) inMemory() storedState {
 	unstable := s.unstable()
 	unstable.hard = s.node.BasicStatus().HardState
 	return s.stable.with(unstable)
 }
 
-func (s *server) stored(o outline) Stored {
-	return Stored{o.term, OptionalID(o.vote), orEmpty(o.log), o.base.Index, o.base.Term, reportedIf(s.hasMembership, o.baseMembers)}
+// stored converts a term, a vote and a log to raft-ref's form.
+func (s *server) stored(state storedState) Stored {
+	return Stored{state.term, OptionalID(state.vote), orEmpty(state.log), state.base.Index, state.base.Term, reportedIf(s.hasMembership, state.baseMembers)}
 }
 
+// describeDisk returns the state that would survive a crash now. For each outstanding write, it
+// adds the state after that write, and the messages that wait for it.
 func (s *server) describeDisk(inMemory Stored) *Disk {
-	disk, future := &Disk{s.stored(s.durable.outline), []Write{}}, s.written.outline
+	disk, future := &Disk{s.stored(s.durable.storedState), []Write{}}, s.written.storedState
 	for _, w := range s.writes {
 		future = future.with(w.update)
 		disk.Writes = append(disk.Writes, Write{s.stored(future), w.messages})
@@ -65,9 +72,10 @@ func (s *server) describeDisk(inMemory Stored) *Disk {
 
 // nextMessages returns the messages of the next Ready.
 func (s *server) nextMessages() []Message {
-	return s.encodeAll(slices.Concat(s.unsent(), s.unsentResponses()), s.stamps)
+	return s.encodeAll(slices.Concat(s.unsent(), s.unsentResponses()), s.annotations)
 }
 
+// reportedIf returns a pointer to value, or nil to omit a field that the adapter has not declared.
 func reportedIf[T any](isDeclared bool, value T) *T {
 	if !isDeclared {
 		return nil

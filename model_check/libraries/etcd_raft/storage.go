@@ -1,4 +1,9 @@
-// The simulated disk, and the library's MemoryStorage, which is filled from it at each start.
+// This file simulates the disk for the adapter, the program through which the checker raft-ref
+// drives etcd's Raft library one event at a time.
+//
+// The node reads from the library's MemoryStorage, which a crash loses. Each write also goes to a
+// diskImage, from which a restart fills a new MemoryStorage. A storedState is the same content in
+// the form that is reported to raft-ref.
 
 package main
 
@@ -23,7 +28,8 @@ func (u update) isEmpty() bool {
 	return raft.IsEmptyHardState(u.hard) && raft.IsEmptySnap(u.snapshot) && len(u.entries) == 0
 }
 
-// lastKept returns the index before its entries.
+// lastKept returns the last index that the update leaves unchanged: the index before its first
+// entry, or the largest index if it has no entries.
 func (u update) lastKept() uint64 {
 	if len(u.entries) == 0 {
 		return math.MaxUint64
@@ -31,8 +37,9 @@ func (u update) lastKept() uint64 {
 	return get(u.entries[0].Index) - 1
 }
 
-// outline is a persistent state in the terms of the protocol. It stays small in a long log.
-type outline struct {
+// A storedState is a server's persistent state in raft-ref's form. That form is compressed, so it
+// stays small for a long log.
+type storedState struct {
 	term, vote, commit uint64
 	// base is the last discarded entry.
 	base        Position
@@ -40,67 +47,70 @@ type outline struct {
 	log         Log
 }
 
-// with returns the outline after a write.
-func (o outline) with(u update) outline {
+// with returns the state after a write.
+func (s storedState) with(u update) storedState {
 	if !raft.IsEmptyHardState(u.hard) {
-		o.term, o.vote, o.commit = get(u.hard.Term), get(u.hard.Vote), get(u.hard.Commit)
+		s.term, s.vote, s.commit = get(u.hard.Term), get(u.hard.Vote), get(u.hard.Commit)
 	}
 	if !raft.IsEmptySnap(u.snapshot) {
-		o.base, o.baseMembers, o.log = lastIncluded(u.snapshot), machineIn(u.snapshot).members, nil
+		s.base, s.baseMembers, s.log = lastIncluded(u.snapshot), machineIn(u.snapshot).members, nil
 	}
 	if len(u.entries) > 0 {
-		_, added := split(u.entries, o.base.Index)
-		o.replaceAfter(u.lastKept(), added)
+		_, added := split(u.entries, s.base.Index)
+		s.replaceAfter(u.lastKept(), added)
 	}
-	return o
+	return s
 }
 
-func (o *outline) replaceAfter(index uint64, entries []pbEntry) {
-	o.log = o.upTo(index)
+// replaceAfter replaces the part of the log after index with entries.
+func (s *storedState) replaceAfter(index uint64, entries []pbEntry) {
+	s.log = s.upTo(index)
 	for i, entry := range entries {
 		if !isChange(entry) && len(entry.Data) > 0 {
-			o.log.AddCommand(get(entry.Term), entry.Data)
+			s.log.AddCommand(get(entry.Term), entry.Data)
 		} else {
-			described, _ := describeEntries(entries[i:i+1], o.membersAt(math.MaxUint64))
-			o.log.Add(described[0])
+			described, _ := describeEntries(entries[i:i+1], s.membersAt(math.MaxUint64))
+			s.log.Add(described[0])
 		}
 	}
 }
 
-func (o outline) upTo(index uint64) Log { return o.log.Prefix(index - min(index, o.base.Index)) }
+func (s storedState) upTo(index uint64) Log { return s.log.Prefix(index - min(index, s.base.Index)) }
 
 // membersAt returns the last configuration up to index.
-func (o outline) membersAt(index uint64) Members {
-	for _, each := range slices.Backward(o.upTo(index)) {
-		if each.Members != nil {
-			return *each.Members
+func (s storedState) membersAt(index uint64) Members {
+	for _, entry := range slices.Backward(s.upTo(index)) {
+		if entry.Members != nil {
+			return *entry.Members
 		}
 	}
-	return o.baseMembers
+	return s.baseMembers
 }
 
-// image is the content of a disk. Copies share their entries, so none changes them in place.
-type image struct {
-	outline
-	// snapshot may be ahead of the base.
+// A diskImage is the content of a disk. Copies share their entries, which must not be changed in
+// place.
+type diskImage struct {
+	storedState
+	// snapshot is the stored state machine. It may be ahead of the base.
 	snapshot stateMachine
 	entries  []pbEntry
 }
 
-func firstImage(voters []uint64, base Position) image {
+// initialImage returns the disk of a new server, whose log begins after base.
+func initialImage(voters []uint64, base Position) diskImage {
 	members, term := Members{Voters: voters}, base.Term
 	if base.Index == 0 {
 		base.Term = 0
 	}
-	return image{
-		outline:  outline{term: term, commit: base.Index, base: base, baseMembers: members},
-		snapshot: stateMachine{base.Index, &pb.ConfState{Voters: voters}, members},
+	return diskImage{
+		storedState: storedState{term: term, commit: base.Index, base: base, baseMembers: members},
+		snapshot:    stateMachine{base.Index, &pb.ConfState{Voters: voters}, members},
 	}
 }
 
 // with returns the image after a write.
-func (i image) with(u update) image {
-	i.outline = i.outline.with(u)
+func (i diskImage) with(u update) diskImage {
+	i.storedState = i.storedState.with(u)
 	if !raft.IsEmptySnap(u.snapshot) {
 		i.snapshot, i.entries = machineIn(u.snapshot), nil
 	}
@@ -113,7 +123,7 @@ func (i image) with(u update) image {
 }
 
 // compacted returns the image without the entries up to index.
-func (i image) compacted(index uint64) image {
+func (i diskImage) compacted(index uint64) diskImage {
 	if discarded, kept := split(i.entries, index); len(discarded) > 0 {
 		i.baseMembers = i.membersAt(index)
 		i.base, i.entries = Position{index, get(discarded[len(discarded)-1].Term)}, kept
@@ -129,16 +139,17 @@ func split(entries []pbEntry, index uint64) (upTo, after []pbEntry) {
 }
 
 // load returns a new storage with the content of the image.
-func (i image) load() storage {
+func (i diskImage) load() storage {
 	s := storage{raft.NewMemoryStorage(), i.snapshot.conf}
 	base := &pb.SnapshotMetadata{Index: set(i.base.Index), Term: set(i.base.Term), ConfState: pass(i.snapshot.conf)}
 	hard := &pb.HardState{Term: set(i.term), Vote: set(i.vote), Commit: set(i.commit)}
 	s.save(update{pass(hard), pass(&pb.Snapshot{Metadata: pass(base)}), i.entries})
-	s.offer(i.snapshot)
+	s.createSnapshot(i.snapshot)
 	return s
 }
 
-// storage knows the first members without a snapshot, so that a log starts empty, as in the paper.
+// storage is a MemoryStorage that knows the initial members without a snapshot, so that a log
+// starts empty, as in the paper.
 type storage struct {
 	*raft.MemoryStorage
 	initial *pb.ConfState
@@ -164,14 +175,16 @@ func (s storage) save(u update) {
 	}
 }
 
-// offer makes a state machine the snapshot for followers, unless it is that already.
-func (s storage) offer(machine stateMachine) {
+// createSnapshot stores a state machine as the snapshot for followers, unless the stored snapshot
+// is at least as recent.
+func (s storage) createSnapshot(machine stateMachine) {
 	if _, err := s.CreateSnapshot(machine.applied, machine.conf, nil); !errors.Is(err, raft.ErrSnapOutOfDate) {
 		check(err)
 	}
 }
 
-// readBack updates the stable log after a write that has kept the entries up to index.
+// readBack copies the entries after index from the MemoryStorage to s.stable, so that raft-ref sees
+// the log that the library has really stored.
 func (s *server) readBack(index uint64) {
 	base, last := must(s.storage.FirstIndex())-1, must(s.storage.LastIndex())
 	if index < base || base != s.stable.base.Index {

@@ -1,4 +1,8 @@
-// Timers. Tick drives them all, so the adapter sets the counter of the wanted one, and ticks once.
+// This file fires timeouts for the adapter, the program through which the checker raft-ref drives
+// etcd's Raft library one event at a time.
+//
+// raft-ref decides which timer expires, but the library has only Tick, which advances all timers.
+// So the adapter sets the private counter of the wanted timer to its limit, and ticks once.
 
 package main
 
@@ -10,6 +14,7 @@ import (
 // electionTicks is the minimum election timeout. The randomized one is less than twice that.
 const electionTicks = 10
 
+// electionTimeout fires the election timer.
 func (s *server) electionTimeout() {
 	if s.leads() {
 		check(s.node.Campaign()) // a leader has no such timer, and must ignore the call
@@ -21,6 +26,8 @@ func (s *server) electionTimeout() {
 	*elapsed = min(*elapsed, electionTicks)
 }
 
+// heartbeatTimeout makes a leader send heartbeats, without advancing its election timer. It also
+// does the application's periodic work.
 func (s *server) heartbeatTimeout() {
 	if !s.leads() {
 		return
@@ -36,8 +43,9 @@ func (s *server) heartbeatTimeout() {
 	}
 }
 
-// reportSnapshots ends the wait for unanswered snapshots. One that was sent in full may still be lost,
-// so either report is true.
+// reportSnapshots ends the leader's wait for unanswered snapshots. Servers with even ids report
+// success, and the others failure. Both are valid, since a snapshot that was sent in full may still
+// be lost.
 func (s *server) reportSnapshots() {
 	status := raft.SnapshotFailure
 	if s.config.ID%2 == 0 {
@@ -64,8 +72,9 @@ func (s *server) leaderTimeout() {
 	s.node.Tick()
 }
 
-// expireLease lets an election timeout pass since a round. The library has no timer for a lease, but
-// one quorum check falls into that time.
+// expireLease lets an election timeout pass since a numbered round of heartbeats, which ends the
+// read lease from that round. The library has no timer for a lease, but one quorum check falls into
+// that time.
 func (s *server) expireLease(round uint64) {
 	s.reads.expired = round
 	if s.reads.checked < round {
@@ -78,6 +87,8 @@ func (s *server) inContact() bool {
 	return s.otherLeader() != raft.None && *s.electionElapsed() < electionTicks
 }
 
+// loseContact lets the minimum election timeout pass at a follower, without starting an election.
+// The follower may then vote for other servers again.
 func (s *server) loseContact() {
 	if !s.inContact() {
 		return
@@ -88,6 +99,7 @@ func (s *server) loseContact() {
 	}
 }
 
+// followers returns the ids of the other servers whose replication progress matches.
 func (s *server) followers(matches func(tracker.Progress) bool) (ids []uint64) {
 	s.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
 		if id != s.config.ID && matches(progress) {

@@ -1,3 +1,11 @@
+// This file injects faults within a server: pauses, slow or failing writes, and crashes. It is part
+// of the harness, the program that runs a cluster of hashicorp/raft under random faults in virtual
+// time.
+//
+// The library is unchanged, so faults can strike only where it calls a store, the transport, the
+// state machine or the logger. These calls go through enter, and writes go through write first. A
+// life is one server from a start to its next crash. mu is the harness's global lock.
+
 package main
 
 import (
@@ -6,16 +14,19 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// localFaults are the probabilities of one phase for faults within a server.
+// localFaults holds the probabilities of faults within a server, for one phase of a run.
 type localFaults struct {
-	// These are for each write to a store:
+	// crash, failure and stall apply to each write to a store: the server crashes before the write,
+	// or the write returns an error, or it takes up to three election timeouts.
 	crash, failure, stall float64
-	// tear is for a write to the StableStore that follows another at once.
+	// tear is the probability of a crash between the two writes that store a vote.
 	tear float64
-	// stallInNewRole is for a server's first call after its role has changed.
+	// stallInNewRole is the probability of a long pause in a server's first call after a change of
+	// role.
 	stallInNewRole float64
 }
 
+// drawLocalFaults draws the probabilities for the next phase, for the faults that this run has.
 func (c *cluster) drawLocalFaults() {
 	c.local = localFaults{}
 	if c.hasRestarts && c.hasCrashesInWrites {
@@ -32,30 +43,31 @@ func (c *cluster) drawLocalFaults() {
 	}
 }
 
-// enter is each call of the library into the harness. It delays the goroutine by least, and now
-// and then by more, as a scheduler may. It then acts under mu, unless the server has crashed.
-func (own *life) enter(least time.Duration, act func()) {
+// enter wraps a call of the library into the harness. It delays the goroutine by least, and
+// sometimes by more, as a scheduler may. It then runs act under mu. If the server has crashed, it
+// blocks for ever instead.
+func (node *life) enter(least time.Duration, act func()) {
 	Loop("the library")
 	mu.Lock()
-	if own.callsMeanwhile++; own.raising > 0 && own.callsMeanwhile > 1 {
-		meet("concurrent heartbeat")
+	if node.callsDuringRaise++; node.termRaisers > 0 && node.callsDuringRaise > 1 {
+		noteCondition("concurrent heartbeat")
 	}
-	if own.raft != nil && own.raft.State() != own.role {
+	if node.raft != nil && node.raft.State() != node.role {
 		// The others may go on without it, while it is halfway into its new role.
-		if own.role = own.raft.State(); chance(own.local.stallInNewRole) {
-			least += own.units(0.5, 4)
+		if node.role = node.raft.State(); chance(node.local.stallInNewRole) {
+			least += node.units(0.5, 4)
 		}
 	}
-	if delay := least + drawPause(); delay > 0 && !own.isDown {
-		own.delayed++
+	if delay := least + drawPause(); delay > 0 && !node.isDown {
+		node.delayed++
 		mu.Unlock()
 		time.Sleep(delay)
 		mu.Lock()
-		own.delayed--
+		node.delayed--
 	}
-	isDown := own.isDown
+	isDown := node.isDown
 	if !isDown {
-		own.checkCommit()
+		node.checkCommit()
 		act()
 	}
 	mu.Unlock()
@@ -64,52 +76,54 @@ func (own *life) enter(least time.Duration, act func()) {
 	}
 }
 
-// write is a call that changes the disk. The server may crash before it.
-func (own *life) write(act func()) {
+// write is enter for a call that changes the disk. It adds latency, and may crash the server first.
+func (node *life) write(act func()) {
 	var latency time.Duration
 	locked(func() {
-		if chance(own.local.stall) {
-			latency = own.units(0.5, 3)
-		} else if own.hasSlowDisks {
+		if chance(node.local.stall) {
+			latency = node.units(0.5, 3)
+		} else if node.hasSlowDisks {
 			latency = between(0, 10*time.Millisecond)
 		}
-		if !own.isDown && chance(own.local.crash) {
-			own.restart(own.server, own.units(0, pick(0, 2)))
+		if !node.isDown && chance(node.local.crash) {
+			node.restart(node.server, node.units(0, pick(0, 2)))
 		}
 	})
-	own.enter(latency, act)
+	node.enter(latency, act)
 }
 
-// fails says whether a write returns an error, without any effect. That is likeliest for a write that
-// belongs to a larger step, which it leaves half done. The caller holds mu.
-func (own *life) fails(what string, isPart bool) bool {
-	rate := own.local.failure
-	if own.hasStoreErrors && !own.isCalm && isPart {
+// fails draws whether a write returns an error and has no effect. That is likeliest if the write
+// isPart of a larger step, which it leaves half done: an append after a truncation, for example.
+// The caller holds mu.
+func (node *life) fails(what string, isPart bool) bool {
+	rate := node.local.failure
+	if node.hasStoreErrors && !node.isFaultFree && isPart {
 		rate = 0.15
 	}
-	if own.raft == nil || !chance(rate) {
+	if node.raft == nil || !chance(rate) {
 		return false
 	}
 	for range int(pick(0, 3)) { // further requests overtake the refusal
-		time.AfterFunc(between(0, 3*time.Millisecond), func() { locked(func() { own.propose(1) }) })
+		time.AfterFunc(between(0, 3*time.Millisecond), func() { locked(func() { node.propose(1) }) })
 	}
-	meet("store error")
-	own.remember("failure", "gets an error when it stores %s", what)
+	noteCondition("store error")
+	node.remember("failure", "gets an error when it stores %s", what)
 	return true
 }
 
-// A logger is a place for pauses. Its messages explain findings.
+// A logger turns the library's log calls into points at which a goroutine may pause. It keeps
+// warnings and errors, to explain a later finding.
 type logger struct {
 	hclog.Logger
-	own *life
+	node *life
 }
 
-func newLogger(own *life) hclog.Logger { return logger{hclog.NewNullLogger(), own} }
+func newLogger(node *life) hclog.Logger { return logger{hclog.NewNullLogger(), node} }
 
-func (l logger) Debug(string, ...any)        { l.own.enter(0, func() {}) }
-func (l logger) Info(string, ...any)         { l.own.enter(0, func() {}) }
+func (l logger) Debug(string, ...any)        { l.node.enter(0, func() {}) }
+func (l logger) Info(string, ...any)         { l.node.enter(0, func() {}) }
 func (l logger) Warn(text string, _ ...any)  { l.warn(text) }
 func (l logger) Error(text string, _ ...any) { l.warn(text) }
 func (l logger) With(...any) hclog.Logger    { return l }
 
-func (l logger) warn(text string) { l.own.enter(0, func() { l.own.remember(text, "logs %q", text) }) }
+func (l logger) warn(text string) { l.node.enter(0, func() { l.node.remember(text, "logs %q", text) }) }

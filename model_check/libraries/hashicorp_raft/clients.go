@@ -1,3 +1,11 @@
+// This file simulates the clients of a key-value store in the harness, the program that runs a
+// cluster of hashicorp/raft under random faults in virtual time.
+//
+// Clients write with Apply, and read after Barrier or VerifyLeader. Each answer is checked here,
+// and the checker raft-ref later tests the whole history for linearizability. A life is one server
+// from a start to its next crash. The wire is the recording of the run, with one line for each
+// event.
+
 package main
 
 import (
@@ -10,10 +18,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// mostCalls are open at one server.
-const mostCalls = 24
+// maxOpenCalls is the limit of unanswered API calls at one server.
+const maxOpenCalls = 24
 
-// An operation is a line of the history; see spec/formats/history_format.md.
+// An operation is a client's read or write in the history; see spec/formats/history_format.md.
 type operation struct {
 	Operation string   `json:"operation"`
 	Client    string   `json:"client"`
@@ -24,25 +32,27 @@ type operation struct {
 	Result    any      `json:"result,omitempty"`
 
 	isApplied bool
-	// isUnconfirmed: a read that has broken READ-CONFIRMED, and may be stale for that reason.
+	// isUnconfirmed marks a read for which no majority confirmed the leader, so that it may be
+	// stale.
 	isUnconfirmed bool
 	refusal       error
 }
 
+// clients holds the operations of all clients of a run.
 type clients struct {
 	history []*operation
 	writes  []*operation // by value, from 1
 	clock   int          // in thousandths of a line of the wire
 }
 
-// callers are the clients of one life.
+// callers is the state of the clients of one life.
 type callers struct {
-	calls       map[*string]uint64 // the open ones, each with the index of its configuration
+	calls       map[*string]uint64 // by name: each open call, with the index of the configuration at its start
 	hasClients  bool               // they stay with a leader until it refuses them
 	barrierTerm uint64             // the last term in which it has completed a Barrier
 }
 
-// now is a time that tells the line of the wire, and never repeats.
+// now returns a logical time that never repeats: 12.003 is a moment after line 12 of the wire.
 func (c *clients) now() float64 {
 	c.clock = max(c.clock+1, 1000*lines)
 	return float64(c.clock) / 1000
@@ -53,12 +63,13 @@ func (c *clients) respond(op *operation, result any) {
 	op.Responded, op.Result = &responded, result
 }
 
-// noteHistory leaves out the operations that are known to have had no effect.
+// noteHistory passes the history to raft-ref, with the unconfirmed reads in a separate list. It
+// leaves out the operations that were neither answered nor applied.
 func (c *clients) noteHistory() {
 	kept := map[bool][]*operation{}
-	for _, each := range c.history {
-		if each.Responded != nil || each.isApplied {
-			kept[each.isUnconfirmed] = append(kept[each.isUnconfirmed], each)
+	for _, op := range c.history {
+		if op.Responded != nil || op.isApplied {
+			kept[op.isUnconfirmed] = append(kept[op.isUnconfirmed], op)
 		}
 	}
 	for isUnconfirmed, operations := range kept {
@@ -66,43 +77,44 @@ func (c *clients) noteHistory() {
 	}
 }
 
+// propose sends count writes to each server that clients take for the leader, and rarely to others.
 func (c *cluster) propose(count int) {
-	for server, own := range c.lives {
+	for server, node := range c.lives {
 		if c.isUp(server) {
-			if own.hasClients = own.hasClients || own.raft.State() == raft.Leader; own.hasClients || chance(0.05) {
-				own.serve(count)
+			if node.hasClients = node.hasClients || node.raft.State() == raft.Leader; node.hasClients || chance(0.05) {
+				node.serve(count)
 			}
 		}
 	}
 }
 
-// serve begins so many writes, and perhaps reads. The caller holds mu.
-func (own *life) serve(count int) {
+// serve begins count writes, and perhaps reads. The caller holds mu.
+func (node *life) serve(count int) {
 	for range count {
-		own.begin("Apply", own.put)
+		node.begin("Apply", node.put)
 	}
 	if chance(0.15) {
-		own.begin("Barrier", own.getAfterBarrier)
+		node.begin("Barrier", node.getAfterBarrier)
 	}
 	if chance(0.4) {
-		own.begin("VerifyLeader", own.getAsLeader)
+		node.begin("VerifyLeader", node.getAsLeader)
 	}
 }
 
 // begin calls the server's API on another goroutine, and returns the channel of the result. The
 // caller holds mu.
-func (own *life) begin(name string, call func() error) <-chan error {
+func (node *life) begin(name string, call func() error) <-chan error {
 	done := make(chan error, 1)
-	if len(own.calls) >= mostCalls {
+	if len(node.calls) >= maxOpenCalls {
 		done <- errors.New("earlier calls have not returned")
 		return done
 	}
-	_, own.calls[&name] = own.disk.members()
+	_, node.calls[&name] = node.disk.members()
 	go func() {
 		err := call()
 		locked(func() {
-			if delete(own.calls, &name); err != nil {
-				own.remember(name, "answers %s with %q", name, err)
+			if delete(node.calls, &name); err != nil {
+				node.remember(name, "answers %s with %q", name, err)
 			}
 		})
 		done <- err
@@ -110,108 +122,115 @@ func (own *life) begin(name string, call func() error) <-chan error {
 	return done
 }
 
-func (own *life) invoke(kind string) (op *operation) {
+// invoke adds a "set" or a "get" of a random key to the history. Each "set" has a unique value.
+func (node *life) invoke(kind string) (op *operation) {
 	locked(func() {
 		key := []string{"x", "y"}[random.Intn(2)]
-		op = &operation{Operation: kind, Client: fmt.Sprintf("server %d", own.server), Key: key, Invoked: own.now()}
-		if own.history = append(own.history, op); kind == "set" {
-			own.writes = append(own.writes, op)
-			op.Value = fmt.Sprint(len(own.writes))
+		op = &operation{Operation: kind, Client: fmt.Sprintf("server %d", node.server), Key: key, Invoked: node.now()}
+		if node.history = append(node.history, op); kind == "set" {
+			node.writes = append(node.writes, op)
+			op.Value = fmt.Sprint(len(node.writes))
 		}
 	})
 	return op
 }
 
-func (own *life) put() error {
-	op := own.invoke("set")
+// put performs one write, and checks the response and the index that the library returns.
+func (node *life) put() error {
+	op := node.invoke("set")
 	command := op.Key + "=" + op.Value
-	future := own.raft.Apply([]byte(command), unit)
+	future := node.raft.Apply([]byte(command), unit)
 	err := future.Error()
 	locked(func() {
 		switch {
-		case own.isDown:
+		case node.isDown:
 		case err == nil:
-			own.respond(op, "OK")
+			node.respond(op, "OK")
 			if index := future.Index(); future.Response() != command {
-				own.report("ClientAnswers", "no-response", "answers the command at index %d without the response of its state machine", index)
-			} else if index >= uint64(len(own.committed)) || own.committed[index].command != command {
-				own.report("ClientAnswers", "answered-index", "answers a command with index %d, where it is not committed", index)
+				node.report("ClientAnswers", "no-response", "answers the command at index %d without the response of its state machine", index)
+			} else if index >= uint64(len(node.committed)) || node.committed[index].command != command {
+				node.report("ClientAnswers", "answered-index", "answers a command with index %d, where it is not committed", index)
 			}
 		case slices.Contains([]error{raft.ErrNotLeader, raft.ErrEnqueueTimeout, raft.ErrLeadershipTransferInProgress}, err):
-			op.refusal, own.hasClients = err, own.hasClients && err != raft.ErrNotLeader
-			own.checkRefusal(op)
+			op.refusal, node.hasClients = err, node.hasClients && err != raft.ErrNotLeader
+			node.checkRefusal(op)
 		}
 	})
 	return err
 }
 
-func (own *life) noteApplied(command string) {
+// noteApplied marks the write with this command as applied.
+func (node *life) noteApplied(command string) {
 	var number int
 	_, value, _ := strings.Cut(command, "=")
-	if _, err := fmt.Sscan(value, &number); err == nil && 0 < number && number <= len(own.writes) {
-		own.writes[number-1].isApplied = true
-		own.checkRefusal(own.writes[number-1])
+	if _, err := fmt.Sscan(value, &number); err == nil && 0 < number && number <= len(node.writes) {
+		node.writes[number-1].isApplied = true
+		node.checkRefusal(node.writes[number-1])
 	}
 }
 
-func (own *life) checkRefusal(op *operation) {
+// checkRefusal reports a write that was both refused and applied.
+func (node *life) checkRefusal(op *operation) {
 	if op.isApplied && op.refusal != nil {
-		own.report("ClientAnswers", "refused-write-applied", "has a part in a write that takes effect, although it was refused with %q", op.refusal)
+		node.report("ClientAnswers", "refused-write-applied", "has a part in a write that takes effect, although it was refused with %q", op.refusal)
 	}
 }
 
 // read answers from the state machine. The client's name tells the kinds of reads apart: its last
 // word is the library's method, and becomes a part of the key of a wrong answer.
-func (own *life) read(op *operation, kind string) {
-	if own.isDown {
+func (node *life) read(op *operation, kind string) {
+	if node.isDown {
 		return
 	}
 	op.Client += " " + kind
 	var value *string
-	if found, isSet := own.machine.Values[op.Key]; isSet {
+	if found, isSet := node.machine.Values[op.Key]; isSet {
 		value = &found
 	}
-	own.respond(op, value)
+	node.respond(op, value)
 }
 
-func (own *life) getAfterBarrier() error {
-	op := own.invoke("get")
-	err := own.raft.Barrier(unit).Error()
+// getAfterBarrier reads once a Barrier has gone through the log.
+func (node *life) getAfterBarrier() error {
+	op := node.invoke("get")
+	err := node.raft.Barrier(unit).Error()
 	if err == nil {
-		locked(func() { own.read(op, "after Barrier") })
+		locked(func() { node.read(op, "after Barrier") })
 	}
 	return err
 }
 
 // getAsLeader reads as Consul does: one Barrier in each term, and VerifyLeader for each read.
-func (own *life) getAsLeader() error {
-	term := own.raft.CurrentTerm()
+func (node *life) getAsLeader() error {
+	term := node.raft.CurrentTerm()
 	var isReady bool
-	locked(func() { isReady = own.barrierTerm == term })
+	locked(func() { isReady = node.barrierTerm == term })
 	if !isReady {
-		if err := own.raft.Barrier(unit).Error(); err != nil || own.raft.CurrentTerm() != term {
+		if err := node.raft.Barrier(unit).Error(); err != nil || node.raft.CurrentTerm() != term {
 			return err
 		}
-		locked(func() { own.barrierTerm = term })
+		locked(func() { node.barrierTerm = term })
 	}
-	op, members, began := own.invoke("get"), own.members(), time.Now()
+	op, members, began := node.invoke("get"), node.members(), time.Now()
 	var changed uint64
-	locked(func() { _, changed = own.disk.members() })
-	err := own.raft.VerifyLeader().Error()
+	locked(func() { _, changed = node.disk.members() })
+	err := node.raft.VerifyLeader().Error()
 	locked(func() {
-		if _, index := own.disk.members(); err == nil && !own.isDown && own.raft.CurrentTerm() == term && index == changed {
-			op.isUnconfirmed = !own.checkConfirmed(members, int(op.Invoked), began)
-			own.read(op, "after VerifyLeader")
+		if _, index := node.disk.members(); err == nil && !node.isDown && node.raft.CurrentTerm() == term && index == changed {
+			op.isUnconfirmed = !node.checkConfirmed(members, int(op.Invoked), began)
+			node.read(op, "after VerifyLeader")
 		}
 	})
 	return err
 }
 
-// checkConfirmed follows a VerifyLeader that began at this line and time, and has succeeded.
-func (own *life) checkConfirmed(members raft.Configuration, line int, began time.Time) bool {
+// checkConfirmed reports whether a majority of voters has answered requests that were sent after a
+// successful VerifyLeader began, at this line and time. If not, it reports a finding with the
+// likely cause.
+func (node *life) checkConfirmed(members raft.Configuration, line int, began time.Time) bool {
 	count := func(servers []int, counts func(exchange) bool) (found int) {
-		for _, each := range servers {
-			if each == own.server || counts(own.answers[each]) {
+		for _, server := range servers {
+			if server == node.server || counts(node.answers[server]) {
 				found++
 			}
 		}
@@ -224,15 +243,15 @@ func (own *life) checkConfirmed(members raft.Configuration, line int, began time
 	case 2*count(voters, sent) > len(voters):
 		return true
 	case 2*replies > len(voters):
-		own.diagnose("READ-CONFIRMED", "verify-early-replies", "early replies",
+		node.reportSymptom("READ-CONFIRMED", "verify-early-replies", "early replies",
 			"completes VerifyLeader with replies to requests that it sent before the call")
 	case 2*(replies+count(learnersOf(members), returned)) > len(voters):
-		own.diagnose("READ-CONFIRMED", "verify-counts-non-voter", "non-voter", "counts a non-voter in the majority for VerifyLeader")
-	case !own.isVoter():
-		own.diagnose("READ-CONFIRMED", "verify-counts-itself", "leader without a vote",
+		node.reportSymptom("READ-CONFIRMED", "verify-counts-non-voter", "non-voter", "counts a non-voter in the majority for VerifyLeader")
+	case !node.isVoter():
+		node.reportSymptom("READ-CONFIRMED", "verify-counts-itself", "leader without a vote",
 			"counts itself in the majority for VerifyLeader, although it is no voter")
 	default:
-		own.report("READ-CONFIRMED", "verify-without-majority", "completes VerifyLeader without replies of a majority")
+		node.report("READ-CONFIRMED", "verify-without-majority", "completes VerifyLeader without replies of a majority")
 	}
 	return false
 }

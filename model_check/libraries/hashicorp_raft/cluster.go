@@ -1,3 +1,7 @@
+// This file starts, crashes and restarts servers in the harness, the program that runs a cluster of
+// hashicorp/raft under random faults in virtual time. A crash keeps only the server's simulated
+// disk. Starts and crashes are recorded for the checker raft-ref.
+
 package main
 
 import (
@@ -8,37 +12,39 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// longestTimeout is the election timeout of the slow servers in a run with unequal timeouts.
 const longestTimeout = 3 * unit
 
-// A cluster is the state of a run. All of it is guarded by mu.
+// A cluster is the state of a run. All of it is guarded by the global lock mu.
 type cluster struct {
 	features
 	network
 	entries
 	clients
-	lives  []*life
-	disks  []*disk
-	local  localFaults
-	isCalm bool
+	lives       []*life // by server: its latest life
+	disks       []*disk
+	local       localFaults
+	isFaultFree bool // whether the faults have ended
 }
 
 // A life is a server from one start to the next crash.
 type life struct {
 	*cluster
 	server  int
-	number  int64
+	number  int64 // identifies the life in the recording
 	disk    *disk
 	raft    *raft.Raft // nil until NewRaft has returned
 	machine *machine
 	isDown  bool
-	gone    chan struct{}
+	gone    chan struct{} // closed at the crash
 
 	requests    chan raft.RPC
 	onHeartbeat func(raft.RPC)
-	// delayed counts its goroutines that sleep in a call. Without any, it is between two steps.
+	// delayed counts the server's goroutines that are paused in a call to the harness. At 0, the
+	// server is idle.
 	delayed int
-	role    raft.RaftState // at its last call
-	recent  map[string]event
+	role    raft.RaftState   // at its last call
+	recent  map[string]event // by kind: the latest event, to explain findings
 
 	traffic
 	lastWrites
@@ -85,7 +91,7 @@ func (c *cluster) bootstrap() {
 
 // start begins a life of a server, whose disk is first bootstrapped if there are members.
 func (c *cluster) start(server int, members raft.Configuration) {
-	own := &life{
+	node := &life{
 		cluster: c, server: server, disk: c.disks[server], gone: make(chan struct{}),
 		requests: make(chan raft.RPC), recent: map[string]event{},
 		traffic: traffic{answers: map[int]exchange{}, sent: map[int]int{}, received: map[position]bool{}},
@@ -96,16 +102,16 @@ func (c *cluster) start(server int, members raft.Configuration) {
 	var fsm raft.FSM
 	locked(func() {
 		lastLife++
-		own.number = lastLife
+		node.number = lastLife
 		if c.lives[server] == nil && server >= c.voters {
-			record("up", `"server":%d,"life":%d,"voter":false`, server, own.number)
+			record("up", `"server":%d,"life":%d,"voter":false`, server, node.number)
 		} else {
-			record("up", `"server":%d,"life":%d`, server, own.number)
+			record("up", `"server":%d,"life":%d`, server, node.number)
 		}
-		own.remember("up", "starts")
-		c.lives[server], config, fsm = own, c.drawConfig(own), newMachine(own)
+		node.remember("up", "starts")
+		c.lives[server], config, fsm = node, c.drawConfig(node), newMachine(node)
 	})
-	logs, stable, snapshots, link := newLogStore(own), stableStore{own}, snapshotStore{own}, transport{own}
+	logs, stable, snapshots, link := newLogStore(node), stableStore{node}, snapshotStore{node}, transport{node}
 	if len(members.Servers) > 0 {
 		if err := raft.BootstrapCluster(config, logs, stable, snapshots, link, members); err != nil {
 			panic(fmt.Sprintf("BootstrapCluster fails: %v", err))
@@ -115,57 +121,60 @@ func (c *cluster) start(server int, members raft.Configuration) {
 	if err != nil {
 		panic(fmt.Sprintf("NewRaft fails: %v", err))
 	}
-	locked(func() { own.raft = started })
+	locked(func() { node.raft = started })
 }
 
 func (c *cluster) isUp(server int) bool {
-	own := c.lives[server]
-	return own != nil && own.raft != nil && !own.isDown
+	node := c.lives[server]
+	return node != nil && node.raft != nil && !node.isDown
 }
 
+// restart crashes a server and starts it again after downtime, if the features of this run allow
+// that.
 func (c *cluster) restart(server int, downtime time.Duration) {
 	if c.hasRestarts && c.isUp(server) && (c.hasTornWrites || !c.lives[server].isBetweenWrites) {
-		meet("restart")
+		noteCondition("restart")
 		c.lives[server].crash(downtime)
 	}
 }
 
-// crash ends a life without Shutdown: each of its goroutines stops at its next call.
-func (own *life) crash(downtime time.Duration) {
-	if own.isBetweenWrites {
-		meet("torn write")
+// crash ends a life without Shutdown, and schedules the next. Each goroutine of the old life blocks
+// for ever at its next call to the harness.
+func (node *life) crash(downtime time.Duration) {
+	if node.isBetweenWrites {
+		noteCondition("torn write")
 	}
-	if own.tearsVote {
-		own.report("VOTE-STORED-WITH-TERM", "torn-vote", "crashes with the term of a new vote and the candidate of the last one on its disk")
+	if node.tearsVote {
+		node.report("VOTE-STORED-WITH-TERM", "torn-vote", "crashes with the term of a new vote and the candidate of the last one on its disk")
 	}
-	own.isDown = true
-	record("down", `"server":%d`, own.server)
-	close(own.gone)
-	time.AfterFunc(downtime, func() { own.start(own.server, raft.Configuration{}) })
+	node.isDown = true
+	record("down", `"server":%d`, node.server)
+	close(node.gone)
+	time.AfterFunc(downtime, func() { node.start(node.server, raft.Configuration{}) })
 }
 
-// leaders are the servers that believe to lead.
+// leaders returns the running servers that consider themselves leader.
 func (c *cluster) leaders() (found []*life) {
-	for server, own := range c.lives {
-		if c.isUp(server) && own.raft.State() == raft.Leader {
-			found = append(found, own)
+	for server, node := range c.lives {
+		if c.isUp(server) && node.raft.State() == raft.Leader {
+			found = append(found, node)
 		}
 	}
 	return found
 }
 
-// watch looks at the servers now and then, and starts those that have shut down on their removal.
-func (c *cluster) watch() {
+// monitor periodically checks the idle servers, and restarts any that shut down on being removed.
+func (c *cluster) monitor() {
 	for rest := unit; ; time.Sleep(rest) {
 		locked(func() {
-			for server, own := range c.lives {
+			for server, node := range c.lives {
 				switch {
 				case !c.isUp(server):
-				case own.raft.State() == raft.Shutdown:
-					own.crash(c.units(0, 2))
-				case own.delayed == 0:
-					own.checkMembers()
-					own.checkLeaderCh()
+				case node.raft.State() == raft.Shutdown:
+					node.crash(c.units(0, 2))
+				case node.delayed == 0:
+					node.checkMembers()
+					node.checkLeaderCh()
 				}
 			}
 			rest = c.units(0.2, 0.6)

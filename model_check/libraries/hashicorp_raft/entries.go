@@ -1,3 +1,10 @@
+// This file keeps the global record of all log entries in the harness, the program that runs a
+// cluster of hashicorp/raft under random faults in virtual time.
+//
+// Each entry links to its predecessor, so the logs of all leaders form a tree. The committed
+// entries must form one path in that tree, and commit reports a server that departs from it. A life
+// is one server from a start to its next crash.
+
 package main
 
 import (
@@ -7,31 +14,34 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A position names an entry.
+// A position is the index and term that identify an entry.
 type position struct{ index, term uint64 }
 
 func positionOf(log *raft.Log) position { return position{log.Index, log.Term} }
 
 func (p position) String() string { return fmt.Sprintf("index %d (term %d)", p.index, p.term) }
 
-func (p position) isAhead(of position) bool {
-	return p.term > of.term || p.term == of.term && p.index > of.index
+// isAhead reports whether a log that ends at p is more up to date than a log that ends at other.
+func (p position) isAhead(other position) bool {
+	return p.term > other.term || p.term == other.term && p.index > other.index
 }
 
-// An entry is one that some leader has stored, with the log that it had then.
+// An entry is a log entry that some leader has created, linked to the log that the leader had then.
 type entry struct {
 	position
 	previous *entry
 	command  string
-	// These are as of this entry:
-	members                             raft.Configuration
+	// members is the latest configuration in the log up to this entry.
+	members raft.Configuration
+	// These are indexes in that log: of the configuration, of the last command, and of the first
+	// entry of this term.
 	membersIndex, lastCommand, termFrom uint64
-	// committedBy is the highest term at the time when it was seen to be committed.
+	// committedBy is the highest term in the cluster when the entry was first seen to be committed.
 	committedBy uint64
 }
 
-// follows says whether its log has the other entry.
-func (e *entry) follows(other position) bool {
+// extends reports whether the log that ends with e contains other.
+func (e *entry) extends(other position) bool {
 	for e.index > other.index && e.previous != nil {
 		e = e.previous
 	}
@@ -44,20 +54,21 @@ type grant struct {
 	voter, candidate int
 }
 
+// entries is the record of the entries, leaders and votes of a run.
 type entries struct {
 	grants      map[grant]bool
-	tips        map[uint64]*entry // by term: the last that its leader has created
-	creators    map[uint64]int    // by term
+	tips        map[uint64]*entry // by term: the last entry that its leader has created
+	creators    map[uint64]int    // by term: its leader
 	created     map[position]*entry
 	committed   []*entry // by index, as far as state machines and snapshots show
 	highestTerm uint64
 }
 
 // create adds an entry that no server has stored before.
-func (own *life) create(log *raft.Log) *entry {
-	previous := own.created[own.disk.end()]
+func (node *life) create(log *raft.Log) *entry {
+	previous := node.created[node.disk.end()]
 	if previous == nil {
-		previous = own.committed[0]
+		previous = node.committed[0]
 	}
 	added := *previous
 	added.position, added.previous, added.command = positionOf(log), previous, commandOf(log)
@@ -70,46 +81,47 @@ func (own *life) create(log *raft.Log) *entry {
 	case raft.LogConfiguration:
 		added.members, added.membersIndex = raft.DecodeConfiguration(log.Data), log.Index
 	}
-	own.created[added.position], own.tips[added.term] = &added, &added
+	node.created[added.position], node.tips[added.term] = &added, &added
 	return &added
 }
 
-// commit notes that the server takes an entry for committed, and so all before it. It returns the
-// entry, or nil after a finding.
-func (own *life) commit(at position) *entry {
-	last := own.created[at]
+// commit notes that the server considers an entry committed, and with it all earlier entries. It
+// returns the entry, or nil after a violation.
+func (node *life) commit(pos position) *entry {
+	last := node.created[pos]
 	if last == nil {
-		own.report("StateMachineSafety", "commits-invented-entry", "takes %v for committed, which no leader has stored", at)
+		node.report("StateMachineSafety", "commits-invented-entry", "takes %v for committed, which no leader has stored", pos)
 		return nil
 	}
 	var added []*entry
 	known := last
-	for ; known.index >= uint64(len(own.committed)); known = known.previous {
+	for ; known.index >= uint64(len(node.committed)); known = known.previous {
 		if known.previous.index+1 != known.index {
 			return nil // checkStored has reported it
 		}
 		added = append(added, known)
 	}
-	if other := own.committed[known.index]; other != known {
-		own.report("StateMachineSafety", "commits-different-entry", "takes %v for committed, and another server %v", known.position, other.position)
+	if other := node.committed[known.index]; other != known {
+		node.report("StateMachineSafety", "commits-different-entry", "takes %v for committed, and another server %v", known.position, other.position)
 		return nil
 	}
-	for _, each := range slices.Backward(added) {
-		each.committedBy, own.committed = own.highestTerm, append(own.committed, each)
+	for _, next := range slices.Backward(added) {
+		next.committedBy, node.committed = node.highestTerm, append(node.committed, next)
 	}
 	return last
 }
 
 // committedAt returns the entry if it is known to be committed.
-func (e *entries) committedAt(at position) *entry {
-	if at.index < uint64(len(e.committed)) && e.committed[at.index].position == at {
-		return e.committed[at.index]
+func (e *entries) committedAt(pos position) *entry {
+	if pos.index < uint64(len(e.committed)) && e.committed[pos.index].position == pos {
+		return e.committed[pos.index]
 	}
 	return nil
 }
 
 func votersOf(members raft.Configuration) []int { return withSuffrage(members, true) }
 
+// isMajority reports whether counts is true for a majority of the voters.
 func isMajority(members raft.Configuration, counts func(server int) bool) bool {
 	others := slices.DeleteFunc(votersOf(members), counts)
 	return 2*len(others) < len(votersOf(members))
@@ -117,11 +129,12 @@ func isMajority(members raft.Configuration, counts func(server int) bool) bool {
 
 func learnersOf(members raft.Configuration) []int { return withSuffrage(members, false) }
 
+// withSuffrage returns the voters or the non-voters of a configuration, sorted.
 func withSuffrage(members raft.Configuration, isVoter bool) []int {
 	found := []int{}
-	for _, each := range members.Servers {
-		if (each.Suffrage == raft.Voter) == isVoter {
-			found = append(found, serverOf(each.ID))
+	for _, member := range members.Servers {
+		if (member.Suffrage == raft.Voter) == isVoter {
+			found = append(found, serverOf(member.ID))
 		}
 	}
 	slices.Sort(found)
@@ -132,7 +145,7 @@ func describe(members raft.Configuration) string {
 	return fmt.Sprintf("voters %v and non-voters %v", votersOf(members), learnersOf(members))
 }
 
-// members are those that the server reports.
-func (own *life) members() raft.Configuration { return own.raft.GetConfiguration().Configuration() }
+// members returns the configuration that the server reports.
+func (node *life) members() raft.Configuration { return node.raft.GetConfiguration().Configuration() }
 
-func (own *life) isVoter() bool { return slices.Contains(votersOf(own.members()), own.server) }
+func (node *life) isVoter() bool { return slices.Contains(votersOf(node.members()), node.server) }

@@ -1,4 +1,10 @@
-// The harness makes one run of an unchanged hashicorp/raft in virtual time, and records it.
+// This program is the harness for hashicorp/raft: it runs one cluster of the unchanged library in
+// virtual time, with a simulated network and disks, and records it for the checker raft-ref.
+//
+// A seed determines the run. It has several phases of random faults and client calls. Then the
+// faults end, and the cluster must recover. The recording of the messages is called the wire, and a
+// life is one server from a start to its next crash. The build adds the files of ../steering, which
+// have the network, the recording, the random draws and the global lock mu.
 //
 //	main.go       the settings and phases of a run
 //	cluster.go    the servers and their lives; calls.go has the faults at their calls
@@ -8,7 +14,7 @@
 //	clients.go    writes and reads; operator.go has transfers and membership changes
 //	entries.go    all entries of the run, and those that are committed
 //	checks.go     the rules that the wire does not show; findings.go reports them
-//	recovery.go   progress after the faults have ended; stalls.go explains its lack
+//	recovery.go   progress after the faults have ended; stalls.go explains a lack of progress
 package main
 
 import (
@@ -23,11 +29,15 @@ import (
 // unit is the library's default election timeout.
 const unit = time.Second
 
-// features are drawn for each run. Most runs lack several, so that a bug of one feature does not
-// hide the bugs of the others (Groce et al., "Swarm Testing", 2012).
+// features selects the faults and the parts of the library that a run uses. Most runs lack several,
+// so that a bug of one feature does not hide the bugs of the others (Groce et al., "Swarm Testing",
+// 2012).
 type features struct {
+	// voters is the size of the initial configuration. spares counts the servers that may join
+	// later.
 	voters, spares int
-	// A later phase often repairs a stall, so that only short runs show it.
+	// phases is the number of phases with faults. It varies, since a later phase often frees a
+	// stuck cluster, so that only short runs show the bug.
 	phases int
 
 	hasRestarts, hasCrashesInWrites, hasPauses, hasSlowDisks   bool
@@ -39,7 +49,7 @@ type features struct {
 	hasTornWrites bool
 	// hasFastPath: heartbeats are handled on the transport's goroutine.
 	hasFastPath bool
-	// hasDeposedSenders: a server's connections outlast its term.
+	// hasDeposedSenders: entries and snapshots are still sent after the sender has left their term.
 	hasDeposedSenders bool
 
 	hasPreVote, isMonotonic, tracksCommits bool
@@ -80,10 +90,11 @@ func drawFeatures() features {
 	return f
 }
 
-// drawConfig gives each life its own settings. The limits are tiny, so that a short run reaches them.
-func (c *cluster) drawConfig(own *life) *raft.Config {
+// drawConfig returns random settings for one life. The limits are tiny, so that a short run reaches
+// them.
+func (c *cluster) drawConfig(node *life) *raft.Config {
 	config := raft.DefaultConfig()
-	config.LocalID, config.Logger = idOf(own.server), newLogger(own)
+	config.LocalID, config.Logger = idOf(node.server), newLogger(node)
 	if c.hasUnequalTimeouts && chance(0.4) {
 		config.HeartbeatTimeout, config.ElectionTimeout = longestTimeout, longestTimeout
 	}
@@ -98,8 +109,8 @@ func (c *cluster) drawConfig(own *life) *raft.Config {
 	}
 	if field := reflect.ValueOf(config).Elem().FieldByName("RestoreCommittedLogs"); field.IsValid() {
 		field.SetBool(c.tracksCommits) // since 1.8.0
-		if c.tracksCommits && own.disk.commit > 0 {
-			meet("stored commit index")
+		if c.tracksCommits && node.disk.commit > 0 {
+			noteCondition("stored commit index")
 		}
 	}
 	return config
@@ -109,13 +120,13 @@ func main() {
 	rand.Seed(seed) // for the library's timeouts
 	c := newCluster(drawFeatures())
 	c.bootstrap()
-	go c.watch()
+	go c.monitor()
 	for phase := 0; phase < c.phases && !isClosed(); phase++ {
 		c.phase()
 	}
 	locked(func() {
 		c.heal()
-		c.isCalm, c.local = true, localFaults{}
+		c.isFaultFree, c.local = true, localFaults{}
 	})
 	c.recover()
 	mu.Lock()
@@ -124,20 +135,21 @@ func main() {
 	os.Exit(0)
 }
 
-// phase draws new faults, and new rates for the clients and the operator.
+// phase runs the cluster for four to nine election timeouts, with newly drawn rates of faults,
+// client calls and administrative calls.
 func (c *cluster) phase() {
 	var end time.Time
 	var gap float64
-	var plan agenda
+	var rates operatorRates
 	locked(func() {
 		c.drawFaults(c.hasPauses)
 		c.drawLocalFaults()
 		// Without commands, a new leader has only entries of earlier terms to commit.
-		gap, plan = pick(0, 0.1, 0.3, 1), c.drawAgenda()
+		gap, rates = pick(0, 0.1, 0.3, 1), c.drawOperatorRates()
 		end = time.Now().Add(c.units(4, 9))
-		c.upset()
+		c.injectOpeningFault()
 		if chance(0.25) { // a leader that is cut off gets a long log of its own
-			c.propose(mostCalls / 2)
+			c.propose(maxOpenCalls / 2)
 		}
 	})
 	for time.Now().Before(end) {
@@ -146,7 +158,7 @@ func (c *cluster) phase() {
 			if gap > 0 && chance(0.1/gap) {
 				c.propose(int(pick(1, 1, 2, 4)))
 			}
-			c.operate(plan)
+			c.operate(rates)
 			rest = c.units(0, 0.3)
 		})
 		time.Sleep(rest)

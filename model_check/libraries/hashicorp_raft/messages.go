@@ -1,3 +1,7 @@
+// This file converts requests and replies to JSON in the harness, the program that runs a cluster
+// of hashicorp/raft under random faults in virtual time. The JSON goes to the wire, the recording
+// of all messages, which the checker raft-ref compares with the rules of Raft.
+
 package main
 
 import (
@@ -8,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The methods on the wire.
+// The names of the RPCs on the wire.
 const (
 	appendEntries   = "AppendEntries"
 	heartbeat       = "Heartbeat"
@@ -18,16 +22,18 @@ const (
 	timeoutNow      = "TimeoutNow"
 )
 
-// A message is a request as it was when it was sent.
+// A message is a copy of a request at the time of sending, with the facts that the checks need.
 type message struct {
-	method, fields string
-	request        any // a copy, for the receiver
+	method, fields string // the RPC's name, and its arguments as JSON
+	request        any    // a copy, for the receiver
 	term           uint64
-	// previous precedes its entries. last is its last entry, or that of its snapshot or its log.
+	// previous is the entry before those of an AppendEntries. last is the last entry of the
+	// request, of the snapshot, or of the candidate's log.
 	previous, last position
 	isTransfer     bool
 }
 
+// messageOf copies and describes a request of the library.
 func messageOf(request any) (m message) {
 	switch request := request.(type) {
 	case *raft.AppendEntriesRequest:
@@ -54,6 +60,8 @@ func messageOf(request any) (m message) {
 	return m
 }
 
+// appendOf is messageOf for AppendEntries. A request without a previous entry, entries and a commit
+// index is the library's heartbeat.
 func appendOf(r raft.AppendEntriesRequest) message {
 	m := message{method: appendEntries, request: &r, term: r.Term, previous: position{r.PrevLogEntry, r.PrevLogTerm}}
 	m.last = m.previous
@@ -62,13 +70,13 @@ func appendOf(r raft.AppendEntriesRequest) message {
 		return m
 	}
 	copies, texts := make([]*raft.Log, len(r.Entries)), make([]string, len(r.Entries))
-	for i, each := range r.Entries {
-		copied, members := *each, ""
-		if each.Type == raft.LogConfiguration {
-			members = `,"Members":` + asJSON(votersOf(raft.DecodeConfiguration(each.Data)))
+	for i, log := range r.Entries {
+		copied, members := *log, ""
+		if log.Type == raft.LogConfiguration {
+			members = `,"Members":` + asJSON(votersOf(raft.DecodeConfiguration(log.Data)))
 		}
-		texts[i] = fmt.Sprintf(`{"Index":%d,"Term":%d,"Command":%q%s}`, each.Index, each.Term, commandOf(each), members)
-		copies[i], m.last = &copied, positionOf(each)
+		texts[i] = fmt.Sprintf(`{"Index":%d,"Term":%d,"Command":%q%s}`, log.Index, log.Term, commandOf(log), members)
+		copies[i], m.last = &copied, positionOf(log)
 	}
 	r.Entries = copies
 	m.fields = fmt.Sprintf(`{"Term":%d,"PrevLogIndex":%d,"PrevLogTerm":%d,"LeaderCommit":%d,"Entries":[%s]}`,
@@ -76,7 +84,7 @@ func appendOf(r raft.AppendEntriesRequest) message {
 	return m
 }
 
-// replyOf gives the fields of a reply for the wire, and whether it accepts its request.
+// replyOf returns the fields of a reply as JSON, and whether the reply accepts its request.
 func replyOf(response raft.RPCResponse) (fields string, isAccepted bool) {
 	if response.Error != nil {
 		return "null", false
@@ -106,6 +114,7 @@ func (m message) String() string {
 	return fmt.Sprintf("%s of term %d up to %v", m.method, m.term, m.last)
 }
 
+// commandOf returns the content of an entry as text: its command, its members, or else its type.
 func commandOf(log *raft.Log) string {
 	switch log.Type {
 	case raft.LogCommand:

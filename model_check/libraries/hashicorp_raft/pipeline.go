@@ -1,3 +1,8 @@
+// This file implements raft.AppendPipeline, by which a leader sends AppendEntries without awaiting
+// each reply. It is part of the simulated network of the harness, the program that runs a cluster
+// of hashicorp/raft under random faults in virtual time. It also detects a leader that deadlocks on
+// a full pipeline. A life is one server from a start to its next crash.
+
 package main
 
 import (
@@ -7,12 +12,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// unreadAfter is longer than any pause of the goroutine that reads the replies.
+// unreadAfter is the time after which a reply counts as never read. It is longer than any injected
+// pause of the goroutine that reads the replies.
 const unreadAfter = unit
 
 // A pipeline is one connection: requests and replies keep their order, and a loss ends it.
 type pipeline struct {
-	own      *life
+	node     *life
 	to       raft.ServerID
 	inFlight chan *appendFuture
 	done     chan raft.AppendFuture
@@ -22,13 +28,14 @@ type pipeline struct {
 	waiting  *exchange // the request that waits for room
 }
 
+// An appendFuture is a request in a pipeline, with its eventual reply.
 type appendFuture struct {
 	start    time.Time
 	request  *raft.AppendEntriesRequest
 	response *raft.AppendEntriesResponse
 	sent     *exchange
-	carried  chan any
-	ready    chan struct{}
+	carried  chan any      // gets the reply from the network, or nil for a loss
+	ready    chan struct{} // closed once response and err are set
 	err      error
 }
 
@@ -41,14 +48,15 @@ func (f *appendFuture) Error() error {
 	return f.err
 }
 
+// AppendEntriesPipeline opens a pipeline to a server, if this run uses pipelines.
 func (t transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
-	t.own.enter(0, func() {})
-	buffer := t.own.maxInFlight - 2
+	t.node.enter(0, func() {})
+	buffer := t.node.maxInFlight - 2
 	if buffer < 0 {
 		return nil, raft.ErrPipelineReplicationNotSupported
 	}
 	p := &pipeline{
-		own: t.own, to: id, closed: make(chan struct{}), handled: make(chan bool, 1),
+		node: t.node, to: id, closed: make(chan struct{}), handled: make(chan bool, 1),
 		inFlight: make(chan *appendFuture, buffer), done: make(chan raft.AppendFuture, buffer),
 	}
 	p.close = sync.OnceFunc(func() { close(p.closed) })
@@ -64,8 +72,10 @@ func (p *pipeline) Close() error {
 	return nil
 }
 
+// AppendEntries sends a request, and blocks while the pipeline is full. The request is delivered
+// only after the previous request has been handled.
 func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	sent := p.own.send(p.to, request, nil)
+	sent := p.node.send(p.to, request, nil)
 	if sent == nil {
 		return nil, errNoReply
 	}
@@ -73,9 +83,9 @@ func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, response *r
 	previous, handled := p.handled, make(chan bool, 2)
 	p.handled = handled
 	go func() {
-		p.own.travel(sent, func(arrived flight) (answer any) {
+		p.node.travel(sent, func(arrived flight) (answer any) {
 			if <-previous {
-				answer = sent.deliverIn(p.own.cluster)(arrived)
+				answer = sent.deliverIn(p.node.cluster)(arrived)
 			}
 			handled <- answer != nil
 			return answer
@@ -92,20 +102,22 @@ func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, response *r
 	}
 }
 
+// checkBlocked reports a leader that waits for room in the pipeline. It is called when a reply has
+// stayed unread, so that no room can come.
 func (p *pipeline) checkBlocked() {
-	own := p.own
-	if p.waiting != nil && !own.isDown && own.raft.State() == raft.Leader && own.raft.CurrentTerm() == p.waiting.term {
-		own.diagnose(progress, "blocked-pipeline", "blocked pipeline",
+	node := p.node
+	if p.waiting != nil && !node.isDown && node.raft.State() == raft.Leader && node.raft.CurrentTerm() == p.waiting.term {
+		node.reportSymptom(progress, "blocked-pipeline", "blocked pipeline",
 			"stops replicating to server %d: it waits for room in a pipeline whose replies it does not read", p.waiting.to)
 	}
 }
 
-// receive hands over the replies. After a failure, the connection is closed, and sending fails.
+// receive passes the replies to the library in order. After a loss, it closes the pipeline.
 func (p *pipeline) receive() {
 	for {
 		select {
 		case future := <-p.inFlight:
-			future.err = p.own.receive(future.sent, future.carried, future.response)
+			future.err = p.node.receive(future.sent, future.carried, future.response)
 			close(future.ready)
 			unread := time.AfterFunc(unreadAfter, func() { locked(p.checkBlocked) })
 			select {

@@ -1,3 +1,11 @@
+// This file checks liveness at the end of a run of the harness, the program that runs a cluster of
+// hashicorp/raft under random faults in virtual time.
+//
+// Once the faults have ended, the cluster must reach a series of goals: all members catch up, a
+// leader stays in office, each voter can lead, an isolated leader is replaced, all calls return,
+// and the cluster survives a restart. A missed goal is reported as a finding. A life is one server
+// from a start to its next crash.
+
 package main
 
 import (
@@ -9,31 +17,32 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// patience is the time for each step towards a goal on a calm network. The library waits up to ten
-// seconds before it tries a follower again.
-const patience = 60 * unit
+// progressTimeout is the time without progress after which a goal counts as missed. It is long,
+// since the library waits up to ten seconds before it tries a follower again.
+const progressTimeout = 60 * unit
 
+// progress is the id of the rule that a missed goal violates.
 const progress = "Progress"
 
 // recover checks one goal after the other, until one is not reached.
 func (c *cluster) recover() {
-	if c.catchUp() && c.keepLeader() && c.leadInTurn() && c.replaceLeader() && c.returnAll() && c.restartAll() {
+	if c.catchUp() && c.keepLeader() && c.leadInTurn() && c.replaceLeader() && c.awaitOpenCalls() && c.restartAll() {
 		locked(func() { note("recovered", "") })
 	}
 }
 
-// await polls under mu until the goal is reached. Its patience begins anew when a server has come
-// further than before.
+// await polls isReached under the global lock mu, and reports whether it became true. It calls
+// explain and gives up if no server applies a new command for progressTimeout.
 func (c *cluster) await(isReached func() bool, explain func()) (isDone bool) {
 	furthest, since := make([]uint64, len(c.lives)), time.Now()
 	for rest, isLate := unit, false; !isDone && !isLate && !isClosed(); time.Sleep(rest) {
 		locked(func() {
-			for server, own := range c.lives {
-				if rest == unit {
-					clear(own.sent)
+			for server, node := range c.lives {
+				if rest == unit { // the first poll
+					clear(node.sent)
 				}
-				// The entries of ever new leaders are no progress.
-				if index := own.machine.Index; index > furthest[server] {
+				// Only applied commands count, since endless elections also make logs grow.
+				if index := node.machine.Index; index > furthest[server] {
 					furthest[server], since = index, time.Now()
 				}
 			}
@@ -41,7 +50,7 @@ func (c *cluster) await(isReached func() bool, explain func()) (isDone bool) {
 				c.cutOffRemoved()
 			}
 			isDone, rest = isReached(), c.units(0.05, 0.15)
-			if isLate = !isDone && time.Since(since) > patience; isLate {
+			if isLate = !isDone && time.Since(since) > progressTimeout; isLate {
 				explain()
 			}
 		})
@@ -49,15 +58,15 @@ func (c *cluster) await(isReached func() bool, explain func()) (isDone bool) {
 	return isDone
 }
 
-// cutOffRemoved stands for an operator who stops removed servers. Without pre-votes, Raft lets them
-// disrupt the others for ever (dissertation §4.2.3).
+// cutOffRemoved isolates the removed servers, as an operator would stop them. Without pre-votes,
+// Raft lets them disrupt the others for ever (dissertation §4.2.3).
 func (c *cluster) cutOffRemoved() {
 	last := c.committed[len(c.committed)-1]
 	for server := range c.lives {
-		isNeeded := last.index == 0 || standingOf(server, last.members) != absent
-		for _, each := range c.disks {
-			members, index := each.members()
-			isNeeded = isNeeded || index > last.membersIndex && standingOf(server, members) != absent
+		isNeeded := last.index == 0 || statusOf(server, last.members) != absent
+		for _, stored := range c.disks {
+			members, index := stored.members()
+			isNeeded = isNeeded || index > last.membersIndex && statusOf(server, members) != absent
 		}
 		if !isNeeded {
 			c.isolate(server)
@@ -65,17 +74,18 @@ func (c *cluster) cutOffRemoved() {
 	}
 }
 
-// soleLeader is the only leader, if it has committed its whole log.
+// soleLeader returns the only leader if it has committed its whole log, including an entry of its
+// term, and otherwise nil.
 func (c *cluster) soleLeader() *life {
 	if found := c.leaders(); len(found) == 1 {
-		if own := found[0]; own.raft.CommitIndex() >= own.disk.end().index && own.disk.end().term == own.raft.CurrentTerm() {
-			return own
+		if node := found[0]; node.raft.CommitIndex() >= node.disk.end().index && node.disk.end().term == node.raft.CurrentTerm() {
+			return node
 		}
 	}
 	return nil
 }
 
-// catchUp awaits a leader whose state all its members have, without further writes.
+// catchUp waits until all members have applied a leader's whole log, without further writes.
 func (c *cluster) catchUp() bool {
 	var leader, behind *life
 	return c.await(func() bool {
@@ -94,12 +104,13 @@ func (c *cluster) catchUp() bool {
 	})
 }
 
-func (own *life) straggler() *life {
-	last := own.created[own.disk.end()]
-	for _, member := range own.members().Servers {
-		each := own.lives[serverOf(member.ID)]
-		if !own.isUp(each.server) || last == nil || each.raft.AppliedIndex() < last.index || each.machine.Index < last.lastCommand {
-			return each
+// straggler returns a member that is down or has not applied this leader's whole log, or nil.
+func (node *life) straggler() *life {
+	last := node.created[node.disk.end()]
+	for _, member := range node.members().Servers {
+		peer := node.lives[serverOf(member.ID)]
+		if !node.isUp(peer.server) || last == nil || peer.raft.AppliedIndex() < last.index || peer.machine.Index < last.lastCommand {
+			return peer
 		}
 	}
 	return nil
@@ -133,8 +144,8 @@ func (c *cluster) keepLeader() bool {
 func (c *cluster) leadInTurn() bool {
 	var order []int
 	locked(func() {
-		for _, own := range c.leaders() {
-			order = append(append([]int{own.server}, order...), votersOf(own.members())...)
+		for _, node := range c.leaders() {
+			order = append(append([]int{node.server}, order...), votersOf(node.members())...)
 		}
 	})
 	for _, server := range order {
@@ -145,7 +156,8 @@ func (c *cluster) leadInTurn() bool {
 	return true
 }
 
-// writeAt awaits a write at the server that choose names, given the present leader.
+// writeAt awaits a successful write at the server that choose names, given the present leader. It
+// first transfers the leadership there if necessary, and retries after errors.
 func (c *cluster) writeAt(choose func(leader *life) int) bool {
 	var leader *life
 	var done <-chan error
@@ -177,7 +189,7 @@ func (c *cluster) writeAt(choose func(leader *life) int) bool {
 		case leader == nil:
 			c.explainNoLeader()
 		case problem == raft.ErrLeadershipTransferInProgress.Error():
-			leader.diagnose(progress, "stuck-transfer", "stuck transfer", "leads, but answers every call with: leadership transfer in progress")
+			leader.reportSymptom(progress, "stuck-transfer", "stuck transfer", "leads, but answers every call with: leadership transfer in progress")
 		case isWrite:
 			leader.report(progress, "write-fails/"+problem, "leads term %d, but takes no write: "+named, leader.raft.CurrentTerm())
 		default:
@@ -203,8 +215,8 @@ func (c *cluster) replaceLeader() bool {
 	locked(func() {
 		cut := append(learnersOf(old.members()), old.server)
 		c.isolate(cut...)
-		for _, each := range cut {
-			c.until[each] = time.Now().Add(24 * time.Hour)
+		for _, server := range cut {
+			c.until[server] = time.Now().Add(24 * time.Hour)
 		}
 	})
 	isReplaced := c.await(
@@ -217,26 +229,26 @@ func (c *cluster) replaceLeader() bool {
 	return isReplaced && c.catchUp()
 }
 
-// returnAll awaits the end of all calls.
-func (c *cluster) returnAll() bool {
+// awaitOpenCalls waits until all calls of the library's API have returned.
+func (c *cluster) awaitOpenCalls() bool {
 	var busy *life
 	return c.await(func() bool {
-		at := slices.IndexFunc(c.lives, func(own *life) bool { return !own.isDown && len(own.calls) > 0 })
-		if at >= 0 {
-			busy = c.lives[at]
+		server := slices.IndexFunc(c.lives, func(node *life) bool { return !node.isDown && len(node.calls) > 0 })
+		if server >= 0 {
+			busy = c.lives[server]
 		}
-		return at < 0
+		return server < 0
 	}, func() {
 		name := slices.MinFunc(slices.Collect(maps.Keys(busy.calls)), func(a, b *string) int { return strings.Compare(*a, *b) })
 		if _, index := busy.disk.members(); index != busy.calls[name] && *name == "VerifyLeader" {
-			busy.diagnose(progress, "verify-during-change", "call during a change", "never answers a call of VerifyLeader that precedes a membership change")
+			busy.reportSymptom(progress, "verify-during-change", "call during a change", "never answers a call of VerifyLeader that precedes a membership change")
 		} else {
 			busy.report(progress, "call-pending/"+*name, "is %v, and never answers a call of "+*name, busy.raft.State())
 		}
 	})
 }
 
-// restartAll shows what the disks have kept.
+// restartAll restarts all servers at once, and awaits their recovery from their disks.
 func (c *cluster) restartAll() bool {
 	if !c.hasRestarts {
 		return true

@@ -1,3 +1,9 @@
+// This file implements raft.SnapshotStore on a simulated disk, for the harness, the program that
+// runs a cluster of hashicorp/raft under random faults in virtual time.
+//
+// Calls go through enter or write, which may pause or crash the server. Each snapshot is checked
+// against the committed log when it is stored. A life is one server from a start to its next crash.
+
 package main
 
 import (
@@ -12,22 +18,22 @@ import (
 
 // A snapshotStore behaves as FileSnapshotStore does: a snapshot exists once its sink is closed, and
 // the list is ordered by term, index and age.
-type snapshotStore struct{ own *life }
+type snapshotStore struct{ node *life }
 
-// A snapshot is also its own sink.
+// A snapshot is a stored snapshot, and also the raft.SnapshotSink through which it is written.
 type snapshot struct {
-	own      *life
+	node     *life
 	meta     raft.SnapshotMeta
 	data     []byte
 	isClosed bool
-	isLocal  bool // taken from its own state machine
+	isLocal  bool // taken from the server's own state machine, and not received from a leader
 }
 
 func (s snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
-	sink := &snapshot{own: s.own, meta: raft.SnapshotMeta{
+	sink := &snapshot{node: s.node, meta: raft.SnapshotMeta{
 		Version: version, Index: index, Term: term, Configuration: members.Clone(), ConfigurationIndex: membersIndex,
 	}}
-	s.own.write(func() {
+	s.node.write(func() {
 		lastItem++
 		sink.meta.ID = fmt.Sprint(lastItem)
 	})
@@ -35,19 +41,19 @@ func (s snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, 
 }
 
 func (s snapshotStore) List() (list []*raft.SnapshotMeta, _ error) {
-	s.own.enter(0, func() {
-		for _, each := range s.own.disk.snapshots {
-			list = append(list, each.described())
+	s.node.enter(0, func() {
+		for _, stored := range s.node.disk.snapshots {
+			list = append(list, stored.metadata())
 		}
 	})
 	return list, nil
 }
 
 func (s snapshotStore) Open(id string) (meta *raft.SnapshotMeta, data io.ReadCloser, err error) {
-	s.own.enter(0, func() {
-		for _, each := range s.own.disk.snapshots {
-			if each.meta.ID == id {
-				meta, data = each.described(), io.NopCloser(bytes.NewReader(each.data))
+	s.node.enter(0, func() {
+		for _, stored := range s.node.disk.snapshots {
+			if stored.meta.ID == id {
+				meta, data = stored.metadata(), io.NopCloser(bytes.NewReader(stored.data))
 			}
 		}
 	})
@@ -57,7 +63,8 @@ func (s snapshotStore) Open(id string) (meta *raft.SnapshotMeta, data io.ReadClo
 	return meta, data, nil
 }
 
-func (s *snapshot) described() *raft.SnapshotMeta {
+// metadata returns a copy of the snapshot's metadata, with its size.
+func (s *snapshot) metadata() *raft.SnapshotMeta {
 	meta := s.meta
 	meta.Configuration, meta.Size = meta.Configuration.Clone(), int64(len(s.data))
 	return &meta
@@ -75,20 +82,21 @@ func (s *snapshot) Cancel() error {
 	return nil
 }
 
+// Close checks the snapshot and makes it durable, unless an injected error strikes.
 func (s *snapshot) Close() (err error) {
 	if s.isClosed {
 		return nil
 	}
 	s.isClosed = true
-	own, d := s.own, s.own.disk
-	own.write(func() {
-		if own.fails("a snapshot", false) {
+	node, d := s.node, s.node.disk
+	node.write(func() {
+		if node.fails("a snapshot", false) {
 			err = errDiskFull
 			return
 		}
-		meet("snapshot")
-		own.remember("snapshot", "stores a snapshot up to %v", position{s.meta.Index, s.meta.Term})
-		own.checkSnapshot(s)
+		noteCondition("snapshot")
+		node.remember("snapshot", "stores a snapshot up to %v", position{s.meta.Index, s.meta.Term})
+		node.checkSnapshot(s)
 		d.snapshots = slices.Insert(d.snapshots, 0, s)
 		slices.SortStableFunc(d.snapshots, func(a, b *snapshot) int {
 			return cmp.Or(cmp.Compare(b.meta.Term, a.meta.Term), cmp.Compare(b.meta.Index, a.meta.Index))

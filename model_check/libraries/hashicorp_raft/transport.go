@@ -1,3 +1,10 @@
+// This file implements raft.Transport on a simulated network, for the harness, the program that
+// runs a cluster of hashicorp/raft under random faults in virtual time.
+//
+// An RPC passes through send, travel, the receiver's handle, and receive. On the way, the network's
+// carry may delay or lose it. Requests and replies are checked, and written to the wire: the
+// recording that the checker raft-ref reads. A life is one server from a start to its next crash.
+
 package main
 
 import (
@@ -10,28 +17,30 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A link that carries more requests while a goal is awaited slows down. That keeps the recording
-// of an endless exchange short.
+// congestedAfter is the number of requests on a link after which each is delayed by congestedDelay.
+// They count only once the faults have ended, and anew for each goal of the recovery. That keeps
+// the recording of an endless exchange short.
 const congestedAfter, congestedDelay = 200, unit / 4
 
 var errNoReply = errors.New("the connection has failed")
 
 // A transport behaves as NetworkTransport does: a request arrives at most once, and may do so after
 // its sender has given up.
-type transport struct{ own *life }
+type transport struct{ node *life }
 
 // traffic is what the transport has seen of a life.
 type traffic struct {
-	answers      map[int]exchange  // by server: the last request that it has accepted
-	sent         map[int]int       // by server: the requests while a goal is awaited
+	answers      map[int]exchange  // by peer: the last request that the peer has accepted
+	sent         map[int]int       // by peer: the count for congestedAfter
 	received     map[position]bool // the entries that requests have brought
-	refusedAfter position          // what precedes the last entries that it has refused
-	timeoutNows  int               // those that it has received
-	// raising counts the heartbeats that are raising its term, and callsMeanwhile its calls since.
-	raising, callsMeanwhile int
+	refusedAfter position          // the previous entry of the last AppendEntries that it has refused
+	timeoutNows  int               // the number of TimeoutNow requests that it has received
+	// termRaisers counts the running heartbeat handlers that raise the server's term.
+	// callsDuringRaise counts its calls to the harness since the latest of them began.
+	termRaisers, callsDuringRaise int
 }
 
-// An exchange is a request with its place on the wire.
+// An exchange is a sent request, with the number of its line on the wire.
 type exchange struct {
 	flight
 	message
@@ -40,14 +49,15 @@ type exchange struct {
 	returned time.Time // when its reply has arrived
 }
 
+// A reply is a server's response, with the number by which the wire knows the delivery.
 type reply struct {
 	call int64
 	raft.RPCResponse
 	isAccepted bool
 }
 
-func (t transport) Consumer() <-chan raft.RPC     { return t.own.requests }
-func (t transport) LocalAddr() raft.ServerAddress { return addressOf(t.own.server) }
+func (t transport) Consumer() <-chan raft.RPC     { return t.node.requests }
+func (t transport) LocalAddr() raft.ServerAddress { return addressOf(t.node.server) }
 
 func (t transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []byte {
 	return []byte(address)
@@ -56,23 +66,23 @@ func (t transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []byt
 func (t transport) DecodePeer(data []byte) raft.ServerAddress { return raft.ServerAddress(data) }
 
 func (t transport) SetHeartbeatHandler(handler func(raft.RPC)) {
-	t.own.enter(0, func() { t.own.onHeartbeat = handler })
+	t.node.enter(0, func() { t.node.onHeartbeat = handler })
 }
 
 func (t transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
-	return t.own.call(id, request, nil, response)
+	return t.node.call(id, request, nil, response)
 }
 
 func (t transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, request *raft.RequestVoteRequest, response *raft.RequestVoteResponse) error {
-	return t.own.call(id, request, nil, response)
+	return t.node.call(id, request, nil, response)
 }
 
 func (t transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
-	return t.own.call(id, request, nil, response)
+	return t.node.call(id, request, nil, response)
 }
 
 func (t transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, request *raft.TimeoutNowRequest, response *raft.TimeoutNowResponse) error {
-	return t.own.call(id, request, nil, response)
+	return t.node.call(id, request, nil, response)
 }
 
 func (t transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, request *raft.InstallSnapshotRequest, response *raft.InstallSnapshotResponse, data io.Reader) error {
@@ -80,67 +90,69 @@ func (t transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, reque
 	if err != nil {
 		return err
 	}
-	return t.own.call(id, request, snapshot, response)
+	return t.node.call(id, request, snapshot, response)
 }
 
-func (own *life) call(to raft.ServerID, request any, snapshot []byte, response any) error {
-	sent := own.send(to, request, snapshot)
+// call performs one RPC, and blocks until its reply, failure or timeout.
+func (node *life) call(to raft.ServerID, request any, snapshot []byte, response any) error {
+	sent := node.send(to, request, snapshot)
 	if sent == nil {
 		return errNoReply
 	}
 	done := make(chan any, 1)
-	go own.travel(sent, sent.deliverIn(own.cluster), done)
-	return own.receive(sent, done, response)
+	go node.travel(sent, sent.deliverIn(node.cluster), done)
+	return node.receive(sent, done, response)
 }
 
-// travel gives done the result of carry, unless that is a loss which stays silent.
-func (own *life) travel(sent *exchange, deliver func(flight) any, done chan<- any) {
+// travel carries a request over the network, and sends the reply to done. After a loss it sends
+// nil, or nothing if losses are silent in this run.
+func (node *life) travel(sent *exchange, deliver func(flight) any, done chan<- any) {
 	if sent.isSnapshot { // it may be large
 		var transfer time.Duration
 		locked(func() {
-			if !own.isCalm && chance(0.2) {
-				transfer = own.units(0, 4)
+			if !node.isFaultFree && chance(0.2) {
+				transfer = node.units(0, 4)
 			}
 		})
 		time.Sleep(transfer)
 	}
-	if answer := own.carry(sent.flight, deliver); answer != nil || !own.hasSilentLoss {
+	if answer := node.carry(sent.flight, deliver); answer != nil || !node.hasSilentLoss {
 		done <- answer
 	}
 }
 
-// send records a request. It returns nil if the connection fails before that.
-func (own *life) send(id raft.ServerID, request any, snapshot []byte) (sent *exchange) {
+// send records and checks a request. It returns nil if the connection fails before that.
+func (node *life) send(id raft.ServerID, request any, snapshot []byte) (sent *exchange) {
 	to, asked := serverOf(id), messageOf(request)
-	if asked.method == requestVote && !own.awaitOwnVote(asked.term) {
+	if asked.method == requestVote && !node.awaitOwnVote(asked.term) {
 		return nil
 	}
 	var delay time.Duration
 	locked(func() {
-		if own.isCalm && asked.method != heartbeat {
-			if own.sent[to]++; own.sent[to] > congestedAfter {
+		if node.isFaultFree && asked.method != heartbeat {
+			if node.sent[to]++; node.sent[to] > congestedAfter {
 				delay = congestedDelay
 			}
 		}
 	})
-	own.enter(delay, func() {
+	node.enter(delay, func() {
 		showsLog := asked.method == appendEntries || asked.method == installSnapshot
-		if showsLog && own.raft != nil && own.raft.CurrentTerm() > asked.term {
-			if !own.hasDeposedSenders {
+		if showsLog && node.raft != nil && node.raft.CurrentTerm() > asked.term {
+			if !node.hasDeposedSenders {
 				return
 			}
-			meet("deposed sender")
+			noteCondition("deposed sender")
 		}
 		lastID++
-		record("send", `"id":%d,"life":%d,"to":%d,"method":%q,"v":%s`, lastID, own.number, to, asked.method, asked.fields)
+		record("send", `"id":%d,"life":%d,"to":%d,"method":%q,"v":%s`, lastID, node.number, to, asked.method, asked.fields)
 		sent = &exchange{message: asked, snapshot: snapshot, line: lines}
 		sent.flight = flight{
-			id: lastID, from: own.server, route: route{own.number, to},
+			id: lastID, from: node.server, route: route{node.number, to},
 			isVote:     asked.method == requestVote || asked.method == requestPreVote,
 			isSnapshot: asked.method == installSnapshot,
 			hasEntries: asked.method == appendEntries && asked.last != asked.previous,
 		}
-		own.checkSent(sent)
+		node.checkSent(sent)
 	})
 	if sent == nil {
 		time.Sleep(time.Millisecond)
@@ -151,11 +163,11 @@ func (own *life) send(id raft.ServerID, request any, snapshot []byte) (sent *exc
 // awaitOwnVote delays a RequestVote while its sender may still be storing its own vote, and says
 // whether that has not failed. The library asks first. That is safe, since it counts its own vote
 // only once it is stored, but a reader of the wire takes the request for that vote.
-func (own *life) awaitOwnVote(term uint64) (isSent bool) {
+func (node *life) awaitOwnVote(term uint64) (isSent bool) {
 	for isStoring := true; isStoring; {
 		locked(func() {
-			isStoring = own.ownVote < term && own.delayed > 0 && own.disk.numbers[termKey] == term
-			isSent = own.lostVote != term
+			isStoring = node.ownVote < term && node.delayed > 0 && node.disk.numbers[termKey] == term
+			isSent = node.lostVote != term
 		})
 		if isStoring {
 			time.Sleep(unit / 200)
@@ -164,17 +176,18 @@ func (own *life) awaitOwnVote(term uint64) (isSent bool) {
 	return isSent
 }
 
-// receive waits for the result of carry, and hands it to the sender.
-func (own *life) receive(sent *exchange, done <-chan any, response any) error {
+// receive waits for a reply on done, and copies it to response. It returns errNoReply after a loss
+// or a timeout.
+func (node *life) receive(sent *exchange, done <-chan any, response any) error {
 	var answer any
-	timeout := time.NewTimer(own.rpcTimeout)
+	timeout := time.NewTimer(node.rpcTimeout)
 	select {
 	case answer = <-done:
 		timeout.Stop()
 	case <-timeout.C:
 	}
 	err := errNoReply
-	own.enter(0, func() {
+	node.enter(0, func() {
 		got, isAnswered := answer.(reply)
 		if !isAnswered {
 			return
@@ -186,30 +199,33 @@ func (own *life) receive(sent *exchange, done <-chan any, response any) error {
 		if got.isAccepted && !sent.isVote {
 			sent.returned = time.Now()
 			newest := *sent
-			newest.line = max(sent.line, own.answers[sent.to].line)
-			own.answers[sent.to] = newest
+			newest.line = max(sent.line, node.answers[sent.to].line)
+			node.answers[sent.to] = newest
 		}
 	})
 	return err
 }
 
-// deliverIn is the receiving side for carry. It returns a reply, or nil.
+// deliverIn returns the function that delivers the request on arrival. That function returns the
+// reply, or nil if the receiver is down or cut off.
 func (sent *exchange) deliverIn(c *cluster) func(flight) any {
 	return func(arrived flight) any {
-		var own *life
+		var node *life
 		locked(func() {
 			if c.reaches(arrived) {
-				own = c.lives[arrived.to]
+				node = c.lives[arrived.to]
 			}
 		})
-		if own == nil {
+		if node == nil {
 			return nil
 		}
-		return own.handle(sent)
+		return node.handle(sent)
 	}
 }
 
-func (own *life) handle(sent *exchange) (answer any) {
+// handle passes a request to the library, and records and checks the reply. It returns the reply,
+// or nil if the server crashes first.
+func (node *life) handle(sent *exchange) (answer any) {
 	responses := make(chan raft.RPCResponse, 1)
 	rpc := raft.RPC{Command: sent.request, RespChan: responses}
 	if sent.isSnapshot {
@@ -217,65 +233,66 @@ func (own *life) handle(sent *exchange) (answer any) {
 	}
 	mu.Lock()
 	lastCall++
-	call, before := lastCall, own.observe()
-	record("deliver", `"id":%d,"call":%d,"life":%d`, sent.id, call, own.number)
+	call, before := lastCall, node.observe()
+	record("deliver", `"id":%d,"call":%d,"life":%d`, sent.id, call, node.number)
 	switch request := sent.request.(type) {
 	case *raft.TimeoutNowRequest:
-		own.timeoutNows++
+		node.timeoutNows++
 	case *raft.AppendEntriesRequest:
-		for _, each := range request.Entries {
-			own.received[positionOf(each)] = true
+		for _, log := range request.Entries {
+			node.received[positionOf(log)] = true
 		}
 	}
-	isFast := sent.method == heartbeat && own.hasFastPath && own.onHeartbeat != nil
-	if !own.isCalm && own.raft.State() == raft.Leader && sent.term > own.raft.CurrentTerm() && chance(0.5) {
-		own.serve(1) // calls race with the end of its term
+	isFast := sent.method == heartbeat && node.hasFastPath && node.onHeartbeat != nil
+	if !node.isFaultFree && node.raft.State() == raft.Leader && sent.term > node.raft.CurrentTerm() && chance(0.5) {
+		node.serve(1) // calls race with the end of its term
 	}
 	mu.Unlock()
 	if isFast {
-		own.handleConcurrently(sent, rpc)
+		node.handleConcurrently(sent, rpc)
 	} else {
 		select {
-		case own.requests <- rpc:
-		case <-own.gone:
+		case node.requests <- rpc:
+		case <-node.gone:
 			return nil
 		}
 	}
 	select {
 	case response := <-responses:
 		locked(func() {
-			if own.isDown {
+			if node.isDown {
 				return
 			}
 			fields, isAccepted := replyOf(response)
 			record("handled", `"call":%d,"v":%s`, call, fields)
-			own.rememberReply(sent, isAccepted)
+			node.rememberReply(sent, isAccepted)
 			if isAccepted {
-				own.checkAccepted(sent, before)
+				node.checkAccepted(sent, before)
 			}
 			answer = reply{call, response, isAccepted}
 			if sent.method != timeoutNow && sent.method != requestPreVote {
-				own.react(sent.flight, isAccepted)
+				node.injectAfterReply(sent.flight, isAccepted)
 			}
 		})
-	case <-own.gone:
+	case <-node.gone:
 	}
 	return answer
 }
 
-// handleConcurrently runs the handler of heartbeats on this goroutine, and not on the main one.
-func (own *life) handleConcurrently(sent *exchange, rpc raft.RPC) {
+// handleConcurrently runs the library's heartbeat handler on this goroutine, beside the server's
+// main loop, and notes if the two may race.
+func (node *life) handleConcurrently(sent *exchange, rpc raft.RPC) {
 	raises := 0
 	locked(func() {
-		term, isFollower := own.raft.CurrentTerm(), own.raft.State() == raft.Follower
-		if sent.term >= term && !isFollower || sent.term > term && own.delayed > 0 {
-			meet("concurrent heartbeat")
+		term, isFollower := node.raft.CurrentTerm(), node.raft.State() == raft.Follower
+		if sent.term >= term && !isFollower || sent.term > term && node.delayed > 0 {
+			noteCondition("concurrent heartbeat")
 		}
 		if sent.term > term {
-			raises, own.callsMeanwhile = 1, 0
+			raises, node.callsDuringRaise = 1, 0
 		}
-		own.raising += raises
+		node.termRaisers += raises
 	})
-	own.onHeartbeat(rpc)
-	locked(func() { own.raising -= raises })
+	node.onHeartbeat(rpc)
+	locked(func() { node.termRaisers -= raises })
 }

@@ -1,29 +1,36 @@
+// This file simulates a faulty network for testing a Raft implementation that runs on goroutines.
+// It delays, loses and duplicates messages, partitions servers, and restarts them. A run has
+// several phases, each with its own random rates of faults. Some faults are aimed at the moment
+// just after a vote or an acknowledgement, when a server that has not stored its state is exposed.
+
 package raftrefhook
 
 import "time"
 
-// faults are the probabilities of one phase of a run.
+// faults holds the probabilities of faults during one phase of a run.
 type faults struct {
 	loss, lateRequest, lateReply, lateVote, duplicate float64
-	// Those of a fault that follows a reply, while its promise is fresh:
+	// These are the probabilities of a fault right after a reply; see injectAfterReply.
 	afterGrant, afterAck, afterOvertaken, afterSnapshot float64
 }
 
-// servers are those that the faults act on. Their methods are called under mu.
+// servers is the cluster that the faults act on. Its methods are called under the global lock mu.
 type servers interface {
 	isUp(server int) bool
 	// restart crashes a server now, and starts it after a while.
 	restart(server int, downtime time.Duration)
-	// propose offers so many commands to each server.
+	// propose offers count commands to the servers.
 	propose(count int)
 }
 
+// A network connects the servers. The caller of each method but carry holds mu.
 type network struct {
 	servers
 	faults
 	// unit is about the election timeout of this Raft. All delays are multiples of it.
 	unit time.Duration
-	// A server is on its side until its time, and on side 0 afterwards.
+	// sides and until describe the partitions: server i is on sides[i] until until[i], and on side
+	// 0 afterwards. Only servers on the same side can communicate.
 	sides     []int
 	until     []time.Time
 	lastSide  int
@@ -32,12 +39,12 @@ type network struct {
 	firstSend time.Time
 }
 
-func newNetwork(of servers, count int, unit time.Duration) network {
+func newNetwork(members servers, count int, unit time.Duration) network {
 	sides, until := make([]int, count), make([]time.Time, count)
-	return network{servers: of, unit: unit, sides: sides, until: until, newest: map[route]int64{}}
+	return network{servers: members, unit: unit, sides: sides, until: until, newest: map[route]int64{}}
 }
 
-// units is a random time. This and all other methods but carry need mu.
+// units returns a random duration between least and most election timeouts.
 func (n *network) units(least, most float64) time.Duration {
 	return between(time.Duration(least*float64(n.unit)), time.Duration(most*float64(n.unit)))
 }
@@ -53,11 +60,13 @@ func (n *network) side(server int) int {
 func (n *network) isolate(servers ...int) {
 	n.lastSide++
 	until := time.Now().Add(n.units(2, 6))
-	for _, each := range servers {
-		n.sides[each], n.until[each] = n.lastSide, until
+	for _, server := range servers {
+		n.sides[server], n.until[server] = n.lastSide, until
 	}
 }
 
+// delay draws the travel time of a message: a few milliseconds, or with the probability late up to
+// four election timeouts. Votes have a further chance to be late.
 func (n *network) delay(isVote bool, late float64) time.Duration {
 	switch {
 	case isVote && chance(n.lateVote):
@@ -68,24 +77,25 @@ func (n *network) delay(isVote bool, late float64) time.Duration {
 	return between(200*time.Microsecond, 5*time.Millisecond)
 }
 
-// canSpare says whether a majority would remain without one more server.
+// canSpare reports whether a majority would still be up and connected after losing one more server.
 func (n *network) canSpare() bool {
-	well := 0
+	healthy := 0
 	for server := range n.sides {
 		if n.isUp(server) && n.side(server) == 0 {
-			well++
+			healthy++
 		}
 	}
-	return 2*(well-1) > len(n.sides)
+	return 2*(healthy-1) > len(n.sides)
 }
 
-// A route leads from a life to a server.
+// A route is a sender and a receiver. The sender is a life: a server from one start to its next
+// crash.
 type route struct {
 	life int64
 	to   int
 }
 
-// A flight is a request on its way.
+// A flight describes a request in flight.
 type flight struct {
 	route
 	id         int64
@@ -95,7 +105,8 @@ type flight struct {
 	hasEntries bool
 }
 
-// carry takes a request to deliver, and the result of that back. It returns nil if one is lost.
+// carry simulates one RPC: it waits, calls deliver, waits again, and returns deliver's reply. It
+// returns nil after a timeout if the request or the reply is lost.
 func (n *network) carry(sent flight, deliver func(flight) interface{}) (answer interface{}) {
 	var there, back, timeout time.Duration
 	var isLost bool
@@ -135,9 +146,11 @@ func (n *network) carry(sent flight, deliver func(flight) interface{}) (answer i
 // reaches says whether a request that arrives now is delivered.
 func (n *network) reaches(sent flight) bool { return n.isUp(sent.to) && n.side(sent.to) == sent.side }
 
-// react puts a fault where a promise has just been made. A server that is left alone stands for
-// election, and its RequestVote shows what it has kept.
-func (n *network) react(sent flight, isAccepted bool) {
+// injectAfterReply may inject a fault right after a server has answered a request. For example, it
+// restarts a server that has just voted, which votes twice if it has not stored the vote. Or it
+// isolates a follower that has just accepted a request that a newer request overtook. That follower
+// starts an election, and its RequestVote shows whether it has wrongly truncated its log.
+func (n *network) injectAfterReply(sent flight, isAccepted bool) {
 	sender, receiver := sent.from, sent.to
 	isOvertaken := !sent.isVote && sent.id < n.newest[sent.route]
 	if sent.hasEntries && !isOvertaken {
@@ -151,10 +164,10 @@ func (n *network) react(sent flight, isAccepted bool) {
 		if isAccepted && chance(n.afterGrant) { // the request of a rival may be on its way
 			n.restart(receiver, 0)
 		}
-	case !n.canSpare() && !chance(0.1):
+	case !n.canSpare() && !chance(0.1): // mostly keep a majority working
 	case sent.isSnapshot:
 		if chance(n.afterSnapshot) {
-			n.probe(receiver, n.units(0, 0.1))
+			n.isolateAndMayRestart(receiver, n.units(0, 0.1))
 		}
 	case isAccepted && isOvertaken && chance(n.afterOvertaken):
 		n.isolate(receiver)
@@ -162,13 +175,14 @@ func (n *network) react(sent flight, isAccepted bool) {
 		if chance(0.5) { // its successor inherits an entry that is not committed (Figure 8)
 			n.isolate(sender)
 		} else {
-			n.probe(receiver, 0)
+			n.isolateAndMayRestart(receiver, 0)
 		}
 	}
 }
 
-// probe leaves a server alone, and may restart it after a moment.
-func (n *network) probe(server int, moment time.Duration) {
+// isolateAndMayRestart isolates a server, and may restart it after a moment. Its next RequestVote
+// then shows the term and the log that it has kept.
+func (n *network) isolateAndMayRestart(server int, moment time.Duration) {
 	n.isolate(server)
 	if chance(0.6) {
 		time.AfterFunc(moment, func() { locked(func() { n.restart(server, 0) }) })
@@ -193,11 +207,12 @@ func (n *network) drawFaults(hasPauses bool) {
 	}
 }
 
-// upset begins a phase.
-func (n *network) upset() {
+// injectOpeningFault begins most phases with a partition, or with a restart of the leader, of a
+// random server or of all servers.
+func (n *network) injectOpeningFault() {
 	servers := random.Perm(len(n.sides))
 	switch random.Intn(8) {
-	case 0, 1: // it takes commands that nobody else gets
+	case 0, 1: // the leader takes commands that nobody else gets
 		n.isolate(n.leader)
 		n.propose(int(pick(1, 2, 5)))
 	case 2:
@@ -207,13 +222,13 @@ func (n *network) upset() {
 	case 4:
 		n.restart(servers[0], n.units(0, 8))
 	case 5:
-		for _, each := range servers {
-			n.restart(each, n.units(0, 0.2))
+		for _, server := range servers {
+			n.restart(server, n.units(0, 0.2))
 		}
 	}
 }
 
-// heal ends all faults. Messages that are late stay so.
+// heal ends all faults and partitions. Messages in flight keep their delays.
 func (n *network) heal() {
 	n.faults, pauses.chance = faults{}, 0
 	n.until = make([]time.Time, len(n.until))

@@ -1,36 +1,46 @@
+// This file delays the goroutines of a Raft implementation under test. Random pauses vary the order
+// in which goroutines run. Forced sleeps keep a busy loop from stopping the virtual clock, which
+// advances only while all goroutines sleep.
+
 package raftrefhook
 
 import "time"
 
 const (
+	// turnsUntilBusy is the number of iterations at one virtual instant after which a loop counts
+	// as busy.
 	turnsUntilBusy = 20000
-	turnsWhenBusy  = 10
-	busyRest       = 5 * time.Millisecond
+	// turnsWhenBusy replaces that limit once a loop has been found busy.
+	turnsWhenBusy = 10
+	// busyRest is the time that a loop must sleep when it exceeds its limit.
+	busyRest = 5 * time.Millisecond
 )
 
+// A loop counts the iterations of one loop at the latest virtual instant.
 type loop struct {
-	at           time.Time
+	instant      time.Time
 	turns, limit int
 }
 
 var loops = map[string]*loop{}
 
-// Loop begins each turn of a loop. Virtual time passes only while all goroutines sleep, so a loop
-// that never does is made to.
+// Loop counts an iteration of the loop at place, such as "raft.go:80", and sleeps if that loop is
+// busy. The first time, it also tells the checker raft-ref. It is called at the start of each
+// iteration.
 func Loop(place string) {
 	mu.Lock()
-	own := loops[place]
-	if own == nil {
-		own = &loop{limit: turnsUntilBusy}
-		loops[place] = own
+	counter := loops[place]
+	if counter == nil {
+		counter = &loop{limit: turnsUntilBusy}
+		loops[place] = counter
 	}
-	if now := time.Now(); !now.Equal(own.at) {
-		own.at, own.turns = now, 0
+	if now := time.Now(); !now.Equal(counter.instant) {
+		counter.instant, counter.turns = now, 0
 	}
-	own.turns++
-	isBusy := own.turns > own.limit
-	if isBusy && own.limit != turnsWhenBusy {
-		own.limit = turnsWhenBusy
+	counter.turns++
+	isBusy := counter.turns > counter.limit
+	if isBusy && counter.limit != turnsWhenBusy {
+		counter.limit = turnsWhenBusy
 		note("busy", place)
 	}
 	mu.Unlock()
@@ -45,7 +55,8 @@ var pauses struct {
 	longest time.Duration
 }
 
-// drawPause is the next delay of a goroutine, mostly zero. The caller holds mu.
+// drawPause returns the next delay of a goroutine, mostly zero. The caller holds the global lock
+// mu.
 func drawPause() time.Duration {
 	if !chance(pauses.chance) {
 		return 0
@@ -53,4 +64,5 @@ func drawPause() time.Duration {
 	return between(0, between(0, pauses.longest))
 }
 
+// park blocks for ever. It stops the goroutines of a crashed server.
 func park() { select {} }

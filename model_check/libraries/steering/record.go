@@ -1,6 +1,10 @@
-// The files of this directory record and steer a run of a Raft with threads. They are compiled into
-// the hook of raft-ref lab, so they use no language feature newer than Go 1.13, and into the harness
-// of each library that cannot be stepped.
+// This file records a run of a Raft implementation for the checker raft-ref, in two files. The wire
+// has a line of JSON for each event, such as a sent message or a crash. The notes have all else, such
+// as findings. This file also reads the run's settings, and draws random numbers from its seed.
+//
+// The files of this directory are compiled into each program that tests a Raft with goroutines: a
+// library's test harness, or a student's solution under raft-ref lab. For the latter, they use no
+// language feature newer than Go 1.13.
 //
 //	record.go  writes the wire, and the notes for raft-ref
 //	faults.go  the network, and the faults of a run
@@ -21,8 +25,9 @@ import (
 	"unsafe"
 )
 
-// mostLines ends the recording of a Raft that sends without pause.
-const mostLines = 500000
+// maxLines is the limit of the wire's length. It ends the recording of a Raft that sends without
+// pause.
+const maxLines = 500000
 
 var (
 	// mu orders the wire, and guards all state of this package.
@@ -33,25 +38,30 @@ var (
 	random = rand.New(rand.NewSource(seed))
 	noted  = map[string]bool{}
 	lines  int
-	// closed is set when the wire has ended. A prefix of a wire is a wire.
+	// closed is set when the recording has ended early. The lines up to then can still be checked.
 	closed bool
 
 	isVirtual = number("VIRTUAL") != 0
 	began     = beginning()
 
-	// The newest harness gives each server a process, and all of them append to one wire. Each
-	// has written a line before the next starts, so the size of the wire keeps their numbers apart.
+	// firstNumber is the start of this process's ids for server starts, requests, deliveries and
+	// entries. The lab's newest tester gives each server a process, and all append to one wire.
+	// Each has written a line before the next starts, so the size of the wire keeps their ids
+	// apart.
 	firstNumber                          = sizeOf(wire) << 20
 	lastLife, lastID, lastCall, lastItem = firstNumber, firstNumber, firstNumber, firstNumber
 )
 
+// setting returns a setting that raft-ref has passed in the environment.
 func setting(name string) string { return os.Getenv("RAFT_REF_LAB_" + name) }
 
+// number returns a numeric setting, or 0 if it is not set.
 func number(name string) int64 {
 	value, _ := strconv.ParseInt(setting(name), 10, 64)
 	return value
 }
 
+// open opens the file that a setting names, for appending.
 func open(name string) *os.File {
 	file, err := os.OpenFile(setting(name), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0644)
 	if err != nil {
@@ -68,12 +78,13 @@ func sizeOf(file *os.File) int64 {
 	return info.Size()
 }
 
-// giveUp ends a run for a reason that is not the solution's.
+// giveUp ends the process because of a problem of the test setup, and not of the Raft under test.
 func giveUp(reason interface{}) {
 	fmt.Fprintf(os.Stderr, "\nraft-ref hook: %v\n", reason)
 	os.Exit(3)
 }
 
+// beginning returns the time from which the wire's timestamps count.
 func beginning() time.Time {
 	if isVirtual {
 		return time.Now()
@@ -81,7 +92,8 @@ func beginning() time.Time {
 	return time.Unix(0, number("BEGAN"))
 }
 
-// put does not buffer, since a panic or a failing test ends the process at once.
+// put writes a line to a file. It does not buffer, since a panic or a failing test ends the process
+// at once.
 func put(file *os.File, line string) {
 	data := []byte(line)
 	if runtime.GOOS == "linux" {
@@ -101,8 +113,8 @@ func put(file *os.File, line string) {
 
 // record writes a line of the wire. The caller holds mu.
 func record(event string, format string, values ...interface{}) {
-	if lines >= mostLines {
-		endWire(fmt.Sprintf("it has reached the limit of %d lines", mostLines))
+	if lines >= maxLines {
+		endWire(fmt.Sprintf("it has reached the limit of %d lines", maxLines))
 	}
 	if !closed {
 		lines++
@@ -112,6 +124,7 @@ func record(event string, format string, values ...interface{}) {
 	}
 }
 
+// endWire stops the recording, and notes why. The caller holds mu.
 func endWire(reason string) {
 	if !closed {
 		closed = true
@@ -140,11 +153,13 @@ func locked(do func()) {
 	do()
 }
 
-// chance, between and pick draw from the run's seed. The caller holds mu.
+// chance returns true with the given probability. The caller holds mu, as for between and pick.
 func chance(probability float64) bool { return probability > 0 && random.Float64() < probability }
 
+// between returns a random duration from least to most.
 func between(least, most time.Duration) time.Duration {
 	return least + time.Duration(random.Int63n(int64(most-least)+1))
 }
 
+// pick returns one of the values at random. Repeating a value makes it likelier.
 func pick(values ...float64) float64 { return values[random.Intn(len(values))] }

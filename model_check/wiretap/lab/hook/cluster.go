@@ -1,3 +1,10 @@
+// This file starts, crashes and calls the servers of a steered run. It is part of the hook, the
+// package that the checker raft-ref compiles into a student's solution of the MIT 6.5840 Raft lab.
+// In a steered run, the hook replaces the lab's tester, and injects faults itself.
+//
+// The lab's signatures differ from year to year, so all calls use reflection. A life is one server
+// from a start to its next crash.
+
 package raftrefhook
 
 import (
@@ -6,9 +13,10 @@ import (
 	"time"
 )
 
-// parameters are the positions of those of the constructor.
+// parameters holds the position of each parameter of the solution's constructor, Make.
 type parameters struct{ ends, me, persister, applyCh int }
 
+// parametersOf finds the lab's four parameters by their types, and notes any others.
 func parametersOf(constructor reflect.Type) parameters {
 	found := parameters{-1, -1, -1, -1}
 	for i := 0; i < constructor.NumIn(); i++ {
@@ -34,17 +42,18 @@ func parametersOf(constructor reflect.Type) parameters {
 // A cluster is the servers of a steered run, with their network.
 type cluster struct {
 	construct  reflect.Value
-	roles      parameters
+	positions  parameters
 	lives      []*life
 	persisters []interface{} // of the next life of each server
 	network
 	service
 }
 
-// steered is nil in a test of the lab.
+// steered is the cluster of a steered run. It is nil while a test of the lab runs.
 var steered *cluster
 
-// start begins a life of a server.
+// start begins a life of a server: it calls Make with new ClientEnds, a new apply channel, and the
+// state that the server has persisted.
 func (c *cluster) start(server int) {
 	kind := c.construct.Type()
 	args := make([]reflect.Value, kind.NumIn())
@@ -54,48 +63,48 @@ func (c *cluster) start(server int) {
 	if kind.IsVariadic() {
 		args = args[:len(args)-1]
 	}
-	ends := reflect.MakeSlice(kind.In(c.roles.ends), len(c.lives), len(c.lives))
+	ends := reflect.MakeSlice(kind.In(c.positions.ends), len(c.lives), len(c.lives))
 	for to := range c.lives {
 		ends.Index(to).Set(reflect.New(ends.Type().Elem().Elem()))
 	}
-	applyCh := reflect.MakeChan(reflect.ChanOf(reflect.BothDir, kind.In(c.roles.applyCh).Elem()), 0)
-	var own *life
+	applyCh := reflect.MakeChan(reflect.ChanOf(reflect.BothDir, kind.In(c.positions.applyCh).Elem()), 0)
+	var node *life
 	locked(func() {
-		own = born(server, ends, c.persisters[server])
-		own.ready, own.gone = make(chan struct{}), make(chan struct{})
-		own.busy = map[*time.Time]string{}
-		c.lives[server] = own
+		node = recordStart(server, ends, c.persisters[server])
+		node.ready, node.gone = make(chan struct{}), make(chan struct{})
+		node.busy = map[*time.Time]string{}
+		c.lives[server] = node
 	})
-	c.restore(own)
-	go c.serve(own, applyCh)
-	args[c.roles.ends], args[c.roles.applyCh] = ends, applyCh
-	args[c.roles.me] = reflect.ValueOf(server).Convert(kind.In(c.roles.me))
-	args[c.roles.persister] = reflect.ValueOf(own.persister)
-	own.watched("Make", func() {
+	c.restore(node)
+	go c.serve(node, applyCh)
+	args[c.positions.ends], args[c.positions.applyCh] = ends, applyCh
+	args[c.positions.me] = reflect.ValueOf(server).Convert(kind.In(c.positions.me))
+	args[c.positions.persister] = reflect.ValueOf(node.persister)
+	node.watched("Make", func() {
 		raft := reflect.ValueOf(c.construct.Call(args)[0].Interface())
 		if !raft.IsValid() {
 			panic("Make returns nil")
 		}
-		locked(func() { own.raft = raft })
+		locked(func() { node.raft = raft })
 	})
-	close(own.ready)
+	close(node.ready)
 }
 
 // restart crashes a server now, and starts it after a while. The caller holds mu.
 func (c *cluster) restart(server int, downtime time.Duration) {
-	own := c.lives[server]
+	node := c.lives[server]
 	if !c.isUp(server) || !hasRestarts {
 		return
 	}
-	own.died()
-	close(own.gone)
-	if own.raft.Kind() == reflect.Ptr {
-		crashed[own.raft.Pointer()] = true
+	node.recordCrash()
+	close(node.gone)
+	if node.raft.Kind() == reflect.Ptr {
+		crashed[node.raft.Pointer()] = true
 	}
 	go func() {
-		persister := copyOf(own.persister)
+		persister := copyOf(node.persister)
 		locked(func() { c.persisters[server] = persister })
-		if killable, hasKill := own.raft.Interface().(interface{ Kill() }); hasKill {
+		if killable, hasKill := node.raft.Interface().(interface{ Kill() }); hasKill {
 			go killable.Kill()
 		}
 		time.Sleep(downtime)
@@ -103,9 +112,10 @@ func (c *cluster) restart(server int, downtime time.Duration) {
 	}()
 }
 
+// copyOf returns a copy of a persister, which later writes of the crashed server cannot reach.
 func copyOf(persister interface{}) interface{} {
-	for _, each := range []string{"Copy", "Checkpoint"} {
-		if method := reflect.ValueOf(persister).MethodByName(each); method.IsValid() {
+	for _, methodName := range []string{"Copy", "Checkpoint"} {
+		if method := reflect.ValueOf(persister).MethodByName(methodName); method.IsValid() {
 			return method.Call(nil)[0].Interface()
 		}
 	}
@@ -115,32 +125,33 @@ func copyOf(persister interface{}) interface{} {
 
 // isUp says whether a server can be called. The caller holds mu.
 func (c *cluster) isUp(server int) bool {
-	own := c.lives[server]
-	return own != nil && own.raft.IsValid() && !own.isDown
+	node := c.lives[server]
+	return node != nil && node.raft.IsValid() && !node.isDown
 }
 
-// watched makes a call into the Raft, so that it is known if it never returns.
-func (own *life) watched(what string, call func()) {
+// watched runs a call into the Raft, and lists it in busy meanwhile, so that a deadlock can be
+// reported.
+func (node *life) watched(what string, call func()) {
 	since := time.Now()
-	locked(func() { own.busy[&since] = what })
+	locked(func() { node.busy[&since] = what })
 	call()
-	locked(func() { delete(own.busy, &since) })
+	locked(func() { delete(node.busy, &since) })
 }
 
 // invoke calls a method of the Raft, and converts the numbers among its arguments.
-func (own *life) invoke(method string, values ...interface{}) (results []reflect.Value) {
-	<-own.ready
-	function := own.raft.MethodByName(method)
+func (node *life) invoke(method string, values ...interface{}) (results []reflect.Value) {
+	<-node.ready
+	function := node.raft.MethodByName(method)
 	if !function.IsValid() || function.Type().NumIn() != len(values) {
 		giveUp("the Raft has no method " + method + " with the lab's parameters")
 	}
 	args := make([]reflect.Value, len(values))
-	for i, each := range values {
-		if args[i] = reflect.ValueOf(each); !args[i].Type().ConvertibleTo(function.Type().In(i)) {
+	for i, value := range values {
+		if args[i] = reflect.ValueOf(value); !args[i].Type().ConvertibleTo(function.Type().In(i)) {
 			giveUp("the method " + method + " does not have the lab's parameters")
 		}
 		args[i] = args[i].Convert(function.Type().In(i))
 	}
-	own.watched(method, func() { results = function.Call(args) })
+	node.watched(method, func() { results = function.Call(args) })
 	return results
 }

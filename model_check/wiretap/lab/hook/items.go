@@ -1,3 +1,10 @@
+// This file compresses the log entries in recorded messages. It is part of the hook, the package
+// that the checker raft-ref compiles into a student's solution of the MIT 6.5840 Raft lab to record
+// its RPCs.
+//
+// Leaders resend the same entries thousands of times. So an entry is recorded once, as a numbered
+// item, and a message lists ranges of numbers: [[1,3],[7,7]] stands for the items 1, 2, 3 and 7.
+
 package raftrefhook
 
 import (
@@ -6,35 +13,39 @@ import (
 	"strings"
 )
 
-const mostRuns = 16
+// maxRanges is the number of ranges above which a list is recorded again, as one range of new
+// items.
+const maxRanges = 16
 
-// An itemTable numbers the entries that one life has sent. Leaders repeat their logs thousands of
-// times, so a request names them by runs of numbers.
+// An itemTable numbers the entries that one server has sent since its start.
 type itemTable struct {
-	numbers map[interface{}]int64
-	keys    []interface{} // of the items after base
-	base    int64
+	numbers map[interface{}]int64 // by key, which is the entry itself or its JSON
+	keys    []interface{}         // keys[i] is the key of item base+1+i
+	base    int64                 // the table's numbers begin after base
 }
 
-// runs writes the new elements of a list to the wire, and returns the list. The caller holds mu.
-func (table *itemTable) runs(list reflect.Value) string {
+// ranges records the new elements of a non-empty list, and returns the list as ranges in JSON. The
+// caller holds the global lock mu.
+func (table *itemTable) ranges(list reflect.Value) string {
 	if table.numbers == nil {
 		table.numbers, table.base = map[interface{}]int64{}, lastItem
-		lastItem += mostLines
+		lastItem += maxLines
 	}
 	found := table.numbered(list, false)
-	if len(found) > mostRuns { // as after backing up entry by entry
+	if len(found) > maxRanges { // as after backing up entry by entry
 		found = table.numbered(list, true)
 	}
 	return "[" + strings.Join(found, ",") + "]"
 }
 
-func (table *itemTable) numbered(list reflect.Value, isAnew bool) (runs []string) {
+// numbered returns the ranges for a list. It gives a new number to each unknown element, or to
+// every element if isAnew. Among equal items, it prefers the item that continues the current range.
+func (table *itemTable) numbered(list reflect.Value, isAnew bool) (ranges []string) {
 	var first, last int64
 	for i := 0; i < list.Len(); i++ {
 		element := concrete(list.Index(i))
 		var key interface{}
-		if isFlat(element) { // which is several times faster
+		if isFlat(element) { // a key without JSON is several times faster
 			key = element.Interface()
 		} else {
 			key = asJSON(element, 1, nil)
@@ -52,14 +63,14 @@ func (table *itemTable) numbered(list reflect.Value, isAnew bool) (runs []string
 		if i == 0 {
 			first = n
 		} else if n != last+1 {
-			runs, first = append(runs, fmt.Sprintf("[%d,%d]", first, last)), n
+			ranges, first = append(ranges, fmt.Sprintf("[%d,%d]", first, last)), n
 		}
 		last = n
 	}
-	return append(runs, fmt.Sprintf("[%d,%d]", first, last))
+	return append(ranges, fmt.Sprintf("[%d,%d]", first, last))
 }
 
-// isFlat says whether == compares all of a value.
+// isFlat reports whether == compares the whole content of a value, so that it can be a map key.
 func isFlat(value reflect.Value) bool {
 	switch kind := value.Kind(); kind {
 	case reflect.Interface:

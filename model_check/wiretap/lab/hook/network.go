@@ -1,3 +1,8 @@
+// This file carries the RPCs of a steered run over the simulated network, which may delay, lose or
+// duplicate them. It is part of the hook, the package that the checker raft-ref compiles into a
+// student's solution of the MIT 6.5840 Raft lab. In a steered run, the hook replaces the lab's
+// tester, and injects faults itself. A life is one server from a start to its next crash.
+
 package raftrefhook
 
 import (
@@ -5,60 +10,64 @@ import (
 	"strings"
 )
 
-func (c *cluster) call(way link, method string, args, reply interface{}) bool {
+// call performs and records one RPC, and reports whether a reply has arrived, as ClientEnd.Call
+// does.
+func (c *cluster) call(conn link, method string, args, reply interface{}) bool {
 	Pause(nil)
-	way.from.parkIfDown()
-	asked := send(way, method, args)
-	sent := flight{id: asked.ID, from: way.from.server, route: route{way.from.number, way.to}}
-	// These guesses only steer. raft-ref reads the wire by itself.
+	conn.from.parkIfDown()
+	asked := send(conn, method, args)
+	sent := flight{id: asked.ID, from: conn.from.server, route: route{conn.from.number, conn.to}}
+	// Students choose their own names, so the kind of request is guessed: "Raft.RequestVote" is a
+	// vote, and a non-empty slice means entries. The guesses only aim faults; no check uses them.
 	lower := strings.ToLower(method)
 	sent.isVote = strings.Contains(lower, "vot") || strings.Contains(lower, "elect")
 	sent.isSnapshot = strings.Contains(lower, "snap")
-	sent.hasEntries = hasField(reflect.ValueOf(args), func(each reflect.Value) bool {
-		return each.Kind() == reflect.Slice && each.Len() > 0
+	sent.hasEntries = hasField(reflect.ValueOf(args), func(value reflect.Value) bool {
+		return value.Kind() == reflect.Slice && value.Len() > 0
 	})
 	answer := c.carry(sent, func(sent flight) interface{} { return c.deliver(sent, asked) })
-	way.from.parkIfDown()
+	conn.from.parkIfDown()
 	if answer != nil {
 		receive(method, answer.(response), reply)
 	}
 	return answer != nil
 }
 
-func (own *life) parkIfDown() {
+// parkIfDown blocks the goroutine for ever if its server has crashed.
+func (node *life) parkIfDown() {
 	mu.Lock()
-	isDown := own.isDown
+	isDown := node.isDown
 	mu.Unlock()
 	if isDown {
 		park()
 	}
 }
 
-// deliver returns the response, or nil. A server that has crashed meanwhile does not reply: it may
-// have stored its state too late.
+// deliver runs the receiver's handler, and returns the response, or nil. A server that has crashed
+// meanwhile does not reply: it may have stored its state too late.
 func (c *cluster) deliver(sent flight, asked request) interface{} {
 	mu.Lock()
-	own, isReachable := c.lives[sent.to], c.reaches(sent)
+	node, isReachable := c.lives[sent.to], c.reaches(sent)
 	mu.Unlock()
 	if !isReachable {
 		return nil
 	}
 	done := make(chan response, 1)
-	go own.watched(asked.Method, func() {
-		answer, reply := own.handle(asked)
+	go node.watched(asked.Method, func() {
+		answer, reply := node.handle(asked)
 		locked(func() {
-			if !own.isDown {
+			if !node.isDown {
 				done <- answer
-				c.react(sent, hasField(reply, isTrue))
+				c.injectAfterReply(sent, hasField(reply, isTrue))
 			}
 		})
 	})
 	select {
 	case answer := <-done:
 		return answer
-	case <-own.gone:
+	case <-node.gone:
 	}
-	select {
+	select { // a reply from just before the crash still counts
 	case answer := <-done:
 		return answer
 	default:
@@ -66,6 +75,7 @@ func (c *cluster) deliver(sent flight, asked request) interface{} {
 	}
 }
 
+// hasField reports whether fits is true for any exported field of a struct, at any depth.
 func hasField(value reflect.Value, fits func(reflect.Value) bool) bool {
 	if value = concrete(value); value.Kind() != reflect.Struct {
 		return fits(value)

@@ -1,3 +1,11 @@
+// This file is the application above each Raft server in a steered run: it proposes commands, reads
+// the apply channel, takes snapshots, and checks the order of applied entries. It is part of the
+// hook, the package that the checker raft-ref compiles into a student's solution of the MIT 6.5840
+// Raft lab.
+//
+// In a steered run, the hook replaces the lab's tester, and injects faults itself. A life is one
+// server from a start to its next crash.
+
 package raftrefhook
 
 import (
@@ -8,63 +16,66 @@ import (
 	"reflect"
 )
 
-// What the checkout's own harness does and demands, which has changed over the years.
+// These settings say what the solution's own tester does and demands, which has changed over the
+// years.
 var (
 	hasRestarts   = number("RESTARTS") != 0
 	hasSnapshots  = number("SNAPSHOTS") != 0
-	asksToInstall = number("ASKS_TO_INSTALL") != 0
-	// "gaps": no index may be left out. "exact": with snapshots, none may be repeated either.
+	asksToInstall = number("ASKS_TO_INSTALL") != 0 // whether it calls CondInstallSnapshot
+	// order is the rule for applied indexes. With "gaps", none may be left out. With "exact", none
+	// may be repeated either in a run with snapshots.
 	order = setting("ORDER")
 )
 
-// A service is the state machines of all servers.
+// A service holds the state machines of all servers. Commands are consecutive integers.
 type service struct {
-	interval    int // between snapshots; 0 for none
+	interval    int // the entries between snapshots; 0 for no snapshots
 	lastCommand int
 	indexOf     map[int]int         // by command
 	commands    map[int]interface{} // by index
-	highest     []int               // by server: what it has applied in any life
-	lastLine    []int               // by server: the line of its last start or apply
+	highest     []int               // by server: the highest index that it has applied in any life
+	lastLine    []int               // by server: the line of its last start or apply in the recording
 }
 
+// isExact reports whether each applied index must directly follow the last.
 func (s *service) isExact() bool { return order == "exact" && s.interval > 0 }
 
-// propose offers a new command to each server that is not still busy with one. The caller holds
-// mu.
+// propose calls Start with count new commands at each server whose earlier calls have returned. The
+// caller holds mu.
 func (c *cluster) propose(count int) {
-	for server, own := range c.lives {
-		if !c.isUp(server) || own.isStarting {
+	for server, node := range c.lives {
+		if !c.isUp(server) || node.isStarting {
 			continue
 		}
-		own, first := own, c.lastCommand+1
-		own.isStarting = true
+		node, first := node, c.lastCommand+1
+		node.isStarting = true
 		c.lastCommand += count
 		go func() {
 			for command := first; command < first+count; command++ {
-				own.invoke("Start", command)
+				node.invoke("Start", command)
 			}
-			locked(func() { own.isStarting = false })
+			locked(func() { node.isStarting = false })
 		}()
 	}
 }
 
-// restore gives a new life the snapshot of its persister.
-func (c *cluster) restore(own *life) {
+// restore sets the applied index of a new life from the snapshot in its persister.
+func (c *cluster) restore(node *life) {
 	var snapshot []byte
-	if reader, canRead := own.persister.(interface{ ReadSnapshot() []byte }); canRead {
+	if reader, canRead := node.persister.(interface{ ReadSnapshot() []byte }); canRead {
 		snapshot = reader.ReadSnapshot()
 	}
 	index, isSnapshot := indexIn(snapshot)
 	locked(func() {
-		own.applied, c.lastLine[own.server] = index, lines
+		node.applied, c.lastLine[node.server] = index, lines
 		if len(snapshot) > 0 && !isSnapshot && c.isExact() {
-			c.fail(own, "snapshot", "has stored a snapshot that its service did not take")
+			c.fail(node, "snapshot", "has stored a snapshot that its service did not take")
 		}
 	})
 }
 
-// serve reads the apply channel of a life.
-func (c *cluster) serve(own *life, applyCh reflect.Value) {
+// serve records and handles each message on the apply channel of a life.
+func (c *cluster) serve(node *life, applyCh reflect.Value) {
 	for {
 		value, isOpen := applyCh.Recv()
 		if !isOpen {
@@ -72,9 +83,9 @@ func (c *cluster) serve(own *life, applyCh reflect.Value) {
 		}
 		value = concrete(value)
 		mu.Lock()
-		isDown := own.isDown
+		isDown := node.isDown
 		if !isDown {
-			own.apply(value)
+			node.apply(value)
 		}
 		line := lines
 		mu.Unlock()
@@ -82,19 +93,21 @@ func (c *cluster) serve(own *life, applyCh reflect.Value) {
 		case isDown:
 			continue
 		case isTrue(isSnapshot):
-			c.install(own, value, line)
+			c.install(node, value, line)
 		default:
-			c.execute(own, value, line)
+			c.execute(node, value, line)
 		}
 		locked(func() {
-			if !own.isDown {
-				c.lastLine[own.server] = line
+			if !node.isDown {
+				c.lastLine[node.server] = line
 			}
 		})
 	}
 }
 
-func (c *cluster) execute(own *life, value reflect.Value, line int) {
+// execute handles an ApplyMsg with an entry: it checks the index, and takes a snapshot if that is
+// due.
+func (c *cluster) execute(node *life, value reflect.Value, line int) {
 	indexField := field(value, "CommandIndex", "Index")
 	valid := field(value, "CommandValid")
 	isOldSnapshot := field(value, "UseSnapshot")
@@ -105,17 +118,17 @@ func (c *cluster) execute(own *life, value reflect.Value, line int) {
 	index, isCommand := asInt(indexField), !valid.IsValid() && !isTrue(isOldSnapshot) || isTrue(valid)
 	var snapshot []byte
 	locked(func() {
-		isNext := index == own.applied+1
-		if own.isDown || !isCommand && !isNext { // a no-op may be announced as no command
+		isNext := index == node.applied+1
+		if node.isDown || !isCommand && !isNext { // a no-op may be announced as no command
 			return
 		}
-		if c.isExact() && !isNext || order != "" && index > c.highest[own.server]+1 {
-			c.fail(own, "order", fmt.Sprintf("applies index %d after index %d", index, own.applied), line)
+		if c.isExact() && !isNext || order != "" && index > c.highest[node.server]+1 {
+			c.fail(node, "order", fmt.Sprintf("applies index %d after index %d", index, node.applied), line)
 		}
-		if index <= own.applied {
+		if index <= node.applied {
 			return
 		}
-		c.advance(own, index)
+		c.advance(node, index)
 		if !isCommand {
 			return
 		}
@@ -127,11 +140,12 @@ func (c *cluster) execute(own *life, value reflect.Value, line int) {
 		}
 	})
 	if snapshot != nil {
-		own.invoke("Snapshot", index, snapshot)
+		node.invoke("Snapshot", index, snapshot)
 	}
 }
 
-func (c *cluster) install(own *life, value reflect.Value, line int) {
+// install handles an ApplyMsg with a snapshot, and checks that its content matches its index.
+func (c *cluster) install(node *life, value reflect.Value, line int) {
 	indexField := field(value, "SnapshotIndex")
 	term := field(value, "SnapshotTerm")
 	data := field(value, "Snapshot")
@@ -139,30 +153,31 @@ func (c *cluster) install(own *life, value reflect.Value, line int) {
 	if data.IsValid() {
 		snapshot, _ = data.Interface().([]byte)
 	}
-	if asksToInstall && !isTrue(own.invoke("CondInstallSnapshot", asInt(term), index, snapshot)[0]) {
+	if asksToInstall && !isTrue(node.invoke("CondInstallSnapshot", asInt(term), index, snapshot)[0]) {
 		return
 	}
 	inside, isSnapshot := indexIn(snapshot)
 	locked(func() {
-		if c.isExact() && !own.isDown && (!isSnapshot || inside != index) {
+		if c.isExact() && !node.isDown && (!isSnapshot || inside != index) {
 			contents := fmt.Sprintf("has the state at index %d", inside)
 			if !isSnapshot {
 				contents = fmt.Sprintf("has %d bytes that are no snapshot", len(snapshot))
 			}
-			c.fail(own, "snapshot", fmt.Sprintf("applies a snapshot for index %d that %s", index, contents), line)
+			c.fail(node, "snapshot", fmt.Sprintf("applies a snapshot for index %d that %s", index, contents), line)
 		}
-		c.advance(own, index)
+		c.advance(node, index)
 	})
 }
 
-func (s *service) advance(own *life, index int) {
-	own.applied = index
-	if index > s.highest[own.server] {
-		s.highest[own.server] = index
+func (s *service) advance(node *life, index int) {
+	node.applied = index
+	if index > s.highest[node.server] {
+		s.highest[node.server] = index
 	}
 }
 
-// snapshot has the layout of the lab's, since some solutions look inside.
+// snapshot returns the encoded state up to index. It has the layout of the lab's snapshots, since
+// some solutions look inside.
 func (s *service) snapshot(index int) []byte {
 	commands := make([]interface{}, index+1)
 	for i := range commands {
@@ -171,14 +186,16 @@ func (s *service) snapshot(index int) []byte {
 	return encode(index, commands)
 }
 
+// indexIn returns the index at which a snapshot was taken, and whether the bytes are a snapshot.
 func indexIn(snapshot []byte) (index int, isSnapshot bool) {
 	err := gob.NewDecoder(bytes.NewReader(snapshot)).Decode(&index)
 	return index, err == nil
 }
 
-// fail ends the run, as the lab's harness would. The caller holds mu.
-func (s *service) fail(own *life, kind, text string, line ...int) {
-	places := append([]int{s.lastLine[own.server]}, line...)
-	note(kind, fmt.Sprintf("server %d %s\t%d", own.server, text, places))
+// fail reports a violation with its lines in the recording, and ends the run, as the lab's tester
+// would. The caller holds mu.
+func (s *service) fail(node *life, kind, text string, line ...int) {
+	places := append([]int{s.lastLine[node.server]}, line...)
+	note(kind, fmt.Sprintf("server %d %s\t%d", node.server, text, places))
 	os.Exit(1)
 }

@@ -1,3 +1,11 @@
+// This file is the main program of a steered run. It is part of the hook, the package that the
+// checker raft-ref compiles into a student's solution of the MIT 6.5840 Raft lab. In a steered run,
+// the hook replaces the lab's tester, and injects faults itself.
+//
+// A calm run has no faults. A faulty run has phases of random faults, after which all servers must
+// agree on a new command. raft-ref checks the recorded messages afterwards, and learns of other
+// results, such as a deadlock, from the calls of note.
+
 package raftrefhook
 
 import (
@@ -9,15 +17,19 @@ import (
 )
 
 const (
+	// phases is the number of phases in a faulty run.
 	phases = 12
-	// patience is three times what the lab's tests allow for an agreement.
-	patience = 30 * time.Second
-	// A call into a Raft that takes this long on a calm network will never return.
+	// agreementTimeout is the time in which all servers must apply a command: three times what the
+	// lab's tests allow.
+	agreementTimeout = 30 * time.Second
+	// stuckAfter is the time after which a call into a Raft counts as deadlocked, once the faults
+	// have ended.
 	stuckAfter = 10 * time.Second
-	tick       = 50 * time.Millisecond
+	// tick is the interval for polling.
+	tick = 50 * time.Millisecond
 )
 
-// NewPersister is set by the package that has the persister.
+// NewPersister returns an empty persister. The lab's package that has the persister sets it.
 var NewPersister func() interface{}
 
 // Steer makes one run of the Raft with this constructor, and ends the process.
@@ -34,8 +46,9 @@ func Steer(constructor interface{}) {
 	os.Exit(0)
 }
 
+// newCluster draws the number of servers and the snapshot interval, and starts the servers.
 func newCluster(construct reflect.Value, isCalm bool) *cluster {
-	c := &cluster{construct: construct, roles: parametersOf(construct.Type())}
+	c := &cluster{construct: construct, positions: parametersOf(construct.Type())}
 	servers := 3
 	var offset time.Duration
 	locked(func() {
@@ -45,7 +58,7 @@ func newCluster(construct reflect.Value, isCalm bool) *cluster {
 				c.interval = int(pick(0, 3, 7, 10))
 			}
 		}
-		offset = between(0, 100*time.Millisecond) // for those who draw from the clock
+		offset = between(0, 100*time.Millisecond) // for solutions that take their randomness from the clock
 	})
 	c.network = newNetwork(c, servers, 300*time.Millisecond)
 	c.lives, c.highest, c.lastLine = make([]*life, servers), make([]int, servers), make([]int, servers)
@@ -61,7 +74,8 @@ func newCluster(construct reflect.Value, isCalm bool) *cluster {
 	return c
 }
 
-// calmRun shows whether the Raft works at all, and how it names its fields.
+// calmRun awaits three agreements without faults, and notes if server 0 has persisted nothing. It
+// shows whether the Raft works at all, and how it names the fields of its messages.
 func (c *cluster) calmRun() {
 	if c.agree() && c.agree() && c.agree() {
 		time.Sleep(time.Second)
@@ -69,11 +83,12 @@ func (c *cluster) calmRun() {
 	mu.Lock()
 	persister := c.persisters[0]
 	mu.Unlock()
-	if !stores(persister) {
+	if !hasRaftState(persister) {
 		locked(func() { note("forgetful", "") })
 	}
 }
 
+// faultyRun runs the phases with faults, heals the network, and awaits an agreement.
 func (c *cluster) faultyRun() {
 	c.measureUnit()
 	var hasPauses bool
@@ -85,18 +100,19 @@ func (c *cluster) faultyRun() {
 	if number("AGREES") != 0 && !c.agree() {
 		return
 	}
-	// In the end, each server shows what it has kept.
+	// An isolated server starts an election, and its RequestVote shows the state that it has kept.
 	var rest time.Duration
 	locked(func() {
 		for server := range c.lives {
-			c.probe(server, 0)
+			c.isolateAndMayRestart(server, 0)
 		}
 		rest = 3 * c.unit
 	})
 	time.Sleep(rest)
 }
 
-// measureUnit waits for the first candidate.
+// measureUnit estimates the solution's election timeout as the time until its first message. Faults
+// are scaled by that unit: a first RequestVote after 800 ms raises it from 300 ms to about 800 ms.
 func (c *cluster) measureUnit() {
 	start, isWaiting := time.Now(), true
 	for isWaiting && time.Since(start) < 2*time.Second {
@@ -119,7 +135,7 @@ func (c *cluster) phase(hasPauses bool) {
 		// Without commands, a new leader has only entries of earlier terms to commit.
 		gap = pick(0, 0, 0.2, 0.6, 1.5)
 		end = time.Now().Add(c.units(5, 10))
-		c.upset()
+		c.injectOpeningFault()
 	})
 	for time.Now().Before(end) {
 		rest := time.Until(end)
@@ -138,7 +154,7 @@ func (c *cluster) agree() bool {
 	var first int
 	locked(func() { first = c.lastCommand + 1 })
 	start, isAgreed := time.Now(), false
-	for turn := 0; !isAgreed && time.Since(start) < patience && !isClosed(); turn++ {
+	for turn := 0; !isAgreed && time.Since(start) < agreementTimeout && !isClosed(); turn++ {
 		locked(func() {
 			if isAgreed = c.haveApplied(first); !isAgreed && turn%10 == 0 {
 				c.propose(1)
@@ -152,11 +168,12 @@ func (c *cluster) agree() bool {
 	return isAgreed
 }
 
+// haveApplied reports whether some command from firstCommand on is applied at all servers.
 func (c *cluster) haveApplied(firstCommand int) bool {
 	for command := firstCommand; command <= c.lastCommand; command++ {
 		index, isEverywhere := c.indexOf[command]
-		for server, own := range c.lives {
-			isEverywhere = isEverywhere && c.isUp(server) && own.applied >= index
+		for server, node := range c.lives {
+			isEverywhere = isEverywhere && c.isUp(server) && node.applied >= index
 		}
 		if isEverywhere {
 			return true
@@ -165,27 +182,29 @@ func (c *cluster) haveApplied(firstCommand int) bool {
 	return false
 }
 
+// explainStall notes why there is no agreement: a deadlock, with all stacks, if a call has not
+// returned, and otherwise the index that each server has applied.
 func (c *cluster) explainStall() {
 	var applied []int
-	for _, own := range c.lives {
-		applied = append(applied, own.applied)
+	for _, node := range c.lives {
+		applied = append(applied, node.applied)
 		oldest, what := time.Now().Add(-stuckAfter), ""
-		for since, each := range own.busy {
+		for since, method := range node.busy {
 			if since.Before(oldest) {
-				oldest, what = *since, each
+				oldest, what = *since, method
 			}
 		}
-		if what != "" && !own.isDown {
+		if what != "" && !node.isDown {
 			var address uintptr
-			if own.raft.Kind() == reflect.Ptr {
-				address = own.raft.Pointer()
+			if node.raft.Kind() == reflect.Ptr {
+				address = node.raft.Pointer()
 			}
 			note("deadlock", fmt.Sprintf("%s of server %d has not returned for %.0f s\t%#x",
-				what, own.server, time.Since(oldest).Seconds(), address))
+				what, node.server, time.Since(oldest).Seconds(), address))
 			stacks := make([]byte, 16<<20)
 			fmt.Fprintf(os.Stderr, "\n%s\n", stacks[:runtime.Stack(stacks, true)])
 			return
 		}
 	}
-	note("stall", fmt.Sprintf("%.0f s\t%d", patience.Seconds(), applied))
+	note("stall", fmt.Sprintf("%.0f s\t%d", agreementTimeout.Seconds(), applied))
 }

@@ -1,3 +1,12 @@
+// This file records one of the lab's own tests, so that its messages can be checked against the
+// rules of Raft. It is part of the hook, the package that the checker raft-ref compiles into a
+// student's solution of the MIT 6.5840 Raft lab. raft-ref edits a copy of the lab's sources to call
+// the exported functions.
+//
+// The test keeps its own network. Each RPC crosses it in an envelope with an id, so that its
+// sending, delivery, reply and return can be matched without knowing how that network works. A life
+// is one server from a start to its next crash.
+
 package raftrefhook
 
 import (
@@ -5,49 +14,48 @@ import (
 	"time"
 )
 
-// A test of the lab keeps its own network. Each call crosses it in an envelope, so that its four
-// moments are paired without knowing how that network works.
-
 var (
-	tapped    []*life
+	tapped    []*life                   // all lives so far
 	receivers = map[interface{}]*life{} // by apply channel
-	hasStored = map[int]bool{}          // by server, at its last crash
+	hasStored = map[int]bool{}          // by server: whether it had persisted anything at its last crash
 )
 
-// Tap wraps the constructor that the variable points to.
+// Tap wraps the constructor Make, to which variable points, so that each start is recorded. The
+// recording ends if a server starts while it is running, or has lost its persisted state.
 func Tap(variable interface{}) {
 	slot := reflect.ValueOf(variable).Elem()
 	construct := reflect.ValueOf(slot.Interface())
-	roles := parametersOf(slot.Type())
-	if isVirtual { // real threads are not in step either
+	positions := parametersOf(slot.Type())
+	if isVirtual { // short pauses stand in for the jitter of real threads
 		pauses.chance, pauses.longest = 0.05, time.Millisecond
 	}
 	slot.Set(reflect.MakeFunc(slot.Type(), func(args []reflect.Value) (results []reflect.Value) {
-		server, persister := asInt(args[roles.me]), args[roles.persister].Interface()
-		isEmpty := !stores(persister)
-		var own *life
+		server, persister := asInt(args[positions.me]), args[positions.persister].Interface()
+		isEmpty := !hasRaftState(persister)
+		var node *life
 		locked(func() {
 			isNew := isEmpty && hasStored[server]
-			for _, each := range tapped {
-				isNew = isNew || each.server == server && !each.isDown
+			for _, earlier := range tapped {
+				isNew = isNew || earlier.server == server && !earlier.isDown
 			}
 			if isNew {
 				endWire("the test starts a second cluster, or restarts a server in an unknown way")
 			}
-			own = born(server, args[roles.ends], persister)
-			tapped = append(tapped, own)
-			receivers[channelOf(args[roles.applyCh])] = own
+			node = recordStart(server, args[positions.ends], persister)
+			tapped = append(tapped, node)
+			receivers[channelOf(args[positions.applyCh])] = node
 		})
 		if slot.Type().IsVariadic() {
 			results = construct.CallSlice(args)
 		} else {
 			results = construct.Call(args)
 		}
-		locked(func() { own.raft = reflect.ValueOf(results[0].Interface()) })
+		locked(func() { node.raft = reflect.ValueOf(results[0].Interface()) })
 		return results
 	}))
 }
 
+// channelOf returns the identity of a channel, whatever its direction, or nil for another value.
 func channelOf(value reflect.Value) interface{} {
 	if value.Kind() != reflect.Chan {
 		return nil
@@ -55,40 +63,43 @@ func channelOf(value reflect.Value) interface{} {
 	return value.Pointer()
 }
 
-func stores(persister interface{}) bool {
+// hasRaftState reports whether a persister holds any state. It assumes so if it cannot read it.
+func hasRaftState(persister interface{}) bool {
 	reader, canRead := persister.(interface{ ReadRaftState() []byte })
 	return !canRead || len(reader.ReadRaftState()) > 0
 }
 
-// Copied precedes each copy of a persister, which is how every harness crashes a server.
+// Copied records the crash of the server that owns a persister. It is called before each copy of a
+// persister, which is how every version of the tester crashes a server.
 func Copied(persister interface{}) {
-	var own *life
+	var node *life
 	locked(func() {
-		for _, each := range tapped {
-			if each.persister == persister && !each.isDown {
-				own = each
-				own.died()
+		for _, started := range tapped {
+			if started.persister == persister && !started.isDown {
+				node = started
+				node.recordCrash()
 			}
 		}
 	})
-	if own != nil {
-		isStored := stores(persister)
-		locked(func() { hasStored[own.server] = isStored })
+	if node != nil {
+		isStored := hasRaftState(persister)
+		locked(func() { hasStored[node.server] = isStored })
 	}
 }
 
-// Received begins each turn of a loop of the harness over a channel. A relay would add a buffer,
-// and hide deadlocks.
+// Received records a value that the tester has read, if the channel is an apply channel. It is
+// called in the tester's own loops, since a relaying goroutine would add a buffer and hide
+// deadlocks.
 func Received(channel, value interface{}) {
 	locked(func() {
-		if own := receivers[channelOf(reflect.ValueOf(channel))]; own != nil {
-			own.apply(concrete(reflect.ValueOf(value)))
+		if node := receivers[channelOf(reflect.ValueOf(channel))]; node != nil {
+			node.apply(concrete(reflect.ValueOf(value)))
 		}
 	})
 }
 
 // RaftrefTap is the service that opens the envelopes for one server.
-type RaftrefTap struct{ own *life }
+type RaftrefTap struct{ node *life }
 
 // Request and Response are the envelopes.
 type (
@@ -96,27 +107,29 @@ type (
 	Response response
 )
 
-// Deliver is the only handler.
+// Deliver is the RPC handler that unwraps a request, and runs the solution's handler for it.
 func (tap *RaftrefTap) Deliver(asked *Request, answer *Response) {
-	found, _ := tap.own.handle(request(*asked))
+	found, _ := tap.node.handle(request(*asked))
 	*answer = Response(found)
 }
 
-// Service is what to register in the place of a receiver of calls.
+// Service returns the object to register for RPCs: a RaftrefTap for a Raft, and otherwise the
+// receiver itself.
 func Service(receiver interface{}) interface{} {
 	mu.Lock()
 	defer mu.Unlock()
-	for _, each := range tapped {
-		if each.raft.IsValid() && each.raft.Interface() == receiver {
-			return &RaftrefTap{each}
+	for _, node := range tapped {
+		if node.raft.IsValid() && node.raft.Interface() == receiver {
+			return &RaftrefTap{node}
 		}
 	}
 	return receiver
 }
 
-func tappedCall(way link, method string, args, reply interface{}, original callFunc) bool {
+// tappedCall records an RPC, and sends it in an envelope over the lab's network.
+func tappedCall(conn link, method string, args, reply interface{}, original callFunc) bool {
 	Pause(nil)
-	asked := send(way, method, args)
+	asked := send(conn, method, args)
 	if isVirtual { // or an exchange without a sleep would stop the clock
 		var delay time.Duration
 		locked(func() { delay = between(100*time.Microsecond, 500*time.Microsecond) })

@@ -1,3 +1,8 @@
+// This file converts RPC arguments and replies to JSON for the recording of a run. It is part of
+// the hook, the package that the checker raft-ref compiles into a student's solution of the MIT
+// 6.5840 Raft lab. Students define their own message types, so the conversion uses reflection.
+// Bytes and long strings are replaced by digests, to keep the recording small.
+
 package raftrefhook
 
 import (
@@ -11,12 +16,14 @@ import (
 )
 
 const (
+	// longestText is the length in bytes up to which a string is recorded as it is.
 	longestText = 40
-	deepest     = 12
+	// maxDepth is the nesting beyond which a value is recorded as null.
+	maxDepth = 12
 )
 
-// message is a request or a reply as JSON, with lists of structs as runs of its sender's items.
-// The caller holds mu.
+// message returns a request or a reply as a JSON object. A list of structs, such as log entries,
+// becomes ranges of their numbers in the sender's table of items. The caller holds mu.
 func message(value reflect.Value, items *itemTable) string {
 	if value = concrete(value); value.Kind() != reflect.Struct {
 		return `{"value":` + asJSON(value, 1, nil) + "}"
@@ -24,6 +31,7 @@ func message(value reflect.Value, items *itemTable) string {
 	return asJSON(value, 0, items)
 }
 
+// concrete returns the value behind any pointers and interfaces.
 func concrete(value reflect.Value) reflect.Value {
 	for value.Kind() == reflect.Ptr || value.Kind() == reflect.Interface {
 		value = value.Elem()
@@ -31,8 +39,9 @@ func concrete(value reflect.Value) reflect.Value {
 	return value
 }
 
+// asJSON returns any value as JSON. If items is nil, lists of structs are written in full.
 func asJSON(value reflect.Value, depth int, items *itemTable) string {
-	if value = concrete(value); !value.IsValid() || depth > deepest {
+	if value = concrete(value); !value.IsValid() || depth > maxDepth {
 		return "null"
 	}
 	var parts []string
@@ -59,7 +68,7 @@ func asJSON(value reflect.Value, depth int, items *itemTable) string {
 			return digest(value.Bytes())
 		}
 		if items != nil && value.Len() > 0 && concrete(value.Index(0)).Kind() == reflect.Struct {
-			return items.runs(value)
+			return items.ranges(value)
 		}
 		for i := 0; i < value.Len(); i++ {
 			parts = append(parts, asJSON(value.Index(i), depth+1, nil))
@@ -69,7 +78,8 @@ func asJSON(value reflect.Value, depth int, items *itemTable) string {
 	return quoted(fmt.Sprint(value))
 }
 
-// fields are those that gob sends. Those of an embedded struct count as the outer one's.
+// fields returns "name":value for each exported field of a struct, and flattens embedded structs.
+// It notes unexported fields, which the lab's encoding, gob, silently drops.
 func fields(value reflect.Value, depth int, items *itemTable) []string {
 	var parts []string
 	kind := value.Type()
@@ -89,6 +99,8 @@ func fields(value reflect.Value, depth int, items *itemTable) []string {
 	return parts
 }
 
+// isShadowed reports whether a field name of the embedded struct inner is hidden or ambiguous in
+// outer.
 func isShadowed(inner, outer reflect.Type) bool {
 	for i := 0; i < inner.NumField(); i++ {
 		if field, found := outer.FieldByName(inner.Field(i).Name); !found || len(field.Index) == 1 {
@@ -98,36 +110,39 @@ func isShadowed(inner, outer reflect.Type) bool {
 	return false
 }
 
-// quoted is a short plain text as it is, and the digest of any other.
+// quoted returns a JSON string with the text if that is short and printable, and otherwise with its
+// digest.
 func quoted(text string) string {
-	isOdd := func(each rune) bool { return !strconv.IsPrint(each) || each == utf8.RuneError }
+	isOdd := func(char rune) bool { return !strconv.IsPrint(char) || char == utf8.RuneError }
 	if len(text) > longestText || strings.IndexFunc(text, isOdd) >= 0 {
 		return digest([]byte(text))
 	}
 	return strconv.Quote(text)
 }
 
+// digest returns a JSON string with the length and the hash of data.
 func digest(data []byte) string {
 	sum := fnv.New64a()
 	sum.Write(data)
 	return fmt.Sprintf(`"%d bytes, %x"`, len(data), sum.Sum64())
 }
 
-// name is any text as a JSON string.
+// name returns a text of any length as a JSON string, with ? for each character that needs an
+// escape.
 func name(text string) string {
-	plain := func(each rune) rune {
-		if each < ' ' || each == '"' || each == '\\' {
+	plain := func(char rune) rune {
+		if char < ' ' || char == '"' || char == '\\' {
 			return '?'
 		}
-		return each
+		return char
 	}
 	return `"` + strings.Map(plain, text) + `"`
 }
 
-// field is the first of these fields that a struct has.
+// field returns the first of the named fields that a struct has, or the zero Value.
 func field(value reflect.Value, names ...string) reflect.Value {
-	for _, each := range names {
-		if found := value.FieldByName(each); found.IsValid() {
+	for _, fieldName := range names {
+		if found := value.FieldByName(fieldName); found.IsValid() {
 			return found
 		}
 	}
@@ -136,6 +151,7 @@ func field(value reflect.Value, names ...string) reflect.Value {
 
 func isTrue(value reflect.Value) bool { return value.Kind() == reflect.Bool && value.Bool() }
 
+// asInt returns a number as an int, and 0 for any other value.
 func asInt(value reflect.Value) int {
 	if !value.IsValid() || !value.Type().ConvertibleTo(reflect.TypeOf(0)) {
 		return 0

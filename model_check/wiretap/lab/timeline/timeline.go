@@ -1,5 +1,7 @@
-// Package porcupine stands in for the module with which the newer testers draw a timeline, where
-// that cannot be downloaded. It draws nothing, and no test of the Raft lab uses more of it.
+// Package porcupine is an empty stand-in for the linearizability checker of that name, with which
+// newer testers of the MIT 6.5840 Raft lab draw a timeline. raft-ref lab builds a solution with it
+// where the real module cannot be downloaded. It declares only what those testers need to compile,
+// and draws nothing.
 package porcupine
 
 import "io"

@@ -1,4 +1,7 @@
-// The API of 3.6, where protobuf messages and their scalar fields are values.
+// This file wraps the API of etcd's Raft library 3.6, where protobuf messages and their scalar
+// fields are values. The adapter, through which the checker raft-ref drives that library, uses
+// these aliases and helpers so that its other files compile with every version. The build picks one
+// api.go.
 
 package main
 
@@ -12,10 +15,10 @@ type (
 	pbConfState = pb.ConfState
 )
 
-// get reads a scalar field.
+// get returns the value of a scalar field.
 func get[T any](field T) T { return field }
 
-// set makes a scalar field.
+// set returns a value in the form that a scalar field takes.
 func set[T any](value T) T { return value }
 
 // pass returns a protobuf message in the form that the library takes.
@@ -37,6 +40,7 @@ func unmarshal(data []byte, into interface{ Unmarshal([]byte) error }) error {
 
 func changedServer(change pb.ConfChangeSingle) uint64 { return change.NodeID }
 
+// changeV1 returns a change of one server in the library's older format.
 func changeV1(kind pb.ConfChangeType, id uint64) pb.ConfChangeI {
 	return pb.ConfChange{Type: kind, NodeID: id}
 }

@@ -1,4 +1,7 @@
-// The API since 3.7, where protobuf messages and their scalar fields are pointers.
+// This file wraps the API of etcd's Raft library since 3.7, where protobuf messages and their
+// scalar fields are pointers. The adapter, through which the checker raft-ref drives that library,
+// uses these aliases and helpers so that its other files compile with every version. The build
+// picks one api.go.
 
 package main
 
@@ -15,7 +18,7 @@ type (
 	pbConfState = *pb.ConfState
 )
 
-// get reads a scalar field.
+// get returns the value of a scalar field, or zero if the field is unset.
 func get[T any](field *T) (value T) {
 	if field != nil {
 		value = *field
@@ -23,7 +26,7 @@ func get[T any](field *T) (value T) {
 	return value
 }
 
-// set makes a scalar field.
+// set returns a value in the form that a scalar field takes.
 func set[T any](value T) *T { return &value }
 
 // pass returns a protobuf message in the form that the library takes.
@@ -38,6 +41,7 @@ func unmarshal(data []byte, into proto.Message) error { return proto.Unmarshal(d
 
 func changedServer(change *pb.ConfChangeSingle) uint64 { return change.GetNodeId() }
 
+// changeV1 returns a change of one server in the library's older format.
 func changeV1(kind pb.ConfChangeType, id uint64) pb.ConfChangeI {
 	return &pb.ConfChange{Type: &kind, NodeId: &id}
 }
