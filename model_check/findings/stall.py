@@ -8,10 +8,11 @@ phase that misses a goal, for reports, saved schedules and baselines.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.kernel.monitor import Violation
 from raft_ref import NodeId
+from raft_ref.types import ReadId
 
 PROGRESS = "Progress"
 """The name of the property that a `Stall` violates."""
@@ -46,6 +47,14 @@ GoalKey: TypeAlias = Literal[
 """The stable name of a missed goal. Baselines store these names, so they never change."""
 
 
+class StuckRead(NamedTuple):
+    """A read that a server neither answers nor refuses."""
+
+    server: NodeId
+    id: ReadId | None = None
+    """The id of the read; None for the new reads that the healing phase sends."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stall(Violation):
     """The violation of `PROGRESS` by a healing phase that has missed a goal.
@@ -69,3 +78,7 @@ class Stall(Violation):
     """The missed goal, in words."""
     key: GoalKey | None = None
     """The stable name of the missed goal."""
+    read: StuckRead | None = None
+    """The read that keeps the goal from being reached, if a read does."""
+    evidence: str = ""
+    """The part of the explanation that says why the goal should have been reached."""

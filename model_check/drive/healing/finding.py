@@ -42,11 +42,10 @@ def with_stall(period_ends: Sequence[PeriodEnd[M]], stall: Stall, *, is_endless:
     ]
     cycle = None if repetition is None else len(period_ends[repetition[0]].run.moves)
     if repetition:
-        stall = replace(stall, goal=unmet.words, key=unmet.key)
+        stall = replace(stall, goal=unmet.words, key=unmet.key, read=unmet.read)
     links = f"all links work but those of {servers_text(stall.down)}" if stall.down else ""
     words = [
-        f"{stall.goal}, although from action {stall.begins + 1} on, "
-        f"{links or 'all links work'}, and timers fire fairly"
+        f"from action {stall.begins + 1} on, {links or 'all links work'}, and timers fire fairly"
     ]
     if is_endless:
         words.append("servers answer each other without end, which was cut short")
@@ -55,10 +54,11 @@ def with_stall(period_ends: Sequence[PeriodEnd[M]], stall: Stall, *, is_endless:
         words.append(f"actions {cycle + 1} to {len(run.moves)} repeat {how}")
     if not (exact and run.servers.is_transparent):
         words.append(f"this is a bounded finding, after {stall.timeouts} election timeouts")
-    run.violated = PROGRESS
+    run.violated, evidence = PROGRESS, "; ".join(words)
     run.stall = replace(
         stall,
-        explanation="; ".join(words),
+        explanation=f"{stall.goal}, although {evidence}",
+        evidence=evidence,
         cycle=cycle,
         is_exact=exact is not None,
     )

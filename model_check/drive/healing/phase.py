@@ -196,6 +196,7 @@ class _Healer(Generic[M]):
             down=self._down,
             timeouts=self._periods,
             goal=self._unmet.words,
+            read=self._unmet.read,
             key=self._unmet.key,
         )
         return Healing(

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import Run
+from model_check.findings.stall import StuckRead
 from raft_ref import Members, NodeId, ReadLost, ReadReady, ReadRequest
 from raft_ref.types import ReadId
 from spec.monitor.run import MonitoredStep
@@ -83,7 +84,13 @@ class ReadGoals:
             waiting = self.asked.waiting
             request = ReadRequest(0) if len(waiting) < MOST_READS else None
             if waiting:
-                yield UnmetGoal("new-read-pending", f"S{node} does not end a read", node, request)
+                yield UnmetGoal(
+                    "new-read-pending",
+                    f"S{node} does not end a read",
+                    node,
+                    request,
+                    StuckRead(node),
+                )
             else:
                 yield UnmetGoal("read-refused", f"S{node} refuses every read", node, request)
 
@@ -97,9 +104,14 @@ class ReadGoals:
                     yield UnmetGoal(
                         "read-dropped",
                         f"S{node} has dropped read {read} without an answer or a refusal",
+                        read=StuckRead(node, read),
                     )
                 elif node in members:
-                    yield UnmetGoal("read-pending", f"S{node} does not end read {read}")
+                    yield UnmetGoal(
+                        "read-pending",
+                        f"S{node} does not end read {read}",
+                        read=StuckRead(node, read),
+                    )
 
     def _unconfirmed(self, leader: NodeId) -> Iterator[UnmetGoal]:
         """Yield a goal for each read that a library's leader still owes. An adapter lists the reads
@@ -108,4 +120,8 @@ class ReadGoals:
         run, state = self._run, self._run.states[leader - 1]
         for read in sorted(run.servers.reads(state).pending):
             if run.requests.rounds_begun.get((leader, read)) == state.current_term:
-                yield UnmetGoal("read-pending", f"S{leader} does not end read {read}")
+                yield UnmetGoal(
+                    "read-pending",
+                    f"S{leader} does not end read {read}",
+                    read=StuckRead(leader, read),
+                )

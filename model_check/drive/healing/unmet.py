@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from model_check.findings.stall import GoalKey
+from model_check.findings.stall import GoalKey, StuckRead
 from raft_ref import ChangeRequest, ClientRequest, NodeId, ReadRequest, TransferRequest
 
 
@@ -25,3 +25,5 @@ class UnmetGoal(NamedTuple):
     request: ClientRequest | ReadRequest | ChangeRequest | TransferRequest | None = None
     """The request that a client or an operator must send before the goal can be reached; None if
     the cluster must get there by itself."""
+    read: StuckRead | None = None
+    """The read that keeps the goal from being reached, if a read does."""

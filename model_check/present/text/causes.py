@@ -8,7 +8,6 @@ records the rules that it breaks and the worst consequences that a further searc
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
@@ -174,15 +173,18 @@ class ExplainedRun:
         if violation.property == TOTALITY:
             return crash_line(violation.explanation)
         if isinstance(violation, Stall) and violation.goal:
-            return f"even after the faults have ended, {self._goal(violation.goal)}"
+            return f"even after the faults have ended, {self._describe_missed_goal(violation)}"
         return plain(violation.explanation)
 
-    def _goal(self, goal: str) -> str:
-        """The goal that a stalled run misses, with reads named as in its steps."""
-        if (found := re.match(r"S(\d+) ", goal)) is None:
+    def _describe_missed_goal(self, stall: Stall) -> str:
+        """Return the goal that a stalled run misses, with a read named as in the run's steps."""
+        goal, read = stall.goal, stall.read
+        if read is None:
             return goal
-        goal = re.sub(r"does not end (a read|read \d+)", r"never answers or refuses \1", goal)
-        return with_names_of_reads(goal, self.run, int(found[1]))
+        if stall.key != "read-dropped":
+            name = "a read" if read.id is None else f"read {read.id}"
+            goal = f"S{read.server} never answers or refuses {name}"
+        return with_names_of_reads(goal, self.run, read.server)
 
     def _rows(self) -> Iterator[AnswerRow]:
         """Yield the labelled rows above the steps: the rule or property, and further evidence."""
@@ -197,7 +199,7 @@ class ExplainedRun:
         if violation.property == TOTALITY:
             yield from (("output", line.strip()) for line in violation.explanation.splitlines()[1:])
         if isinstance(violation, Stall):
-            yield "evidence", re.sub(r"^.*?, although ", "", violation.explanation)
+            yield "evidence", violation.evidence or violation.explanation
             yield "at the end", _describe_final_leader(self.run)
 
     def _describe_conditions(self) -> str:
