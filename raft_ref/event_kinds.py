@@ -16,8 +16,8 @@ To add an event:
 2. Name it here, and under its features in `raft_ref.features`. All file formats follow, if the
    field is a number, server or command (``tests/oracle/test_event_formats.py`` is an example).
 3. Handle it wherever ``mypy`` and ``pytest tests/spec tests/explorer`` ask.
-4. Say when it may happen. **No test asks for this**, and a search that you forget never tries the
-   event. In ``model_check/``, see ``raft/system.py``, ``oracle/stateful/rules.py``,
+4. Say when it may happen. ``tests/oracle/test_searched_events.py`` names the searches that lack
+   it. In ``model_check/``, see ``raft/system.py``, ``oracle/stateful/rules.py``,
    ``oracle/learn/foreign_node.py``, ``drive/``, ``liveness/servers.py`` and ``liveness/timing.py``.
 5. Add a method with ``@event`` to ``AdapterServer``. `raft_ref.adapter` must work as a single file,
    so it cannot derive the method.

@@ -140,7 +140,7 @@ def test_a_change_touches_the_parts_that_use_it_and_no_others():
 def test_a_change_touches_the_parts_whose_tests_or_commands_import_it():
     assert {"ladder", "prover"} <= touched_by("raft_ref/election.py")
     assert "soundness" in touched_by("model_check/drive/guided/search.py")
-    assert "ladder" in touched_by("model_check/drive/consequences/tactics.py")
+    assert "ladder" in touched_by("model_check/drive/consequences/strategies.py")
 
 
 def test_imports_are_not_followed_through_the_command_line():

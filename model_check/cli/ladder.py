@@ -168,7 +168,7 @@ def _progress() -> Iterator[tuple[Callable[[PlanResult[Any]], None], Callable[[s
 def ladder_exit_code(result: PlanResult[F]) -> int:
     """The exit code. Findings that ``--fail-on`` tolerates count as none."""
     if result.is_tolerated:
-        return exit_code(is_wrong=False, is_unfinished=result.doubt_of_tolerance is not None)
+        return exit_code(is_wrong=False, is_unfinished=result.why_worse_may_be_missed is not None)
     return EXIT_CODES[CORE_VERDICTS[result.outcome]]
 
 

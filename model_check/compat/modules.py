@@ -471,4 +471,9 @@ MOVED: dict[str, Homes] = {
     "model_check.drive.retaking": "model_check.drive.move_removal",
     "model_check.ladder.climb": "model_check.ladder.execution",
     "model_check.oracle.play.recalling": "model_check.oracle.play.caching",
+    "model_check.drive.consequences.tactics": "model_check.drive.consequences.strategies",
+    "model_check.drive.consequences.attacks": "model_check.drive.consequences.violation_strategies",
+    "model_check.drive.consequences.hazards": "model_check.drive.consequences.risk",
+    "model_check.wiretap.judge": "model_check.wiretap.verdict",
+    "model_check.wiretap.promises": "model_check.wiretap.acknowledgements",
 }

@@ -24,7 +24,7 @@ class Burst(NamedTuple):
 
     start: int
     period: int
-    laps: int
+    repetitions: int
     """The number of times that the block occurs."""
 
     @property
@@ -34,7 +34,7 @@ class Burst(NamedTuple):
 
     def after(self, count: int) -> range:
         """The positions of the burst's actions after the first ``count`` repetitions."""
-        return range(self.start + count * self.period, self.start + self.laps * self.period)
+        return range(self.start + count * self.period, self.start + self.repetitions * self.period)
 
 
 def bursts_in(actions: Iterable[Action[Any, Any]]) -> list[Burst]:
@@ -55,7 +55,7 @@ def repetitions(items: Sequence[object]) -> Iterator[Burst]:
     """The repetitions in ``items``, from left to right, each with its least period.
 
     >>> [*repetitions("x" + "ab" * 9 + "a" * 8)]
-    [Burst(start=1, period=2, laps=9), Burst(start=19, period=1, laps=8)]
+    [Burst(start=1, period=2, repetitions=9), Burst(start=19, period=1, laps=8)]
     """
     start = 0
     while periods := range(1, min(MAX_PERIOD, (len(items) - start) // MIN_REPETITIONS) + 1):
@@ -65,7 +65,7 @@ def repetitions(items: Sequence[object]) -> Iterator[Burst]:
             if items[start + period] == items[start]
         )
         if burst := next(
-            (candidate for candidate in tried if candidate.laps >= MIN_REPETITIONS), None
+            (candidate for candidate in tried if candidate.repetitions >= MIN_REPETITIONS), None
         ):
             yield burst
         start = burst.places.stop if burst else start + 1

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from model_check.findings.crashes import HANG_KEY, failure_key
 from model_check.kernel.monitor import TOTALITY
 
 MOST_KINDS = 8
@@ -20,8 +21,6 @@ RESTART, HANG = 50, 4_000
 """The cost, in steps, of a process that has exited and of a process that has hung."""
 MOST_WASTE = 10_000
 """The total cost of failures, in steps, at which a search is given up."""
-NO_ANSWER = "no answer in"
-"""The start of the kind of failure for a server that hung."""
 TOO_MANY = "servers that hung, or ended their process, too often"
 """The reason that is reported when a search stops at `MOST_WASTE`."""
 
@@ -39,4 +38,4 @@ def is_known(label: str, known: Collection[str]) -> bool:
 
 def has_hung(label: str) -> bool:
     """Whether ``label`` names a server that did not answer in time."""
-    return label.startswith(f"{TOTALITY}: {NO_ANSWER}")
+    return is_failure(label) and failure_key(label.partition(": ")[2]) == HANG_KEY

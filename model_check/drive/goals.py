@@ -48,9 +48,9 @@ MOST_TIMEOUTS = 8
 MOST_HEARTBEATS = 2
 """The maximum number of heartbeats by which a leader tries to reach a goal with one follower."""
 
-OF_ELECTIONS = RequestVote, RequestVoteReply, PreVote, PreVoteReply
+ELECTION_MESSAGES = RequestVote, RequestVoteReply, PreVote, PreVoteReply
 """The message types of elections."""
-OF_LOGS = AppendEntries, AppendEntriesReply, InstallSnapshot
+LOG_MESSAGES = AppendEntries, AppendEntriesReply, InstallSnapshot
 """The message types of log replication."""
 _ELECTION_TRIGGERS = ElectionTimeout, TimeoutNow
 """The event and the message that make a server start an election."""
@@ -173,10 +173,10 @@ class GoalDriver(Generic[M]):
 
     def _take_in_link_order(self, move: RunMove[M]) -> None:
         """Take a move; before a delivery, clear the messages ahead of it on its link."""
-        if move.sending is None:
+        if move.sent_message is None:
             self._take(move)
         else:
-            self.deliver(move.sending)
+            self.deliver(move.sent_message)
 
     def _exchange_moves(
         self, node: NodeId, other: NodeId, since: int, without: tuple[type, ...], *, is_hasty: bool
@@ -245,13 +245,13 @@ class GoalDriver(Generic[M]):
                     return
                 if is_patient and not turn:
                     self.end_contact(voter)
-                self.exchange(candidate, voter, since, until, OF_LOGS, is_hasty=is_hasty)
+                self.exchange(candidate, voter, since, until, LOG_MESSAGES, is_hasty=is_hasty)
             if is_hasty and not until():
                 self.flush(candidate)
             if self.now == start:
                 return
 
-    def stand(
+    def start_election(
         self, candidate: NodeId, voters: Sequence[NodeId], term: Term, *, is_patient: bool = True
     ) -> None:
         """Let a server time out until it is a candidate in ``term`` or later. It gets the pre-votes
@@ -300,7 +300,7 @@ class GoalDriver(Generic[M]):
         since = self._election_start(candidate)
         for voter in voters:
             self.end_contact(voter)
-            self.exchange(candidate, voter, since, without=(*OF_LOGS, RequestVoteReply))
+            self.exchange(candidate, voter, since, without=(*LOG_MESSAGES, RequestVoteReply))
 
     def _election_start(self, node: NodeId) -> int:
         """The position of the last move that may have made a server a candidate."""
@@ -334,14 +334,14 @@ class GoalDriver(Generic[M]):
             sent for sent in self.run.pending if getattr(content(sent), "term", None) == term
         )
         since = next((sent.origin for sent in current), self.now)
-        self.exchange(leader, follower, since, is_over, OF_ELECTIONS)
+        self.exchange(leader, follower, since, is_over, ELECTION_MESSAGES)
         for _ in range(MOST_HEARTBEATS):
             before = self.state(follower)
             if is_over():
                 return
             self.make_room(leader, follower)
             self.occur(leader, HeartbeatTimeout())
-            self.exchange(leader, follower, since, is_over, OF_ELECTIONS)
+            self.exchange(leader, follower, since, is_over, ELECTION_MESSAGES)
             if self.state(follower).persistent == before.persistent:
                 return
 

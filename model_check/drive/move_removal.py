@@ -196,7 +196,7 @@ def _has_checkpoint(position: int, length: int) -> bool:
 
 def _adapted_moves(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[RunMove[M]]:
     """The moves that stand in for ``move`` of the old run, adapted to the state of ``run``."""
-    if (wanted := move.sending) is None:
+    if (wanted := move.sent_message) is None:
         assert move.event is not None
         return run.moves_for(move.node, move.event)
     kind = kind_of_message(wanted)
@@ -231,7 +231,7 @@ def _closest_delivery(
     Messages from the same originating move come first. Then an equal message is preferred, then a
     message that is still in flight, and then the newest.
     """
-    wanted, links = move.sending, run.links
+    wanted, links = move.sent_message, run.links
     assert wanted is not None
 
     def among(messages: Iterable[SentMessage[M]]) -> list[SentMessage[M]]:

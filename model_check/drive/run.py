@@ -61,17 +61,19 @@ class RunMove(NamedTuple, Generic[M]):
 
     node: NodeId
     event: EnvironmentEvent | None
-    sending: SentMessage[M] | None = None
+    sent_message: SentMessage[M] | None = None
     """The message that is delivered or lost; None if the move is an event."""
     is_loss: bool = False
 
     @property
     def action(self) -> Action[EnvironmentEvent, M]:
         """The move as an action of the model checker, which is independent of this run."""
-        if self.sending is None:
+        if self.sent_message is None:
             assert self.event is not None
             return Occur(self.node, self.event)
-        return Lose(self.sending.message) if self.is_loss else Deliver(self.sending.message)
+        return (
+            Lose(self.sent_message.message) if self.is_loss else Deliver(self.sent_message.message)
+        )
 
 
 def delivery_of(sent: SentMessage[M]) -> RunMove[M]:
@@ -121,13 +123,13 @@ class Run(Generic[M]):
         """The messages that the last move has put in flight."""
         checks = servers.checks if only is None else servers.checks.only(only)
         kind = RunChecker if only is None or only in RULES_BY_ID else PropertyChecker
-        self.judge = kind(checks, servers.initial)
+        self.checker = kind(checks, servers.initial)
         """The checker of the steps, with what it remembers of this run."""
         self.violated: str | None = None
         """The name of the violated property or rule; `TOTALITY` if a server has failed."""
         self.failure: str | None = None
         """The kind of failure, if the run ends with a server that raised, crashed or hung."""
-        self.is_judged = only not in (PROGRESS, TOTALITY)
+        self.is_checked = only not in (PROGRESS, TOTALITY)
         """Whether steps are checked. A lack of progress or a failed server shows without checks."""
         self.checks_answers = False
         """Whether the answers to clients are checked even if nothing else is."""
@@ -190,12 +192,12 @@ class Run(Generic[M]):
         """The identity of the failure or stall that ends the run, for comparison with a
         baseline."""
         if self.failure is not None:
-            return self.judge.known.of_failure(self.failure)
-        return None if self.stall is None else self.judge.known.of_stall(self.stall)
+            return self.checker.known.of_failure(self.failure)
+        return None if self.stall is None else self.checker.known.of_stall(self.stall)
 
     def is_known(self) -> bool:
         """Whether the baseline, the user's list of accepted findings, includes the `ending`."""
-        known = self.judge.known
+        known = self.checker.known
         return bool(known.baseline) and (end := self.ending) is not None and known.accepts(end)
 
     def observer(self, kind: type[_Observer]) -> _Observer:
@@ -209,7 +211,7 @@ class Run(Generic[M]):
     def unchecked(self) -> Run[M]:
         """A `copy` without observers, whose steps are not checked, but see `checks_answers`."""
         other = self.copy()
-        other.is_judged, other.violated, other._observers = False, None, {}
+        other.is_checked, other.violated, other._observers = False, None, {}
         return other
 
     def copy(self) -> Run[M]:
@@ -217,7 +219,7 @@ class Run(Generic[M]):
         other = shallow_copy(self)
         other.states, other.moves = [*self.states], [*self.moves]
         other._connect(self.links.copy())
-        other.judge = self.judge.copy()
+        other.checker = self.checker.copy()
         other._observers = {kind: observer.copy() for kind, observer in self._observers.items()}
         other.requests = self.requests.copy()
         return other
@@ -315,7 +317,7 @@ class Run(Generic[M]):
     def _record(self, stepped: Stepped[M]) -> MonitoredStep | None:
         """Store the new state, send the messages, notify the observers, and check the step."""
         step = stepped.step
-        self.judge.known.add(step)
+        self.checker.known.add(step)
         if stepped.failure is not None:
             self.violated, self.failure = TOTALITY, stepped.failure
             return None
@@ -330,10 +332,10 @@ class Run(Generic[M]):
         self.requests.note_step(step, self.servers)
         for observer in self._observers.values():
             observer.notice(self, step)
-        if self.is_judged:
-            self.violated = self.judge.violated(step, self.states)
+        if self.is_checked:
+            self.violated = self.checker.violated(step, self.states)
         elif self.checks_answers:
-            self.violated = self.judge.wrong_answer(step)
+            self.violated = self.checker.wrong_answer(step)
         return step
 
     def _track(self, message: M) -> SentMessage[M]:

@@ -234,12 +234,12 @@ class _Shortener(Generic[M]):
         before = end = self._shortening.length
         while earlier := [burst for burst in self._bursts if burst.start < end]:
             burst, too_few, count = earlier[-1], -1, 0
-            while too_few < count < burst.laps:
+            while too_few < count < burst.repetitions:
                 if self._leave_out(burst.after(count)):
-                    burst = burst._replace(laps=count)
+                    burst = burst._replace(repetitions=count)
                 else:
                     too_few = count
-                count = (too_few + burst.laps) // 2
+                count = (too_few + burst.repetitions) // 2
             end = burst.start
         if self._shortening.length < before:
             return True

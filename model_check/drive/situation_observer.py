@@ -22,7 +22,7 @@ from spec.observation.changed import shallow_copy
 from spec.observation.events import ObservedEvent
 
 
-def stance_at(run: Run[Any], node: NodeId) -> ServerStateClass:
+def state_class_at(run: Run[Any], node: NodeId) -> ServerStateClass:
     """The state class of a server: its role, and the kinds of work that are pending at it."""
     state = run.states[node - 1]
     return state_class_of(state, has_reads=bool(run.servers.reads(state).pending))
@@ -32,7 +32,7 @@ class SituationObserver(RunObserver):
     """Follows the steps of one run, and caches the classification of its servers and messages."""
 
     def __init__(self, run: Run[Any]) -> None:
-        self.state_classes = [stance_at(run, node) for node in run.nodes]
+        self.state_classes = [state_class_at(run, node) for node in run.nodes]
         """The role and the pending work of each server; server 1 is at index 0."""
         self._led_with: dict[NodeId, Log] = {}
         """The log with which each server has last stepped down as leader."""
@@ -56,7 +56,7 @@ class SituationObserver(RunObserver):
         self._follower_details.clear()
         self._deliveries[step.node - 1] = {}
         if step.after is not step.before:
-            self.state_classes[step.node - 1] = stance_at(run, step.node)
+            self.state_classes[step.node - 1] = state_class_at(run, step.node)
             if isinstance(step.before.role, Leader) and not isinstance(step.after.role, Leader):
                 self._led_with[step.node] = step.before.log
             self._details.pop(step.node, None)
@@ -75,13 +75,13 @@ class SituationObserver(RunObserver):
         if situation.role != "leader":
             return situation, own
         if node not in self._follower_details:
-            found = details.of_followers(node, run.states, run.judge.rules.evidence(node))
+            found = details.of_followers(node, run.states, run.checker.rules.evidence(node))
             self._follower_details[node] = numbered(found)
         return situation, own + self._follower_details[node]
 
     def of_event(self, run: Run[Any], node: NodeId, event: ObservedEvent) -> Detailed:
         """The situation and details of ``event`` at a server."""
-        state, evidence = run.states[node - 1], run.judge.rules.evidence(node)
+        state, evidence = run.states[node - 1], run.checker.rules.evidence(node)
         if node not in self._details:
             own = [*details.of_server(node, state, evidence, self._led_with.get(node))]
             if (age := run.servers.setup.age) is not None:

@@ -23,10 +23,10 @@ from model_check.oracle.adapter.observed import ForeignSend
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.wiretap.calls import LEADER_REQUESTS, RESPONSES, TappedReply, TappedRequest
 from model_check.wiretap.format import ServerLabel
-from model_check.wiretap.judge import quoted
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.report import QuotedRecord, WireVerdict
 from model_check.wiretap.text import quoted_fields, quoted_what, wire_headline
+from model_check.wiretap.verdict import quoted
 from raft_ref import HeartbeatTimeout, NodeState, PersistentState, Restart, RoleName
 from raft_ref.files.text import abridged, listed, shortened
 from spec.observation.observed_step import BARE_ROLES

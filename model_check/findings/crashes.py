@@ -16,6 +16,8 @@ KILLED = "the process was killed by"
 """Begins the description of a process that a signal has ended. The signal's name follows."""
 EXITED = "the process ended with exit code"
 
+HANG_KEY = "hang"
+
 
 def failure_key(words: str) -> str:
     """Return the key of a failure, given the first words of its description, without numbers.
@@ -27,7 +29,7 @@ def failure_key(words: str) -> str:
     """
     keys = {
         "": "no-message",
-        f"{NO_ANSWER} s": "hang",
+        f"{NO_ANSWER} s": HANG_KEY,
         OUTPUT_CLOSED: "output-closed",
         EXITED: "exit",
     }

@@ -6,9 +6,35 @@ cluster recovers once faults have ended.
 
 from __future__ import annotations
 
-from model_check.findings.cost import risks_no_data
+from collections.abc import Collection, Sequence
+from typing import Literal, TypeAlias
+
+from model_check.findings.cost import SAFETY, risks_no_data
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
+
+Severity: TypeAlias = Literal[
+    "SAFETY BUG", "CRASH", "EXCEPTION", "PROGRESS BUG", "FAILED TEST", "BROKEN RULE", "minor"
+]
+"""The label that says how bad a cause is. `BROKEN RULE`: a step breaks a rule of Raft, so harm is
+possible, but no run shows it. `minor`: the broken rule serves only liveness."""
+
+
+def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity:
+    """Return the severity of a defect that violates ``names``. A ``harmful`` rule, which some
+    run breaks on its way to harm, is never minor.
+
+    >>> [severity_of([name]) for name in ("ElectionSafety", "VOTE-ONCE", "PREVOTE-QUORUM")]
+    ['SAFETY BUG', 'BROKEN RULE', 'minor']
+    """
+    if any(name in SAFETY for name in names):
+        return "SAFETY BUG"
+    if TOTALITY in names:
+        return "CRASH"
+    if PROGRESS in names:
+        return "PROGRESS BUG"
+    is_safe = all(risks_no_data(name) and name not in harmful for name in names)
+    return "minor" if is_safe else "BROKEN RULE"
 
 
 def severity_class(name: str) -> int:

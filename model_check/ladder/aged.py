@@ -54,7 +54,7 @@ class OldClusterSearch(ContinuingSearch[M]):
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[M]]:
         for gap, (guide, bounds) in product(GAPS, self._guides):
             if (
-                self.reach.steps >= steps
+                self.coverage.steps >= steps
                 or (servers := self._servers_near_boundary(bounds, gap)) is None
             ):
                 return
@@ -75,20 +75,20 @@ class OldClusterSearch(ContinuingSearch[M]):
 
     def _follow(self, guide: Guide, servers: Servers[M]) -> Run[M]:
         """Return the run that follows ``guide``, and add it to the coverage."""
-        run, reach = self._begin(servers).resume(), self.reach
+        run, coverage = self._begin(servers).resume(), self.coverage
         driver = GoalDriver(run, partial(self._take, run))
         guide_follower = GuideFollower(driver, driver.others, is_literal=guide.is_literal)
         with suppress(RunEnded):
             for guide_step in guide.steps:
                 guide_follower.take(guide_step)
-        reach.runs += 1
-        reach.undecided |= run.judge.rules.undecided
-        reach.extent = greatest([reach.extent, extent_of(run, 0)])
+        coverage.runs += 1
+        coverage.undecided |= run.checker.rules.undecided
+        coverage.extent = greatest([coverage.extent, extent_of(run, 0)])
         return run
 
     def _take(self, run: Run[M], move: RunMove[M]) -> None:
         self._before_each()
         run.take(move)
-        self.reach.steps += 1
+        self.coverage.steps += 1
         if run.violated is not None and not self._goes_on_after(run):
             raise RunEnded

@@ -30,7 +30,9 @@ def entries_of_ladder(result: PlanResult[Finding], deadline: Deadline) -> list[N
         for signature in fault.signatures.own
     ]
     searches = [
-        rung_result.reach.variants.signatures for rung_result in result.results if rung_result.reach
+        rung_result.coverage.variants.signatures
+        for rung_result in result.results
+        if rung_result.coverage
     ]
     return _new_entries(found, searches, result.subject.baseline)
 

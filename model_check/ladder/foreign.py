@@ -296,7 +296,11 @@ class ForeignSubject(Subject[Finding]):
             result = GuidedRung(self, sized_rung, servers, fault_of, deadline).result(
                 goes_on=goes_on
             )
-        result = replace(result, rung=rung, doubt=result.doubt or servers.process.failed_start)
+        result = replace(
+            result,
+            rung=rung,
+            inconclusive_reason=result.inconclusive_reason or servers.process.failed_start,
+        )
         unobserved = unjudged(setup.space, self.tested.hidden)
         return replace(result, remark=remark, unjudged={**result.unjudged, **unobserved})
 
@@ -361,7 +365,11 @@ class ForeignSubject(Subject[Finding]):
         if names := ", ".join((*open_rules, *explored.suspected)):
             why = f"{names} may be broken, and the search for such a run was not completed"
             is_planned = deadline.ended is None and not explored.suspected
-            result = replace(result, remark=why) if is_planned else replace(result, doubt=why)
+            result = (
+                replace(result, remark=why)
+                if is_planned
+                else replace(result, inconclusive_reason=why)
+            )
         return replace(result, size=found.states, reached=found.reached)
 
     def _adapted_bounds(self, rung: Rung) -> Bounds:

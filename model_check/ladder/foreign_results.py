@@ -45,7 +45,7 @@ def rung_result(
         ),
         incomplete=f"stopped by {stopped_by}" if stopped_by else skipped,
         is_skipped=bool(lacking) and not stopped_by,
-        doubt=None
+        inconclusive_reason=None
         if unconfirmed is None
         else f"no time to confirm a violation of {unconfirmed.violation.property}",
         unjudged=checked.unjudged,

@@ -101,9 +101,9 @@ class FindingGroups(Generic[F]):
         self.routine = frozenset[str]()
         """The rules that the subject breaks even in a fault-free run; set by the caller."""
         self._earlier_violations = EarlierViolations.of_all(
-            rung_result.reach.earlier_violations
+            rung_result.coverage.earlier_violations
             for rung_result in result.results
-            if rung_result.reach
+            if rung_result.coverage
         )
 
     def add(self, fault: RungFault[F]) -> list[PresumedCause[F]]:

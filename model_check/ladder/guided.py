@@ -69,11 +69,13 @@ class GuidedRung(Generic[F, M]):
         try:
             run = search.violating_run(self._rung.steps, self._rung.strata)
         except KeyboardInterrupt as interrupt:
-            return self._result(search.reach, f"stopped by {self._deadline.interrupted(interrupt)}")
+            return self._result(
+                search.coverage, f"stopped by {self._deadline.interrupted(interrupt)}"
+            )
         if run is not None and is_known(run.label, self._servers.setup.ignored):
-            return self._result(search.reach, "a server failed on a step")
+            return self._result(search.coverage, "a server failed on a step")
         self._add_faults([run] if run else [])
-        return self._result(search.reach, None)
+        return self._result(search.coverage, None)
 
     def result_of(self, search: ContinuingSearch[M], *, goes_on: bool) -> RungResult[F]:
         """Run ``search`` and return its faults. The result is empty if the search enables an
@@ -85,7 +87,7 @@ class GuidedRung(Generic[F, M]):
         except KeyboardInterrupt as interrupt:
             why = self._deadline.interrupted(interrupt)
         self._add_witnesses(search)
-        result = self._result(search.reach, why and f"stopped by {why}")
+        result = self._result(search.coverage, why and f"stopped by {why}")
         return replace(result, has_gone_on=goes_on or not result.faults)
 
     @without_garbage_collection()
@@ -132,15 +134,15 @@ class GuidedRung(Generic[F, M]):
         with self._deadline.finishing():
             return replace(self._confirmed(shortest), is_shortened=is_minimal)
 
-    def _result(self, reach: SearchCoverage, incomplete: str | None) -> RungResult[F]:
+    def _result(self, coverage: SearchCoverage, incomplete: str | None) -> RungResult[F]:
         return RungResult(
             rung=self._rung,
             faults=(*self._faults.values(),),
             incomplete=incomplete,
-            size=reach.steps,
-            reached=reach.milestones,
-            reach=reach,
-            known=frozenset(reach.known),
+            size=coverage.steps,
+            reached=coverage.milestones,
+            coverage=coverage,
+            known=frozenset(coverage.known),
             deferred=frozenset(self._deferred),
-            unjudged=reach.undecided,
+            unjudged=coverage.undecided,
         )

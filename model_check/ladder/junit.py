@@ -54,7 +54,7 @@ def as_junit(
         SubElement(case("baseline"), "system-out").text = "\n".join(rows)
     if not result.faults or result.is_tolerated:
         verdict = case("verdict")
-        if (reason := error or result.doubt_of_tolerance) is not None:
+        if (reason := error or result.why_worse_may_be_missed) is not None:
             _add_outcome(verdict, "error", reason)
         SubElement(verdict, "system-out").text = "\n".join(
             [str(result.detection), *notes_on_profile(result)]

@@ -34,7 +34,7 @@ def plan_notes(result: PlanResult[F]) -> Iterator[Note]:
         yield _unshortened_note(unshortened)
     if result.is_tolerated:
         text = f"no finding is bad enough for --fail-on {result.costs[0].fail_on}"
-        if reason := result.doubt_of_tolerance:
+        if reason := result.why_worse_may_be_missed:
             text += f", but a worse one may have been missed: {reason}"
         yield Note(text, caveat=("note", plain(text)))
     yield from profile_notes(result)

@@ -41,7 +41,7 @@ def missed_situations(result: PlanResult[F], deadline: Deadline) -> tuple[Situat
     servers = CoreServers(setup, Swarm(features=subject.features, required=required))
     search = GuidedSearch(servers, str(subject.seed), deadline.check)
     search.violating_run(int(STEP_SHARE * result.steps))
-    counted = search.reach.situations.most_common()
+    counted = search.coverage.situations.most_common()
     return tuple(
         situation
         for situation, count in counted

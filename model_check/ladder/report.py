@@ -319,7 +319,7 @@ def _common_fields(result: PlanResult[F]) -> dict[str, object]:
         "rungs": [_rung_part(rung_result) for rung_result in result.results],
         "not_begun": [rung.name for rung in result.planned[len(result.results) :]],
         "stopped_by": result.stopped_by,
-        "reason": None if result.faults else result.doubt,
+        "reason": None if result.faults else result.inconclusive_reason,
     }
 
 

@@ -104,7 +104,7 @@ class RungResult(Generic[F]):
     """Whether it does not apply to the subject. No amount of time would complete it."""
     has_gone_on: bool = False
     """Whether the search went on after its faults, so that they hide no others."""
-    doubt: str | None = None
+    inconclusive_reason: str | None = None
     """A potential violation that there was no time to confirm or refute."""
     remark: str | None = None
     """How a completed rung falls short of an exhaustive search."""
@@ -112,7 +112,7 @@ class RungResult(Generic[F]):
     """The states explored, or the steps taken."""
     reached: Mapping[str, int] = field(default_factory=dict)
     """The notable events reached, such as a commit, each with the length of a run to it."""
-    reach: SearchCoverage | None = None
+    coverage: SearchCoverage | None = None
     """The coverage of its guided runs."""
     unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The rules and properties that could not be checked, each with what was not observable."""

@@ -89,15 +89,15 @@ def describe_last_rung(so_far: PlanResult[F]) -> str:
 
 def _reason_without_findings(result: PlanResult[F]) -> str:
     """Return the words that follow the verdict in the headline if there are no findings."""
-    if result.doubt:
-        return result.doubt
+    if result.inconclusive_reason:
+        return result.inconclusive_reason
     runs = _random_runs(result)
     work = [f"{runs:,} random runs" if runs else "", _describe_other_searches(result)]
     return f"no violation found in {' and '.join(filter(None, work))}"
 
 
 def _random_runs(result: PlanResult[F]) -> int:
-    return sum(search.reach.runs for search in result.results if search.reach)
+    return sum(search.coverage.runs for search in result.results if search.coverage)
 
 
 def _describe_other_searches(result: PlanResult[F]) -> str:

@@ -83,7 +83,7 @@ def _may_have_own_cause(variant: VariantRun) -> bool:
 
 def _sorted_variants(result: PlanResult[F]) -> list[tuple[int, VariantRun]]:
     """Return all variants, each after the position of its rung, the simplest first."""
-    coverages = enumerate(rung_result.reach for rung_result in result.results)
+    coverages = enumerate(rung_result.coverage for rung_result in result.results)
     found = [
         (position, variant)
         for position, coverage in coverages

@@ -109,23 +109,23 @@ class PlanResult(Generic[F]):
         """How often the guided random runs took each class of step."""
         total = Counter[Situation]()
         for result in self.results:
-            total.update(result.reach.situations if result.reach else ())
+            total.update(result.coverage.situations if result.coverage else ())
         return total
 
     @property
     def steps(self) -> int:
         """The steps of the guided runs."""
-        return sum(result.reach.steps for result in self.results if result.reach)
+        return sum(result.coverage.steps for result in self.results if result.coverage)
 
     @property
     def extent(self) -> RunExtent:
         """How large the guided runs have become."""
-        return greatest(result.reach.extent for result in self.results if result.reach)
+        return greatest(result.coverage.extent for result in self.results if result.coverage)
 
     @property
     def healed(self) -> Healed:
         """The totals of the fault-free phases, which check that a cluster recovers after a run."""
-        parts = [result.reach.healed for result in self.results if result.reach]
+        parts = [result.coverage.healed for result in self.results if result.coverage]
         return Healed(
             phases=sum(part.phases for part in parts),
             steps=sum(part.steps for part in parts),
@@ -184,13 +184,13 @@ class PlanResult(Generic[F]):
     # --- the verdict ---------------------------------------------------------------------------
 
     @property
-    def doubt(self) -> str | None:
+    def inconclusive_reason(self) -> str | None:
         """The reason why a check without faults is inconclusive; None if it would pass."""
         if self.left or self.stopped_by:
             return self._describe_unfinished()
         for result in self.results:
-            if result.doubt is not None:
-                return f"rung {result.rung.name}: {result.doubt}"
+            if result.inconclusive_reason is not None:
+                return f"rung {result.rung.name}: {result.inconclusive_reason}"
         return "; ".join([*self._without_effect(), *self.subject.shortfalls()]) or None
 
     def _describe_unfinished(self) -> str:
@@ -198,7 +198,7 @@ class PlanResult(Generic[F]):
         reasons = (result.incomplete for result in self.results if not result.is_done)
         why = f"stopped by {self.stopped_by}" if self.stopped_by else next(reasons, "not finished")
         text = (
-            f"{why}: {len(self.left)} of the {len(self.planned)} rungs of the depth {self.depth} "
+            f"{why}: {len(self.left)} of the {len(self.planned)} searches of --depth {self.depth} "
             f"are left, which would take about {duration_text(self.seconds_left)} more"
         )
         if self.budget is None or limit_of(self.stopped_by) != "time":
@@ -215,7 +215,7 @@ class PlanResult(Generic[F]):
             yield NO_COMMIT
             return
         effective = {
-            kind for result in self.results if result.reach for kind in result.reach.effective
+            kind for result in self.results if result.coverage for kind in result.coverage.effective
         }
         if "compaction" in self.reached:  # a server that compacts unasked may leave nothing to do
             effective.add(Compact)
@@ -231,7 +231,7 @@ class PlanResult(Generic[F]):
         """The verdict of the check."""
         if self.faults:
             return "failed"
-        return "passed" if self.doubt is None else "inconclusive"
+        return "passed" if self.inconclusive_reason is None else "inconclusive"
 
     @property
     def is_tolerated(self) -> bool:
@@ -239,9 +239,11 @@ class PlanResult(Generic[F]):
         return bool(self.costs) and not any(cost.fails for cost in self.costs)
 
     @property
-    def doubt_of_tolerance(self) -> str | None:
+    def why_worse_may_be_missed(self) -> str | None:
         """The reason why a finding bad enough for ``--fail-on`` may have been missed, or None."""
-        return self.doubt or next(filter(None, (cost.stopped_by for cost in self.costs)), None)
+        return self.inconclusive_reason or next(
+            filter(None, (cost.stopped_by for cost in self.costs)), None
+        )
 
 
 ESTIMATE_MARGIN, STARTUP_SECONDS = 1.2, 4.0

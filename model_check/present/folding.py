@@ -64,13 +64,13 @@ def _moves_of_burst(
 
     If several actions repeat, their first repetition is shown in full, and only the rest is folded.
     """
-    folded = burst.after(1) if burst.period > 1 or burst.laps == 1 else burst.places
+    folded = burst.after(1) if burst.period > 1 or burst.repetitions == 1 else burst.places
     for index in range(burst.start, folded.start):
         yield ShownMove(range(index + 1, index + 2), moments[index])
     first_repetition = f"actions {burst.start + 1} to {folded.start}"
     for node in dict.fromkeys(moments[index].node for index in folded):
         of_server = [moments[index] for index in folded if moments[index].node == node]
-        repeats = f"repeats its part in {first_repetition} another {burst.laps - 1:,} times"
+        repeats = f"repeats its part in {first_repetition} another {burst.repetitions - 1:,} times"
         yield ShownMove(
             range(folded.start + 1, folded.stop + 1),
             replace(of_server[-1], before=of_server[0].before),

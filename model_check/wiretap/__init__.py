@@ -3,7 +3,7 @@
 Such a recording is called a *wire*. It shows no server's state, so the checks look for messages
 that contradict each other. For example, a follower acknowledges entry 7, and with no other leader
 in between asks for votes with a log that ends at entry 5: it has lost entries. The entry point is
-`judge.check_wire`, which takes the records and returns the verdict.
+`verdict.check_wire`, which takes the records and returns the verdict.
 
 The first pass, `recording`, translates the implementation's messages into those of Figure 2:
 
@@ -17,7 +17,8 @@ The second pass, `all_checks`, replays the translated events:
 
 - `logs` and `carried` reconstruct the leaders' logs, and `membership` and `voters` the quorums.
 - `knowledge` computes the highest commit index that each server can know of.
-- `elections`, `pre_votes`, `commits`, `completeness`, `promises` and `losses` check Raft's rules.
+- `elections`, `pre_votes`, `commits`, `completeness`, `acknowledgements` and `losses` check
+  Raft's rules.
   `checks` explains the rules, and collects the violations.
 - `late_start` allows for messages that were sent before the recording began.
 - `hints` suggests why a run commits nothing.

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from model_check.wiretap.acknowledgements import AcknowledgementChecks
 from model_check.wiretap.calls import (
     DELIVER,
     LEADER_REQUESTS,
@@ -37,7 +38,6 @@ from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.losses import LossChecks
 from model_check.wiretap.membership import Membership
 from model_check.wiretap.pre_votes import PreVoteChecks
-from model_check.wiretap.promises import AcknowledgementChecks
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.report import WireHint
 

@@ -19,6 +19,7 @@ from pathlib import Path
 from msgspec import structs
 
 from model_check.findings.cost import SAFETY, rank
+from model_check.findings.severity import severity_of
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import (
     AnswerCause,
@@ -28,8 +29,7 @@ from model_check.present.text.answer import (
     ShortAnswer,
     rows_without,
 )
-from model_check.present.text.severity import risk_of, severity_of
-from model_check.wiretap.checks import ELECTION_REMARK
+from model_check.present.text.severity import risk_of
 from model_check.wiretap.report import QuotedRecord, WireFinding, WireReport, WireVerdict
 from model_check.wiretap.text import (
     HINT_LINES_PREFIX,
@@ -213,5 +213,5 @@ def _cause(finding: WireFinding, places: Mapping[str, str]) -> AnswerCause:
 
 def _describe_step(record: QuotedRecord) -> str:
     who = quoted_what(record) if record.method else f"server {record.source}"
-    remark = "it starts an election" if record.remark == ELECTION_REMARK else record.remark
+    remark = record.remark
     return f"{who}: {remark}"

@@ -13,7 +13,7 @@ from typing import Literal, NamedTuple, TypeAlias
 Citation: TypeAlias = tuple[int, str]
 """A piece of evidence: a line number in the recording, and a remark on what that line shows."""
 
-ELECTION_REMARK = "it stands for election"
+ELECTION_REMARK = "it starts an election"
 """The remark in a citation of the RequestVote with which a server starts an election."""
 
 _MOST_NOTES = 10

@@ -15,9 +15,9 @@ from msgspec.structs import replace
 
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.format import MalformedWire, WireRecord
-from model_check.wiretap.judge import check_recording
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.report import WireVerdict
+from model_check.wiretap.verdict import check_recording
 from raft_ref.files.errors import InputError, excerpt
 from raft_ref.files.records import Loose, RecordFormat, Skipped, records
 from raft_ref.files.sources import InputFile

@@ -16,12 +16,12 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Iterable
 
+from model_check.wiretap.acknowledgements import AcknowledgementChecks, LogClaim, RequiredEntry
 from model_check.wiretap.calls import NO_TERM, TappedRequest
 from model_check.wiretap.checks import Citation, WireFindings
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.origins import WireOrigins
-from model_check.wiretap.promises import AcknowledgementChecks, LogClaim, RequiredEntry
 
 _MOST_CITATIONS = 5
 _IN_RESTART = "it may have lost the entries in the restart (RESTART-LOG)"

@@ -9,6 +9,7 @@ import pytest
 from rich.cells import cell_len
 
 from model_check.findings.cost import Cost
+from model_check.findings.severity import severity_of
 from model_check.findings.signature import Signature
 from model_check.present.text.allowed import ALLOWED, BUILT_IN, allowed_caveat
 from model_check.present.text.answer import AnswerCause, KeyStep, ShortAnswer
@@ -16,7 +17,6 @@ from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.crashes import brief_crash_line
 from model_check.present.text.layout import fitted_answer
 from model_check.present.text.notes import Note, UntestedNote, note_rows
-from model_check.present.text.severity import severity_of
 from model_check.present.text.wording import BROKEN_CONDITIONS, plain_mismatch, unjudged_rows
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for, brief_assumptions_for
 from spec.monitor.profiles import PROFILES

@@ -28,7 +28,7 @@ from model_check.drive.core import CoreServers, Swarm
 from model_check.drive.rarity import Rarity
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import Stepped
-from model_check.drive.situation_observer import SituationObserver, stance_at
+from model_check.drive.situation_observer import SituationObserver, state_class_at
 from model_check.kernel.counterexample import replay
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
@@ -199,10 +199,10 @@ def _uniform(run: Run[Message], chance: Random) -> Iterator[RunMove[Message]]:
     draw = chance.random()
     sendings = run.pending if draw < 0.8 else run.delivered if draw < 0.85 else ()
     if sendings:
-        sending = chance.choice(sendings)
-        return iter([RunMove(sending.link[1], None, sending)])
+        sent_message = chance.choice(sendings)
+        return iter([RunMove(sent_message.link[1], None, sent_message)])
     node = chance.choice(run.nodes)
-    if "write" in stance_at(run, node).pending and chance.random() < 0.8:
+    if "write" in state_class_at(run, node).pending and chance.random() < 0.8:
         return run.moves_for(node, WriteCompleted())
     (kinds,) = chance.choices([*KINDS.values()], [_WEIGHTS.get(name, 1) for name in KINDS])
     features = run.servers.checks.checker.features
@@ -250,7 +250,7 @@ def _other_results(
 
 
 def _event(move: RunMove[Message]) -> ObservedEvent:
-    event = move.event if move.sending is None else move.sending.arrival
+    event = move.event if move.sent_message is None else move.sent_message.arrival
     assert event is not None
     return event
 
@@ -258,8 +258,8 @@ def _event(move: RunMove[Message]) -> ObservedEvent:
 def _stepped(run: Run[Message], move: RunMove[Message]) -> Stepped[Message]:
     state = run.states[move.node - 1]
     with _ending():
-        if move.sending is not None:
-            return run.servers.deliver(state, move.sending.message)
+        if move.sent_message is not None:
+            return run.servers.deliver(state, move.sent_message.message)
         assert move.event is not None
         return run.servers.occur(move.node, state, move.event)
 

@@ -64,13 +64,13 @@ def distinctions(monkeypatch):
 
 
 def reach_of(guided):
-    reach = guided.reach
+    coverage = guided.coverage
     return (
-        f"{reach.runs} runs, {reach.steps} steps, {reach.skipped} skipped",
-        f"situations: {digest(sorted(reach.situations.items()))}",
-        f"milestones: {listed(reach.milestones)}",
-        f"effective: {' '.join(sorted(each.__name__ for each in reach.effective))}",
-        f"undecided: {listed(reach.undecided)}",
+        f"{coverage.runs} runs, {coverage.steps} steps, {coverage.skipped} skipped",
+        f"situations: {digest(sorted(coverage.situations.items()))}",
+        f"milestones: {listed(coverage.milestones)}",
+        f"effective: {' '.join(sorted(each.__name__ for each in coverage.effective))}",
+        f"undecided: {listed(coverage.undecided)}",
     )
 
 
@@ -122,7 +122,7 @@ def test_a_search_does_not_depend_on_what_is_cached(conversations, monkeypatch):
 def test_a_search_with_healing_phases(name, known, actions):
     guided = search.GuidedSearch(CORES[name](), name, heals=True)
     assert guided.violating_run(350) is None
-    known(str(guided.reach.healed), f"actions: {digest(map(describe_action, actions))}")
+    known(str(guided.coverage.healed), f"actions: {digest(map(describe_action, actions))}")
 
 
 @pytest.mark.parametrize(

@@ -30,4 +30,4 @@ def test_a_saturated_term_lets_a_stale_acknowledgement_count(highest, found, mon
     monkeypatch.setattr("model_check.ladder.guided.shortened_within", lambda run, _: (run, False))
     result = subject.run(replace(AGED[1], steps=250), frozenset(), Deadline())
     assert result.violated[:1] == found
-    assert result.reach.extent.highest_term >= 2**32
+    assert result.coverage.extent.highest_term >= 2**32

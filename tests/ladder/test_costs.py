@@ -267,7 +267,7 @@ def test_a_search_that_is_cut_short_does_not_say_that_there_is_no_consequence():
     result = with_costs(found, deadline, fail_on="safety")
     (cost,) = result.costs
     assert (cost.kind, "stopped by the budget" in str(cost)) == ("unknown", True)
-    assert replace(result, planned=(), results=()).doubt_of_tolerance is not None
+    assert replace(result, planned=(), results=()).why_worse_may_be_missed is not None
 
 
 def first_finding(mutant, steps):

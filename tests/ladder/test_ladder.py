@@ -101,7 +101,10 @@ def test_a_plan_that_is_not_completed_is_inconclusive_and_says_what_is_left() ->
     result = climbed({}, OutOfTime("the budget"))
     assert [each.incomplete for each in result.results] == [None, "stopped by the budget"]
     assert (result.outcome, result.left) == ("inconclusive", PLAIN[1:])
-    assert "2 of the 3 rungs of the depth standard are left, which would take about" in result.doubt
+    assert (
+        "2 of the 3 searches of --depth standard are left, which would take about"
+        in result.inconclusive_reason
+    )
 
 
 @pytest.mark.parametrize(
@@ -123,7 +126,7 @@ def test_the_depth_that_would_fit_follows_from_the_speed_so_far(budget, advice) 
         results=(half,),
         stopped_by=StopReason("time", "any wording"),
     )
-    assert result.doubt.endswith(advice)
+    assert result.inconclusive_reason.endswith(advice)
     assert (result.steps, replace(result, workers=2).seconds_left) == (0, result.seconds_left / 2)
 
 
@@ -133,19 +136,22 @@ def test_a_rung_that_does_not_apply_is_not_left_to_do() -> None:
 
 
 def test_each_declared_event_and_feature_must_have_an_effect() -> None:
-    def doubt(**fields) -> str | None:
+    def inconclusive_reason(**fields) -> str | None:
         subject = Prepared(fields)
         subject.events, subject.features_to_exercise = (
             frozenset({Restart}),
             frozenset({"snapshots"}),
         )
-        return run_plan(subject, PLAIN, Deadline()).doubt
+        return run_plan(subject, PLAIN, Deadline()).inconclusive_reason
 
-    assert doubt() == (
+    assert inconclusive_reason() == (
         "no restart had any effect; the feature snapshots had no effect: in no run a server "
         "compacted its log"
     )
-    assert doubt(reach=SearchCoverage(effective={Restart}), reached={"compaction": 9}) is None
+    assert (
+        inconclusive_reason(coverage=SearchCoverage(effective={Restart}), reached={"compaction": 9})
+        is None
+    )
 
 
 class Copying(Executor):
@@ -212,7 +218,12 @@ def test_an_interrupt_ends_the_ladder_and_keeps_its_findings() -> None:
 
 
 @pytest.mark.parametrize(
-    "fields", [{"reached": {"election": 3}}, {"reached": {"commit": 6}}, {"doubt": "unconfirmed"}]
+    "fields",
+    [
+        {"reached": {"election": 3}},
+        {"reached": {"commit": 6}},
+        {"inconclusive_reason": "unconfirmed"},
+    ],
 )
 def test_finding_nothing_must_mean_something(fields: dict[str, Any]) -> None:
     assert climbed(fields, fields, fields).outcome == "inconclusive"

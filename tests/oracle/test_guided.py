@@ -148,7 +148,7 @@ def test_the_same_seed_gives_the_same_runs_and_another_seed_others():
     def situations(seed):
         search = GuidedSearch(core(), seed)
         assert search.violating_run(300) is None
-        return search.reach.situations
+        return search.coverage.situations
 
     assert situations("a") == situations("a") != situations("b")
 
@@ -168,8 +168,8 @@ def test_a_search_ends_even_if_nothing_can_happen():
     servers.drawn, servers.events = lambda _: servers, frozenset()
     attempts = []
     search = GuidedSearch(servers, "0", before_each=lambda: attempts.append(None))
-    assert (search.violating_run(400), search.reach.steps) == (None, 0)
-    assert len(attempts) == MOST_IDLE * search.reach.runs
+    assert (search.violating_run(400), search.coverage.steps) == (None, 0)
+    assert len(attempts) == MOST_IDLE * search.coverage.runs
 
 
 def only(happening):
@@ -189,7 +189,7 @@ def test_a_step_is_as_rare_as_its_rarest_detail():
 @pytest.mark.parametrize(("count", "expected"), [(RARE - 1, [3, 3]), (RARE, [])])
 def test_after_a_rare_step_a_rare_delivery_and_a_rare_restart_go_first(count, expected):
     def frequency(run, move):
-        is_wanted = move.node == 3 and (move.event == Restart() or move.sending in run.pending)
+        is_wanted = move.node == 3 and (move.event == Restart() or move.sent_message in run.pending)
         return count if is_wanted and len(run.moves) < 3 else 100
 
     run, chance = Run(core(())), Random(0)  # noqa: S311 - no secret
@@ -250,7 +250,9 @@ def test_most_partitions_cut_one_server_off_from_both_others():
         run.take(RunMove(1, ElectionTimeout()))
         assert [*environment.moves()] == []
         environment.set_rates(replace(rates, delivery=1, reordering=1))
-        return len({move.node for _ in range(12) for move in environment.moves() if move.sending})
+        return len(
+            {move.node for _ in range(12) for move in environment.moves() if move.sent_message}
+        )
 
     assert sum(receivers(seed) < 2 for seed in range(40)) > 20
 
@@ -359,8 +361,8 @@ def test_a_correct_implementation_is_not_accused_and_its_runs_are_extended(toy):
     with closing(AdapterServers(toy())) as servers:
         search = GuidedSearch(servers, "0")
         assert search.violating_run(600) is None
-    assert search.reach.runs > 600 // 150
-    assert {"election", "commit"} <= search.reach.milestones.keys()
+    assert search.coverage.runs > 600 // 150
+    assert {"election", "commit"} <= search.coverage.milestones.keys()
 
 
 def test_a_finding_is_confirmed_on_a_new_process(toy):
@@ -388,7 +390,7 @@ def test_shortcuts_give_the_same_runs_with_fewer_requests(toy, monkeypatch):
         with closing(AdapterServers(toy(), shortcuts=shortcuts)) as servers:
             search = GuidedSearch(servers, "0")
             assert search.violating_run(500) is None
-        return search.reach, sum(requests)
+        return search.coverage, sum(requests)
 
     def counting(cluster, servers, events):
         requests.append(len(events))
@@ -416,4 +418,4 @@ def test_later_runs_draw_the_size_of_a_burst(small_steps, has_burst, monkeypatch
     monkeypatch.setattr("model_check.drive.guided.search.draw_size", lambda *_: 65)
     search = GuidedSearch(core(()), "0")
     assert search.violating_run(700) is None
-    assert (search.reach.extent.longest_log >= 65) == has_burst
+    assert (search.coverage.extent.longest_log >= 65) == has_burst

@@ -68,8 +68,8 @@ def played(servers, *steps):
     for node, event, among in steps:
         run.links.discard(run.pending)
         run.take(RunMove(node, event))
-        while sending := next((it for it in run.pending if {*it.link} <= {*among}), None):
-            run.take(RunMove(sending.link[1], None, sending))
+        while sent_message := next((it for it in run.pending if {*it.link} <= {*among}), None):
+            run.take(RunMove(sent_message.link[1], None, sent_message))
     assert run.violated is None
     return run
 
@@ -220,12 +220,12 @@ def test_the_dead_end_of_configurations_on_apply_is_no_finding(on_apply, undecid
 
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_the_core_makes_progress_and_healing_does_not_change_the_runs(network):
-    def reach(heals):
+    def coverage(heals):
         search = GuidedSearch(core(ALL_FEATURES, network=network), "0", heals=heals)
         assert search.violating_run(200) is None
-        return search.reach
+        return search.coverage
 
-    healed, plain = reach(True), reach(False)
+    healed, plain = coverage(True), coverage(False)
     assert (healed.healed.phases > 0, plain.healed.phases) == (True, 0)
     assert healed.situations == plain.situations
 
@@ -319,7 +319,9 @@ def test_without_a_timer_of_its_features_progress_is_not_judged():
     checker = replace(servers.checks.checker, unobserved=frozenset({"quorum_check", "voted_for"}))
     servers.checks = replace(servers.checks, checker=checker)
     assert lacking(servers) == ("quorum_check",)
-    assert GuidedSearch(servers, "0", heals=True).reach.undecided == {"Progress": ("quorum_check",)}
+    assert GuidedSearch(servers, "0", heals=True).coverage.undecided == {
+        "Progress": ("quorum_check",)
+    }
 
 
 # --- findings of the ladder ----------------------------------------------------------------------

@@ -47,7 +47,7 @@ def test_a_rejected_request_is_progress_only_at_a_new_index():
     for move in islice(deliveries(run, (2, 3)), 12):
         step = run.take(move)
         if move.node == 3:
-            progress.append([waiting.makes_progress(step, move.sending) for _ in range(2)])
+            progress.append([waiting.makes_progress(step, move.sent_message) for _ in range(2)])
     assert (run.states[2].log.last_index, progress) == (0, [[True, False]] * 6)
 
 

@@ -32,7 +32,7 @@ from raft_ref import ClientRequest, ElectionTimeout, ReadRequest, commit, replic
 def searched(load, size, steps, servers=3, network="replayable", features=frozenset()):
     setup = Setup(bounds=Bounds(servers=servers), network=network)
     search = GuidedSearch(CoreServers(setup, Swarm(features=features)), "large")
-    return search.violating_run(steps, [Stratum(load, size, steps)]), search.reach.extent
+    return search.violating_run(steps, [Stratum(load, size, steps)]), search.coverage.extent
 
 
 def test_drawn_sizes_cover_each_magnitude_and_both_sides_of_round_ones():

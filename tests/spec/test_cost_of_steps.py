@@ -89,7 +89,7 @@ class SizedRun:
         step = run.take(move)
         assert run.violated is None
         if self.looks:
-            hash((step, run.judge.rules.evidence(step.node)))
+            hash((step, run.checker.rules.evidence(step.node)))
             for each in run.servers.checks.milestones:
                 each.reached_by(step)
 
@@ -171,7 +171,7 @@ def lines_of(scenario, size):
     parts, lines = scenario(size), Counter()
     sized = next(parts)
     sized.looks = True
-    sized.run.judge.known.of_property("")  # or it may work off earlier steps
+    sized.run.checker.known.of_property("")  # or it may work off earlier steps
     with counting(lines):
         next(parts, None)
     return lines

@@ -350,7 +350,7 @@ class Environment(Generic[M]):
     def _end_of_contact(self, node: NodeId) -> list[EnvironmentEvent]:
         """The timer events after which ``node`` listens to candidates. A leader gets its quorum
         checks only sometimes, so that stale leaders remain."""
-        role, evidence = self.run.states[node - 1].role, self.run.judge.rules.evidence(node)
+        role, evidence = self.run.states[node - 1].role, self.run.checker.rules.evidence(node)
         if isinstance(role, Leader):  # the first check may still find a quorum
             return [QuorumCheck(), QuorumCheck()] if self._chance.random() < 0.3 else []
         # A server with leases is in contact after a restart, and need not report that.

@@ -10,10 +10,10 @@ right server must be elected after it. `search` looks for such a run on the same
 - It first follows `guides`: the run that broke the rule, and recorded runs in which breaking the
   same rule violates a property.
 - It continues with random strategies. Some set up a state or trigger the bug again
-  (`model_check.drive.consequences.tactics`), and others try to violate a property at once
-  (`model_check.drive.consequences.attacks`).
+  (`model_check.drive.consequences.strategies`), and others try to violate a property at once
+  (`model_check.drive.consequences.violation_strategies`).
 - It returns to the states that are closest to a violation, such as a state in which a server that
-  lacks a committed entry could win an election (`model_check.drive.consequences.hazards`).
+  lacks a committed entry could win an election (`model_check.drive.consequences.risk`).
 
 `monitor` checks a run that continues after a broken rule. `causes` and `cause_names` decide which
 findings have the same *cause*, that is, probably come from one bug.

@@ -38,7 +38,7 @@ def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> froze
     commits a command and answers a read. ``before_each`` is called before each move."""
     run = Run(servers).resume()
     checks = replace(servers.checks, baseline=())
-    checker = run.judge = ConsequenceChecker(checks, servers.initial, frozenset(RULES_BY_ID))
+    checker = run.checker = ConsequenceChecker(checks, servers.initial, frozenset(RULES_BY_ID))
 
     def take(move: RunMove[M]) -> None:
         before_each()
@@ -49,7 +49,7 @@ def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> froze
 
     driver = GoalDriver(run, take)
     with suppress(RunEnded):
-        driver.stand(1, driver.others(1), 0)
+        driver.start_election(1, driver.others(1), 0)
         driver.ask(1, driver.others(1))
         for event in (ClientRequest("v1"), ReadRequest(0)):
             driver.occur(1, event)

@@ -21,12 +21,12 @@ from random import Random
 from typing import Generic, cast
 
 from model_check.drive.ages import earlier
-from model_check.drive.consequences.attacks import ViolationStrategies
 from model_check.drive.consequences.causes import serve_liveness
 from model_check.drive.consequences.guides import ClusterShape, Guide, GuideFollower
-from model_check.drive.consequences.hazards import RiskEstimator, RiskScores
 from model_check.drive.consequences.monitor import ConsequenceChecker
-from model_check.drive.consequences.tactics import stressed_by, trigger_of
+from model_check.drive.consequences.risk import RiskEstimator, RiskScores
+from model_check.drive.consequences.strategies import stressed_by, trigger_of
+from model_check.drive.consequences.violation_strategies import ViolationStrategies
 from model_check.drive.goals import GoalDriver, RunEnded
 from model_check.drive.healing.healed import Healed, RunHealer
 from model_check.drive.run import Run, RunMove
@@ -155,7 +155,7 @@ class ConsequenceSearch(Generic[M]):
             servers = servers.aged(earlier(age, chance)) or servers
         run = Run(servers)
         checks = replace(servers.checks, baseline=self.avoided)
-        run.judge = ConsequenceChecker(checks, servers.initial, self._own, self._forbidden)
+        run.checker = ConsequenceChecker(checks, servers.initial, self._own, self._forbidden)
         driver, strategies = self._resume(
             run, self._draw_slow_disks(run) if is_varied else frozenset(run.nodes)
         )
@@ -166,11 +166,11 @@ class ConsequenceSearch(Generic[M]):
         for guide_step in guide.steps:
             while chance.random() < min(insertion_rate, 0.6):
                 strategies.prepare()
-            breaches = cast(ConsequenceChecker, driver.run.judge).breaches
+            breaches = cast(ConsequenceChecker, driver.run.checker).breaches
             guide_follower.take(guide_step)
             if guide_step.elects and chance.random() < request_rate:
                 strategies.request()
-            if cast(ConsequenceChecker, driver.run.judge).breaches > breaches:
+            if cast(ConsequenceChecker, driver.run.checker).breaches > breaches:
                 self._keep(driver)
         self._keep(driver)
         self._play_strategies(driver, strategies, chance.randrange(3))
@@ -197,7 +197,7 @@ class ConsequenceSearch(Generic[M]):
         driver: GoalDriver[M] = GoalDriver(
             kept.resume(), lambda move: self._take(driver, move), slow
         )
-        driver.run.judge.known.baseline = self.avoided  # it may have grown since the run was kept
+        driver.run.checker.known.baseline = self.avoided  # it may have grown since the run was kept
         return driver, ViolationStrategies(driver, self._chance, self._triggers, self._stressed)
 
     def _play_strategies(
@@ -214,7 +214,7 @@ class ConsequenceSearch(Generic[M]):
     def _check_recovery(self, driver: GoalDriver[M]) -> bool:
         """End the run with a fault-free phase, if it has shown the bug but violated no property,
         and the allowance of steps permits. Returns whether a phase ran."""
-        checker = cast(ConsequenceChecker, driver.run.judge)
+        checker = cast(ConsequenceChecker, driver.run.checker)
         healer, before = self._healer, self._healed.steps
         if (
             not checker.breaches
@@ -238,7 +238,7 @@ class ConsequenceSearch(Generic[M]):
         Raises:
             RunEnded: at a limit, another bug, a crash, or damage to data that was wanted.
         """
-        run, checker = driver.run, cast(ConsequenceChecker, driver.run.judge)
+        run, checker = driver.run, cast(ConsequenceChecker, driver.run.checker)
         is_long = len(run.moves) - 2 * self._extra_length >= MAX_MOVES_PER_SERVER * max(
             3, len(run.nodes)
         )

@@ -128,14 +128,14 @@ class ContinuingSearch(GuidedSearch[M]):
 
     def _keep(self, discovery: Detailed, environment: Environment[M]) -> None:
         """Keep a run for extension, but seldom if it has met an avoidable known bug."""
-        known = environment.run.judge.known
+        known = environment.run.checker.known
         is_avoidable = any(known.baseline[entry].needs for entry in known.seen)
         if not is_avoidable or self._chance.random() < KEPT_AFTER_KNOWN:
             super()._keep(discovery, environment)
 
     def _begin(self, servers: Servers[M]) -> Run[M]:
         run = Run(servers)
-        run.judge = ContinuingChecker(servers, self.reach.variants.signatures, self.monitor)
+        run.checker = ContinuingChecker(servers, self.coverage.variants.signatures, self.monitor)
         return run
 
     def _goes_on_after(self, run: Run[M]) -> bool:
@@ -143,12 +143,12 @@ class ContinuingSearch(GuidedSearch[M]):
         a crash, and when a known bug has done harm."""
         if run.failure is not None:
             return False
-        checker = cast(ContinuingChecker, run.judge)
+        checker = cast(ContinuingChecker, run.checker)
         for name in checker.names:
             run.violated = name
             self._offer_witness(run, checker.earlier)
         for signature in checker.breaches.values():
-            self.reach.variants.add(run, signature, checker.earlier)
+            self.coverage.variants.add(run, signature, checker.earlier)
         if checker.is_harmed_by_known:
             return False
         run.violated = None
@@ -157,15 +157,15 @@ class ContinuingSearch(GuidedSearch[M]):
     def _record_ending(self, run: Run[M]) -> None:
         """Record how a finished run ended: in a crash, a stall, or a wrong answer to a client
         during its fault-free phase."""
-        checker = cast(ContinuingChecker, run.judge)
+        checker = cast(ContinuingChecker, run.checker)
         if (ending := run.ending) is not None and not checker.known.accepts(ending):
             self._offer_witness(run, checker.broken)
             if not checker.is_harmed:
-                self.reach.variants.add(run, ending, checker.broken)
-        is_late_wrong_answer = run.violated == ANSWERS and not run.is_judged
+                self.coverage.variants.add(run, ending, checker.broken)
+        is_late_wrong_answer = run.violated == ANSWERS and not run.is_checked
         if is_late_wrong_answer and not checker.known.accepts(*checker.known.of_property(ANSWERS)):
             self._offer_witness(run, checker.broken)
-        self.reach.known |= checker.known.seen
+        self.coverage.known |= checker.known.seen
 
     def _offer_witness(self, run: Run[M], earlier: frozenset[str]) -> None:
         """Make ``run`` the witness of its label, if it is the simplest so far.
@@ -176,8 +176,8 @@ class ContinuingSearch(GuidedSearch[M]):
         label = run.label
         # A fault-free phase checks no rule, so `earlier` may be incomplete: the phase may be the
         # first to deliver a large backlog, or to send the message on which a server fails.
-        if run.is_judged or not (self._is_large or run.failure):
-            self.reach.earlier_violations.add(label, earlier)
+        if run.is_checked or not (self._is_large or run.failure):
+            self.coverage.earlier_violations.add(label, earlier)
         if is_known(label, self._servers.setup.ignored.union(self.witnesses.keys() - {label})):
             return
         is_old = run.servers.setup.age is not None

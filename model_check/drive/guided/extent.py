@@ -32,7 +32,9 @@ class RunExtent:
 def extent_of(run: Run[M], since: int) -> RunExtent:
     """Return the sizes at the end of ``run``. Batches count from the move at position ``since``."""
     arrivals = (
-        move.sending.arrival for move in run.moves[since:] if move.sending and not move.is_loss
+        move.sent_message.arrival
+        for move in run.moves[since:]
+        if move.sent_message and not move.is_loss
     )
     messages = (arrival.message for arrival in arrivals if isinstance(arrival, Receive))
     batches = (len(message.entries) for message in messages if isinstance(message, AppendEntries))

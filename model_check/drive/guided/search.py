@@ -141,12 +141,12 @@ class GuidedSearch(Generic[M]):
         """The pairs of situations seen in consecutive state changes of one server."""
         self._kept: list[tuple[Detailed, Environment[M]]] = []
         """The runs to extend, each with the situation that it discovered."""
-        self.reach = SearchCoverage()
+        self.coverage = SearchCoverage()
         self._healer: RunHealer[M] | None = None
         if heals and (missing := lacking(servers)):
-            self.reach.undecided[PROGRESS] = missing
+            self.coverage.undecided[PROGRESS] = missing
         elif heals and PROGRESS not in self._unwanted:
-            self._healer = RunHealer(seed, self.reach.healed, before_each, self._unwanted)
+            self._healer = RunHealer(seed, self.coverage.healed, before_each, self._unwanted)
 
     @property
     def _unwanted(self) -> frozenset[str]:
@@ -165,38 +165,40 @@ class GuidedSearch(Generic[M]):
 
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[M]]:
         """Take runs and yield each when it ends, after its fault-free phase if it gets one."""
-        reach = self.reach
+        coverage = self.coverage
         for plan in self._large_runs(steps, strata) if strata else self._ordinary_runs(steps):
             run = plan.environment.run
             since = len(run.moves)
-            reach.runs += 1
+            coverage.runs += 1
             self._go_on(*plan)
-            reach.undecided |= run.judge.rules.undecided
-            reach.extent = greatest([reach.extent, extent_of(run, since)])
+            coverage.undecided |= run.checker.rules.undecided
+            coverage.extent = greatest([coverage.extent, extent_of(run, since)])
             if self._healer is not None and run.violated is None:
-                self._healer.offer(run, reach.steps)
+                self._healer.offer(run, coverage.steps)
             yield run
 
     def _ordinary_runs(self, steps: int) -> Iterator[_NextRun[M]]:
-        reach = self.reach
-        while (left := steps - reach.steps - reach.skipped) > 0:
+        coverage = self.coverage
+        while (left := steps - coverage.steps - coverage.skipped) > 0:
             environment, length = self._next_run()
             burst = self._burst_size()
-            until = reach.steps + min(left, length + burst)
-            hard_limit = reach.steps + min(left, length + burst + self._length)
+            until = coverage.steps + min(left, length + burst)
+            hard_limit = coverage.steps + min(left, length + burst + self._length)
             yield _NextRun(environment, until, hard_limit, burst)
 
     def _large_runs(self, steps: int, strata: Sequence[Stratum]) -> Iterator[_NextRun[M]]:
         """Yield the scripted runs that grow some quantity, such as the log, to a large size."""
-        chance, reach = self._chance, self.reach
+        chance, coverage = self._chance, self.coverage
 
         def begin(servers: Servers[M]) -> ScriptedEnvironment[M]:
             run = self._begin(servers).resume()
             return ScriptedEnvironment(run, draw_rates(chance), chance, self._frequency)
 
-        for environment in LargeRuns(self._servers, chance, begin, lambda: reach.steps).of(strata):
+        for environment in LargeRuns(self._servers, chance, begin, lambda: coverage.steps).of(
+            strata
+        ):
             yield _NextRun(environment, 0, steps)
-            if reach.steps >= steps:
+            if coverage.steps >= steps:
                 return
 
     def _begin(self, servers: Servers[M]) -> Run[M]:
@@ -223,26 +225,26 @@ class GuidedSearch(Generic[M]):
 
     def _burst_size(self) -> int:
         """Draw the size of the burst in the next ordinary run; 0 for no burst."""
-        if self.reach.steps < SMALL_STEPS or self._chance.random() >= BURST_SHARE:
+        if self.coverage.steps < SMALL_STEPS or self._chance.random() >= BURST_SHARE:
             return 0
-        return draw_size(self._chance, self.reach.steps // STEPS_PER_SIZE)
+        return draw_size(self._chance, self.coverage.steps // STEPS_PER_SIZE)
 
     def _go_on(self, environment: Environment[M], until: int, hard_limit: int, burst: int) -> None:
         """Take the moves of one run, count their coverage, and keep a copy at each discovery. The
         arguments are the fields of `_NextRun`."""
-        run, reach = environment.run, self.reach
+        run, coverage = environment.run, self.coverage
         milestones = [
             milestone
             for milestone in run.servers.checks.milestones
-            if milestone.name not in reach.milestones
+            if milestone.name not in coverage.milestones
         ]
         last: dict[NodeId, Hashable] = {}
         idle, situations = 0, run.observer(SituationObserver)
         step: MonitoredStep | None = None
-        while reach.steps < (hard_limit if environment.is_in_episode else until):
+        while coverage.steps < (hard_limit if environment.is_in_episode else until):
             self._before_each()
             taken, discovery = len(run.moves), None
-            fits = 0 < burst < until - reach.steps
+            fits = 0 < burst < until - coverage.steps
             if fits and step and (event := burst_event(step, self._chance)):
                 moves, burst = burst_moves(run, step.node, event, burst - 1), 0
             else:
@@ -250,7 +252,7 @@ class GuidedSearch(Generic[M]):
             for move in moves:
                 situation = situations.of_move(run, move)
                 step = run.take(move)
-                reach.steps += 1
+                coverage.steps += 1
                 if run.violated is not None and not self._goes_on_after(run):
                     self._rarity.add(situation)  # or else it would stay the rarest
                     return
@@ -263,7 +265,7 @@ class GuidedSearch(Generic[M]):
                 self._note_milestones(milestones, cast(RaftStep, step), len(run.moves))
             idle = idle + 1 if len(run.moves) == taken else 0
             if idle == MOST_IDLE:
-                reach.skipped += max(0, until - reach.steps)
+                coverage.skipped += max(0, until - coverage.steps)
                 return
             if (
                 discovery is not None
@@ -274,7 +276,7 @@ class GuidedSearch(Generic[M]):
 
     def _note_milestones(self, unreached: list[RaftMilestone], step: RaftStep, moves: int) -> None:
         for milestone in [candidate for candidate in unreached if candidate.reached_by(step)]:
-            self.reach.milestones[milestone.name] = moves
+            self.coverage.milestones[milestone.name] = moves
             unreached.remove(milestone)
 
     def _is_discovery(
@@ -286,10 +288,10 @@ class GuidedSearch(Generic[M]):
         or has never followed the ``last`` situation of that server.
         """
         situation = key[0]
-        self.reach.situations[situation] += 1
+        self.coverage.situations[situation] += 1
         self._rarity.add(key)
         has_changed = step.after is not step.before and step.after != step.before
-        kind, effective = type(step.event), self.reach.effective
+        kind, effective = type(step.event), self.coverage.effective
         if kind not in effective and (
             has_changed or any(not isinstance(output, _NO_EFFECT) for output in step.outputs)
         ):

@@ -74,7 +74,8 @@ def _kinds_between(first: PeriodEnd[M], second: PeriodEnd[M]) -> object:
     """Return the moves of one period without their terms and indexes: server, event and link."""
     moves = second.run.moves[len(first.run.moves) :]
     return tuple(
-        (move.node, type(move.event), move.sending.link if move.sending else None) for move in moves
+        (move.node, type(move.event), move.sent_message.link if move.sent_message else None)
+        for move in moves
     )
 
 

@@ -316,15 +316,19 @@ class Goals(Generic[M]):
         """Return what a library's leader waits for from its application before ``node`` can catch
         up, if anything: the report that a snapshot has failed, or a snapshot that names a new
         member."""
-        state, sending = self._state(leader), self._run.requests.snapshots.get((leader, node))
+        state, sent_message = self._state(leader), self._run.requests.snapshots.get((leader, node))
         log = self._state(node).log
-        if sending is None or log.term_at(state.log.last_index) == state.log.last_term:
+        if sent_message is None or log.term_at(state.log.last_index) == state.log.last_term:
             return None
-        later = [move.sending for move in self._run.moves[sending.origin :] if not move.is_loss]
-        may_be_lost = sending.origin < self._begins or sending not in later
-        if not isinstance(sending.arrival, Receive):  # of an unknown kind: it may be a snapshot
+        later = [
+            move.sent_message for move in self._run.moves[sent_message.origin :] if not move.is_loss
+        ]
+        may_be_lost = sent_message.origin < self._begins or sent_message not in later
+        if not isinstance(
+            sent_message.arrival, Receive
+        ):  # of an unknown kind: it may be a snapshot
             return LOST_SNAPSHOT if may_be_lost and state.log.snapshot_index else None
-        snapshot = sending.arrival.message
+        snapshot = sent_message.arrival.message
         assert isinstance(snapshot, InstallSnapshot)
         if snapshot.term != state.current_term:
             return None

@@ -90,7 +90,7 @@ class RunHealer(Generic[M]):
             return
         # Healing commits what the run has left open. The harm of a known bug would go unnoticed
         # there, and then look like a wrong answer.
-        run.checks_answers = not run.judge.known.seen
+        run.checks_answers = not run.checker.known.seen
         while run.violated is None:
             healing = heal(
                 run, self._down(run), before_each=self._before_each, most_steps=LONGEST_PHASE

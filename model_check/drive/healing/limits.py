@@ -79,17 +79,17 @@ class RecoveryLimits:
         new = max(state.log.last_index for state in states) - self._last_index
         return new > 2 * events + OWN_ENTRIES
 
-    def makes_progress(self, step: MonitoredStep, sending: SentMessage[Any] | None) -> bool:
+    def makes_progress(self, step: MonitoredStep, sent_message: SentMessage[Any] | None) -> bool:
         """Record a step, and return whether it brings a large cluster to a new position.
-        ``sending`` is the message that the step has delivered, if any."""
+        ``sent_message`` is the message that the step has delivered, if any."""
         if not self._is_large:
             return False
         before = len(self._seen)
-        self._seen.update(self._positions(step, sending))
+        self._seen.update(self._positions(step, sent_message))
         return len(self._seen) > before
 
     def _positions(
-        self, step: MonitoredStep, sending: SentMessage[Any] | None
+        self, step: MonitoredStep, sent_message: SentMessage[Any] | None
     ) -> Iterator[Hashable]:
         """Yield how far a step has brought its server, such as ``("stored", 2, 17)``.
 
@@ -103,18 +103,18 @@ class RecoveryLimits:
         yield "reads", min(len(self._run.requests.unanswered), self._reads)
         if applied := [output.index for output in step.outputs if isinstance(output, Apply)]:
             yield "applied", node, min(applied[-1], last)
-        if sending is None:
+        if sent_message is None:
             return
-        if not isinstance(sending.arrival, Receive):  # it may be the next chunk of a snapshot
-            yield sending.message
-        elif isinstance(request := sending.arrival.message, AppendEntries):
+        if not isinstance(sent_message.arrival, Receive):  # it may be the next chunk of a snapshot
+            yield sent_message.message
+        elif isinstance(request := sent_message.arrival.message, AppendEntries):
             # An adapter need not show the next index, by which its leader goes back and forward.
             index = request.prev_log_index
             matches = state.log.term_at(index) == request.prev_log_term
             leadership = self._leaderships.setdefault(request.term, len(self._leaderships))
             yield (
                 "probed",
-                sending.link,
+                sent_message.link,
                 min(leadership, MOST_LEADERSHIPS),
                 min(index, last),
                 matches,

@@ -317,24 +317,24 @@ class _Healer(Generic[M]):
         """Take a move, but lose a message that reaches its server in the same state for the third
         time. Some correct servers poll each other without end, and timers must still get their
         turn."""
-        run, sending = self._run, move.sending
+        run, sent_message = self._run, move.sent_message
         # Few exchanges are as long, and hashes take time.
-        if sending is not None and len(run.moves) - start > 8 * len(run.states):
-            states = met[sending.message]
+        if sent_message is not None and len(run.moves) - start > 8 * len(run.states):
+            states = met[sent_message.message]
             states.append(run.states[move.node - 1])
             if states.count(states[-1]) > 2:
-                self._lose([sending])
+                self._lose([sent_message])
                 return
         self._take(move)
 
     def _lose(self, messages: Iterable[SentMessage[M]]) -> None:
         """Lose messages in order to end an endless exchange."""
         run, self._is_endless = self._run, True
-        for sending in messages:
+        for sent_message in messages:
             if run.network != "fifo":
-                run.links.discard([sending])
+                run.links.discard([sent_message])
             elif run.servers.setup.loss:
-                run.take(RunMove(sending.link[1], None, sending, is_loss=True))
+                run.take(RunMove(sent_message.link[1], None, sent_message, is_loss=True))
             else:
                 raise _End(_ENDLESS)
 
@@ -346,10 +346,10 @@ class _Healer(Generic[M]):
         if step is None or run.violated:
             raise _End
         self._goals.notice(step)
-        if self._limits.makes_progress(step, move.sending):
+        if self._limits.makes_progress(step, move.sent_message):
             self._restart_time_limit()
-        if move.sending is not None:
-            sender = run.states[move.sending.link[0] - 1]
+        if move.sent_message is not None:
+            sender = run.states[move.sent_message.link[0] - 1]
             self._in_contact.add(move.node)
             if isinstance(sender.role, Leader) and sender.current_term == step.after.current_term:
                 self._heard.add(move.node)

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from msgspec import UNSET, structs
 
-from model_check.drive.failures import NO_ANSWER
+from model_check.findings.crashes import NO_ANSWER
 from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS
 from model_check.oracle.adapter.observed import (
     Arrival,

@@ -140,7 +140,7 @@ class Player:
         before_each()
         run, violated = Run(self.servers).resume(), []
         if not self.setup.space.rules:
-            run.judge = PropertyChecker(run.servers.checks, run.servers.initial)
+            run.checker = PropertyChecker(run.servers.checks, run.servers.initial)
         run.violated = self.initial_violation.property if self.initial_violation else None
 
         def goes_on(run: Run[ForeignMessage]) -> bool:
@@ -151,7 +151,7 @@ class Player:
         with suppress(RunEnded):
             script(driver)
         coverage, moments = driver.coverage, tuple(driver.moments)
-        coverage.known |= run.judge.known.seen
+        coverage.known |= run.checker.known.seen
         if not violated:
             replay = Replay(self.reader.initial, moments, self.initial_violation, None)
             return Played(replay, None, coverage)

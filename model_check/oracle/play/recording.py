@@ -52,7 +52,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         self.applies_wait = False
         """Unless they wait, the disk and the apply thread of a server catch up after each move."""
         self.moments: list[ForeignMoment] = []
-        self.coverage = Coverage(undecided=run.judge.rules.undecided)
+        self.coverage = Coverage(undecided=run.checker.rules.undecided)
         self.unknown: dict[ForeignMessage, int] = {}
         """Messages outside Figure 2 that were not delivered since they were last sent, oldest
         first. Each has the number of the move that sent it."""
@@ -72,7 +72,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         for moment in self.moments[start:]:
             yield from () if moment.outcome is None else moment.outcome.messages
 
-    def sending_of(self, message: ForeignMessage) -> SentMessage[ForeignMessage] | None:
+    def sent_copy_of(self, message: ForeignMessage) -> SentMessage[ForeignMessage] | None:
         """A sending of ``message`` that can still arrive."""
         run = self.run
         if run.network == "fifo":
@@ -85,11 +85,15 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         if isinstance(action, Occur):
             assert not isinstance(action.event, Arrival), "a message arrives by a delivery"
             return RunMove(action.node, action.event)
-        run, sending, is_loss = self.run, self.sending_of(action.message), isinstance(action, Lose)
+        run, sent_message, is_loss = (
+            self.run,
+            self.sent_copy_of(action.message),
+            isinstance(action, Lose),
+        )
         can_lose = run.network == "fifo" and run.servers.setup.loss
-        if sending is None or run.links.ahead_of(sending) or (is_loss and not can_lose):
+        if sent_message is None or run.links.ahead_of(sent_message) or (is_loss and not can_lose):
             return None
-        return RunMove(sending.link[1], None, sending, is_loss)
+        return RunMove(sent_message.link[1], None, sent_message, is_loss)
 
     def take(self, move: ForeignMove) -> None:
         """Take a move, and the writes and apply turns that do not wait."""
@@ -124,8 +128,8 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         if move.is_loss:
             self.moments.append(Moment(action, None, None, None))
             return
-        if move.sending is not None:
-            self.unknown.pop(move.sending.message, None)
+        if move.sent_message is not None:
+            self.unknown.pop(move.sent_message.message, None)
         outcome = self.servers.outcome
         self.moments.append(Moment(action, move.node, before, outcome))
         self.coverage.steps += 1
@@ -148,5 +152,5 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
             if message.kind not in FIGURE_2_KINDS:
                 self.unknown.pop(message, None)  # sent again, it moves to the end
                 self.unknown[message] = self.now
-        for sending in self.run.sent:
-            self._sendings[sending.message] = sending
+        for sent_message in self.run.sent:
+            self._sendings[sent_message.message] = sent_message

@@ -191,9 +191,9 @@ class Translation:
             requests = [*driver.sent_since(start)]
 
     def _on_link(self, messages: Iterable[ForeignMessage], *link: NodeId) -> None:
-        for sending in map(self._driver.sending_of, messages):
-            if sending is not None and sending.link == link:
-                self._driver.deliver(sending)
+        for sent_message in map(self._driver.sent_copy_of, messages):
+            if sent_message is not None and sent_message.link == link:
+                self._driver.deliver(sent_message)
 
     def _skip(self, wanted: Message) -> None:
         coverage = self._driver.coverage
@@ -256,7 +256,7 @@ class Translation:
                 for each in self._driver.sent_since(start)
                 if (each.kind, each.destination) == ("AppendEntries", wanted.source)
             ]
-            if not requests or not self._driver.sending_of(requests[-1]):
+            if not requests or not self._driver.sent_copy_of(requests[-1]):
                 return
             self._delivery(requests[-1])
             self._until_released(wanted)
@@ -296,15 +296,15 @@ class Translation:
             for message, sent_at in driver.unknown.items():
                 if (
                     is_wanted(message, sent_at)
-                    and (sent := driver.sending_of(message))
+                    and (sent := driver.sent_copy_of(message))
                     and not (self._is_literal and understood(message))
                 ):
                     return delivery_of(sent)
             return None
 
         def take(move: ForeignMove) -> None:
-            assert move.sending is not None
-            self._delivery(move.sending.message)
+            assert move.sent_message is not None
+            self._delivery(move.sent_message.message)
 
         limit = MOST_UNKNOWN * len(driver.run.nodes)
         take_moves(driver.run, iter(oldest_delivery, None), limit=limit, until=is_done, take=take)

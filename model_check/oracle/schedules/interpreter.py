@@ -303,7 +303,7 @@ class _Interpreter:
 
     def _in_network(self, message: ForeignMessage) -> SentMessage[ForeignMessage]:
         """The copy of ``message`` that can still arrive. Without one, the run is inconclusive."""
-        if (sent := self._driver.sending_of(message)) is None:
+        if (sent := self._driver.sent_copy_of(message)) is None:
             raise _EndOfRun("inconclusive", "this network delivers a message only once")
         return sent
 

@@ -208,7 +208,7 @@ class CheckedCluster:
             add_evidence(failed)
             raise
         # An episode may be under way, so the run keeps its identity and its messages.
-        run.servers, run.judge, run.violated = again.servers, again.judge, None
+        run.servers, run.checker, run.violated = again.servers, again.checker, None
         run.states[:] = again.states
 
     def _with_fallbacks(self, run: Run[Any]) -> Run[Any]:

@@ -9,13 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-Severity: TypeAlias = Literal[
-    "SAFETY BUG", "CRASH", "EXCEPTION", "PROGRESS BUG", "FAILED TEST", "BROKEN RULE", "minor"
-]
-"""The label that says how bad a cause is. `BROKEN RULE`: a step breaks a rule of Raft, so harm is
-possible, but no run shows it. `minor`: the broken rule serves only liveness."""
+if TYPE_CHECKING:
+    from model_check.findings.severity import Severity
 
 AnswerRow: TypeAlias = tuple[str, str]
 """A label and a text. Rows with the same label are shown as one list; empty texts are skipped."""

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.cost import CONSEQUENCES, DAMAGE, SAFETY, THROWS, Cost
+from model_check.findings.severity import severity_of
 from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
@@ -20,7 +21,7 @@ from model_check.oracle.describe import AnyMoment, AnyReplay
 from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.causality import needs_crash, next_restart
 from model_check.present.text.crashes import brief_crash_line, crash_line, harm_of_failure
-from model_check.present.text.severity import risk_of, rule_row, severity_of
+from model_check.present.text.severity import risk_of, rule_row
 from model_check.present.text.story import joined, story, with_names_of_reads
 from model_check.present.text.summary import count, statement_of
 from model_check.present.text.wording import plain, plain_mismatch

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import re
 
-from model_check.drive.failures import NO_ANSWER
+from model_check.drive.failures import has_hung
 from model_check.findings.cost import CONSEQUENCES, SURVIVED, THROWS
 from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.foreign.step import kind_of_failure
+from model_check.oracle.foreign.failures import failure_label
 
 _PLACE = re.compile(
     r"(?<![^\s\"'(])(?P<directory>[^\s\"'()]*/)?"
@@ -29,7 +29,7 @@ def harm_of_failure(failure: str) -> str:
     """Return what a failed step does to its server: it throws and runs on, hangs, or crashes."""
     if failure.startswith(SURVIVED):
         return THROWS
-    return "hangs a server" if NO_ANSWER in kind_of_failure(failure) else CONSEQUENCES[TOTALITY]
+    return "hangs a server" if has_hung(failure_label(failure)) else CONSEQUENCES[TOTALITY]
 
 
 def crash_line(failure: str) -> str:

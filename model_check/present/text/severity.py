@@ -1,4 +1,4 @@
-"""Rates a defect for the output: its severity label, and the risk in words.
+"""Words the risk of a defect, and the rule that it breaks, for the output.
 
 A defect is given by the ``names`` of what it violates: *properties* of the cluster (safety,
 `PROGRESS`, or `TOTALITY`, which means that no server crashes), and *rules* on single steps. A
@@ -11,9 +11,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from model_check.findings.cost import SAFETY, risks_no_data
-from model_check.findings.stall import PROGRESS
-from model_check.kernel.monitor import TOTALITY
-from model_check.present.text.answer import AnswerRow, Severity
+from model_check.findings.severity import severity_of
+from model_check.present.text.answer import AnswerRow
 from model_check.present.text.worst_cases import at_worst
 from spec.rules import RULES_BY_ID
 
@@ -28,22 +27,6 @@ _PREVENTED = {
     ),
 }
 """The harm that each group of safety rules guards against."""
-
-
-def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity:
-    """Return the severity of a defect that violates ``names``. A ``harmful`` rule is never minor.
-
-    >>> [severity_of([name]) for name in ("ElectionSafety", "VOTE-ONCE", "PREVOTE-QUORUM")]
-    ['SAFETY BUG', 'BROKEN RULE', 'minor']
-    """
-    if any(name in SAFETY for name in names):
-        return "SAFETY BUG"
-    if TOTALITY in names:
-        return "CRASH"
-    if PROGRESS in names:
-        return "PROGRESS BUG"
-    is_safe = all(risks_no_data(name) and name not in harmful for name in names)
-    return "minor" if is_safe else "BROKEN RULE"
 
 
 def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:

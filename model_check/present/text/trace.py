@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from model_check.findings.cost import SAFETY
+from model_check.findings.severity import severity_of
 from model_check.oracle.describe import server_name
 from model_check.oracle.traces.claims import EVENT_NAMES, Claims
 from model_check.oracle.traces.describe import (
@@ -35,7 +36,7 @@ from model_check.present.text.answer import (
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.notes import Note, note_rows
 from model_check.present.text.rows import as_line, as_rows
-from model_check.present.text.severity import risk_of, rule_row, severity_of
+from model_check.present.text.severity import risk_of, rule_row
 from model_check.present.text.wording import plain, plain_mismatch, unjudged_rows
 from raft_ref import NodeId
 from raft_ref.files.text import listed, shortened

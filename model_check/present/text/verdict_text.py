@@ -18,6 +18,7 @@ from itertools import repeat
 import click
 
 from model_check.findings.cost import Cost
+from model_check.findings.severity import severity_of
 from model_check.libraries.catalogue import arguments_of, choice_of
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
@@ -33,7 +34,7 @@ from model_check.present.text.departures import describe_departures, notes_on_de
 from model_check.present.text.notes import Note
 from model_check.present.text.rows import as_line
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
-from model_check.present.text.severity import risk_of, severity_of
+from model_check.present.text.severity import risk_of
 from model_check.present.text.summary import (
     as_rows,
     count,

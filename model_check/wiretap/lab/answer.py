@@ -10,14 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from model_check.findings.severity import Severity
 from model_check.present.text.advice import advice_after_stop
-from model_check.present.text.answer import (
-    AnswerCause,
-    KeyStep,
-    Severity,
-    ShortAnswer,
-    rows_without,
-)
+from model_check.present.text.answer import AnswerCause, KeyStep, ShortAnswer, rows_without
 from model_check.wiretap.answer import (
     CHECK_FIELDS,
     ONLY_MESSAGES,

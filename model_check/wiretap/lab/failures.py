@@ -17,13 +17,13 @@ from typing import NamedTuple
 
 from model_check.wiretap.checks import Citation
 from model_check.wiretap.files import read_and_judge
-from model_check.wiretap.judge import quoted
 from model_check.wiretap.lab.checkout import LabError, shown
 from model_check.wiretap.lab.edits import RENAMED
 from model_check.wiretap.lab.report import LabFailure
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.runner.process import PANIC, TEST_LIMIT, EndedRun
 from model_check.wiretap.text import quoted_lines
+from model_check.wiretap.verdict import quoted
 
 _GOROUTINE = re.compile(r"^goroutine \d+ [^[\n]*\[([^],]+).*\n((?:.+\n?)+)", re.MULTILINE)
 """Matches a goroutine in a traceback. The groups are its state and its frames."""

@@ -24,11 +24,10 @@ from model_check.linearizability.check import SearchBudget
 from model_check.linearizability.files import HistoryFile, read_history
 from model_check.linearizability.judging import JudgedHistory, details, judge_history, verdict_of
 from model_check.linearizability.stores.check import RefutedLines
-from model_check.present.text.linearizable import history_headline
+from model_check.present.text.linearizable import history_reason
 from model_check.wiretap.corrections import FieldCorrections, corrections_text
 from model_check.wiretap.files import judge_file
 from model_check.wiretap.hints import MIN_REPEATS, STALL_HINTS
-from model_check.wiretap.judge import SELF_CONTAINED
 from model_check.wiretap.maelstrom.cluster import MaelstromCluster
 from model_check.wiretap.maelstrom.pairing import write_wire
 from model_check.wiretap.maelstrom.processes import last_errors, started
@@ -42,6 +41,7 @@ from model_check.wiretap.maelstrom.report import (
 from model_check.wiretap.maelstrom.steering import FAULTS, MIN_ELECTION_WAIT, FaultOrder
 from model_check.wiretap.report import WireWord
 from model_check.wiretap.text import wire_headline
+from model_check.wiretap.verdict import SELF_CONTAINED
 from raft_ref.files.text import listed
 
 _MESSAGES, _WIRE, _FIELDS, _HISTORY = (
@@ -254,7 +254,7 @@ def _clients_verdict(history: JudgedHistory, path: Path) -> ClientsVerdict:
     return ClientsVerdict(
         file=str(path),
         verdict=verdict_of(history),
-        explanation=history_headline(history).partition(": ")[2],
+        explanation=history_reason(history),
         details=details(history.found) if isinstance(history.found, RefutedLines) else (),
     )
 

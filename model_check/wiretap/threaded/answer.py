@@ -13,12 +13,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from model_check.findings.cost import CONSEQUENCES
+from model_check.findings.severity import severity_of
 from model_check.findings.stall import PROGRESS
 from model_check.present.text.answer import FIRST_ONLY, AnswerCause, AnswerRow, Caveat, ShortAnswer
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.layout import MOST_FURTHER
 from model_check.present.text.rows import as_line, as_rows
-from model_check.present.text.severity import risk_of, severity_of
+from model_check.present.text.severity import risk_of
 from model_check.wiretap.answer import describe_reached
 from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.plan import ThreadedOutcome

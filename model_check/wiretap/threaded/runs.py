@@ -26,6 +26,7 @@ from typing import Any, Literal, TypeAlias
 import msgspec
 
 from model_check.findings.cost import CONSEQUENCES, rank, risks_no_data
+from model_check.findings.severity import severity_of
 from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
@@ -37,7 +38,7 @@ from model_check.linearizability.judging import JudgedHistory, judge_history, ve
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.present.text.answer import AnswerCause, KeyStep
 from model_check.present.text.linearizable_answer import history_causes
-from model_check.present.text.severity import rule_row, severity_of
+from model_check.present.text.severity import rule_row
 from model_check.wiretap.answer import wire_causes
 from model_check.wiretap.files import judge_file
 from model_check.wiretap.report import WireFinding

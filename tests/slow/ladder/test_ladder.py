@@ -85,7 +85,10 @@ def test_a_harmless_change_is_not_accused(control: str) -> None:
         and (each.depth == "quick" or each.is_aged or not each.steps)
     ]
     result = run_plan(subject, rungs, Deadline())
-    assert ([each.names for each in result.faults], result.doubt) == ([], DOUBTS.get(control))
+    assert ([each.names for each in result.faults], result.inconclusive_reason) == (
+        [],
+        DOUBTS.get(control),
+    )
 
 
 @pytest.mark.parametrize("control", [each.id for each in MUTANTS.values() if each.stops_progress])

@@ -62,6 +62,9 @@ class WalkChooser(PartitionChooser[M]):
 
     def _situation(self, move: RunMove[M]) -> Situation:
         """The situation of the step that ``move`` would cause."""
-        state, event = self._state(move.node), move.sending.arrival if move.sending else move.event
+        state, event = (
+            self._state(move.node),
+            move.sent_message.arrival if move.sent_message else move.event,
+        )
         assert event is not None
         return situation_of(state_class_of(state, has_reads=False), state, event)

@@ -17,11 +17,11 @@ from typing import Generic
 from model_check.drive.choosers.requests import KINDS, random_event
 from model_check.drive.configurations import change_towards, last_members
 from model_check.drive.consequences.guides import Guide
-from model_check.drive.consequences.hazards import RiskEstimator
-from model_check.drive.goals import OF_ELECTIONS, GoalDriver
+from model_check.drive.consequences.risk import RiskEstimator
+from model_check.drive.goals import ELECTION_MESSAGES, GoalDriver
 from model_check.drive.run import RunMove, SentMessage
 from model_check.drive.servers import M
-from model_check.drive.situation_observer import stance_at
+from model_check.drive.situation_observer import state_class_at
 from model_check.raft.situations import situation_of
 from raft_ref import (
     AppendEntriesReply,
@@ -169,7 +169,7 @@ class Strategies(Generic[M]):
             self._depose(node)
         voters = [peer for peer in self.order(node) if peer != without]
         is_patient = self._voters_time_out()
-        driver.stand(node, voters, term, is_patient=is_patient)
+        driver.start_election(node, voters, term, is_patient=is_patient)
         if delivers_votes:
             driver.ask(node, voters, is_patient=is_patient)
         else:
@@ -223,7 +223,9 @@ class Strategies(Generic[M]):
     def _start_election(self) -> None:
         """Start an election at a random server, and leave its vote requests in flight."""
         node = self._chance.choice(self._run.nodes)
-        self._driver.stand(node, self.order(node), self._chance.choice((0, self._next_term())))
+        self._driver.start_election(
+            node, self.order(node), self._chance.choice((0, self._next_term()))
+        )
 
     def _finish_election(self) -> None:
         node = self._chance.choice(self._estimator.candidates())
@@ -332,7 +334,7 @@ class Strategies(Generic[M]):
         if self._happens(0.5):
             driver.occur(leader, HeartbeatTimeout())
         followers = [peer for peer in self.order(leader) if peer != without]
-        undelivered = (*OF_ELECTIONS, AppendEntriesReply) if is_late else OF_ELECTIONS
+        undelivered = (*ELECTION_MESSAGES, AppendEntriesReply) if is_late else ELECTION_MESSAGES
         for follower in followers[: self._chance.randint(1, len(self._run.nodes))]:
             driver.exchange(leader, follower, start, without=undelivered)
 
@@ -369,8 +371,8 @@ class Strategies(Generic[M]):
     def _take_and_deliver(self, move: RunMove[M]) -> None:
         """Take ``move``, and deliver up to three of the messages that follow from it."""
         driver, start = self._driver, self._driver.now
-        if move.sending is not None:
-            driver.deliver(move.sending)
+        if move.sent_message is not None:
+            driver.deliver(move.sent_message)
         elif move.event is not None:
             driver.occur(move.node, move.event)
         for _ in range(self._chance.choice((0, 1, 1, 2, 3))):
@@ -391,6 +393,6 @@ def stressed_by(rules: Iterable[str], guides: Iterable[Guide]) -> frozenset[obje
 def trigger_of(driver: GoalDriver[M], move: RunMove[M]) -> Hashable:
     """Return the class of the step that ``move`` would take: the server's role, the kind of event,
     and how the event's term and entry relate to the server's own."""
-    event = move.event if move.sending is None else move.sending.arrival
+    event = move.event if move.sent_message is None else move.sent_message.arrival
     assert event is not None
-    return situation_of(stance_at(driver.run, move.node), driver.state(move.node), event)[:4]
+    return situation_of(state_class_at(driver.run, move.node), driver.state(move.node), event)[:4]

@@ -12,9 +12,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from model_check.drive.consequences.hazards import durable
-from model_check.drive.consequences.tactics import Strategies
-from model_check.drive.goals import OF_ELECTIONS, content
+from model_check.drive.consequences.risk import durable
+from model_check.drive.consequences.strategies import Strategies
+from model_check.drive.goals import ELECTION_MESSAGES, content
 from model_check.drive.run import NEW_COMMAND
 from model_check.drive.servers import M
 from raft_ref import (
@@ -165,7 +165,7 @@ class ViolationStrategies(Strategies[M]):
         behind = [node for node in others if self._state(node).current_term < term]
         second = self._chance.choice(candidates or behind or others or [first])
         if second not in candidates:
-            driver.stand(second, self.order(second), term)
+            driver.start_election(second, self.order(second), term)
         driver.ask(second, self.order(second))
 
     def _elect_two_candidates(self) -> None:
@@ -176,7 +176,9 @@ class ViolationStrategies(Strategies[M]):
         for node in pair:
             if driver.leads(node):
                 self._depose(node)
-            driver.stand(node, [voter for voter in self.order(node) if voter not in pair], term)
+            driver.start_election(
+                node, [voter for voter in self.order(node) if voter not in pair], term
+            )
         driver.ask(pair[0], sorted(self.order(pair[0]), key=pair.count))
         self._make_voters_forget(term)
         driver.ask(pair[-1], self.order(pair[-1]))
@@ -233,7 +235,7 @@ class ViolationStrategies(Strategies[M]):
             reader = self._chance.choice(behind)
         driver.occur(reader, ReadRequest(0))
         if reader != leader:
-            driver.exchange(reader, leader, start, without=OF_ELECTIONS)
+            driver.exchange(reader, leader, start, without=ELECTION_MESSAGES)
         old_messages = [sent for sent in self._recent_messages() if sent.link[1] == leader]
         # An old request may start a round again, which its old answers then confirm.
         for kind in (ReadIndex, AppendEntriesReply) if self._happens(0.7) else ():
@@ -242,7 +244,7 @@ class ViolationStrategies(Strategies[M]):
                     driver.deliver(sent)
         driver.occur(reader, ReadRequest(0))
         for other in dict.fromkeys([leader, *self.order(reader)]):
-            driver.exchange(reader, other, start, without=OF_ELECTIONS)
+            driver.exchange(reader, other, start, without=ELECTION_MESSAGES)
 
     def _commit_behind_leader(self, leader: NodeId) -> None:
         """Let a newer leader commit an entry without ``leader`` noticing.

@@ -89,7 +89,7 @@ class RiskEstimator(Generic[M]):
 
     def __init__(self, run: Run[M]) -> None:
         self._run: Run[M] = run
-        self.history = cast(ConsequenceChecker, run.judge)
+        self.history = cast(ConsequenceChecker, run.checker)
         """The commits, leaders, votes and violations of the run so far."""
         self._everyone = Members.all_voting(run.nodes)
         self._is_on_apply = "members_on_apply" in run.servers.checks.checker.features
