@@ -1,7 +1,3 @@
-// An adapter for MicroRaft. It steps a RaftNode through the components that its builder takes.
-//
-// Events use the public API. The state is read from RaftNodeImpl, since a report has no log.
-
 import io.microraft.MembershipChangeMode;
 import io.microraft.Ordered;
 import io.microraft.QueryPolicy;
@@ -20,7 +16,17 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 
-/** One server: a store, and the node that currently runs on it. */
+/**
+ * The adapter for MicroRaft: the program through which the checker raft-ref drives the library and
+ * compares it with the rules of Raft. An instance is one server: a store, and the node that
+ * currently runs on it.
+ *
+ * <p>raft-ref sends one event at a time, such as a timeout, a message or a restart, and gets back
+ * the server's outputs and its new state. {@code Protocol}, which the build adds, implements this
+ * exchange. The node has a simulated executor, clock, transport and store, so nothing happens
+ * between events. Events use the public API. The state is read from RaftNodeImpl, since the public
+ * report has no log.
+ */
 final class Adapter implements Protocol.Server {
   public static void main(String[] arguments) throws IOException {
     TaskFailures.install();
@@ -42,7 +48,10 @@ final class Adapter implements Protocol.Server {
   private Timers timers;
   private Fingerprint fingerprint;
   private RaftNodeImpl node;
-  /** The protocol has no messages before the first event, so the first pre-votes are lost. */
+  /**
+   * The outputs of the current event. Messages before the first event, the node's first pre-votes,
+   * are lost.
+   */
   private Protocol.Outputs out = new Protocol.Outputs();
 
   private Adapter(int id, Settings settings, Protocol.Position snapshot) {
@@ -64,6 +73,7 @@ final class Adapter implements Protocol.Server {
     });
   }
 
+  /** Starts a new node from the durable content of the store, as after a crash. */
   private void start() {
     pendingReads.clear();
     executor = new SteppedExecutor();
@@ -105,12 +115,16 @@ final class Adapter implements Protocol.Server {
     node.handle(message);
   }
 
-  /** The remaining attempts precede the timeout. Their orders are lost, or they would follow it. */
+  /**
+   * Lets a leadership transfer time out. That uses up its remaining attempts, whose TimeoutNow
+   * messages are dropped, since they would appear to be sent after the timeout.
+   */
   private void abandonTransfer() {
     timers.transferTimeout();
     out.messages.removeIf(message -> message.kind().equals("raft.TimeoutNow"));
   }
 
+  /** Submits a client's command, and reports the leader that an immediate refusal names. */
   private void propose(String command) {
     var future = node.replicate(command);
     future.whenComplete((result, failure) -> answer(command, result, failure));
@@ -118,7 +132,10 @@ final class Adapter implements Protocol.Server {
     if (refusal instanceof NotLeaderException hint) out.redirect = Endpoint.idOf(hint.getLeader());
   }
 
-  /** By the documentation, only an IndeterminateStateException leaves the outcome open. */
+  /**
+   * Reports a command as committed or refused. By the library's documentation, only an
+   * IndeterminateStateException leaves the outcome open.
+   */
   private void answer(String command, Ordered<Object> result, Throwable failure) {
     if (failure == null) {
       out.answers.add(new Protocol.Answer(command, "committed", result.getCommitIndex(), null));
@@ -128,6 +145,7 @@ final class Adapter implements Protocol.Server {
     }
   }
 
+  /** Begins a linearizable read, which raft-ref knows by its number. */
   private void read(long number) {
     pendingReads.add(number);
     node.<Long>query(Machine.QUERY, QueryPolicy.LINEARIZABLE, Optional.empty(), Optional.empty())
@@ -138,7 +156,10 @@ final class Adapter implements Protocol.Server {
         });
   }
 
-  /** The API cannot express a change of several servers, or the demotion of a voter. */
+  /**
+   * Proposes a configuration that differs from the current one in one server. The API cannot
+   * express a change of several servers, or the demotion of a voter.
+   */
   private void change(Protocol.Members wanted) {
     Protocol.Members current = Views.members(node.getEffectiveMembers());
     var changed =
@@ -149,14 +170,16 @@ final class Adapter implements Protocol.Server {
     node.changeMembership(new Endpoint(id), mode(id, wanted), expectedIndex);
   }
 
-  /** The change that gives a server its place among these members. */
+  /** Returns the change that makes a server what it is in members: a voter, a learner or absent. */
   private static MembershipChangeMode mode(int id, Protocol.Members members) {
     if (members.voters().contains(id)) return MembershipChangeMode.ADD_OR_PROMOTE_TO_FOLLOWER;
     if (members.learners().contains(id)) return MembershipChangeMode.ADD_LEARNER;
     return MembershipChangeMode.REMOVE_MEMBER;
   }
 
-  /** Runs the node's flush task. Without one, the store writes its buffer back by itself. */
+  /**
+   * Completes the pending write: runs the node's flush task, or else flushes the store directly.
+   */
   private void persist() {
     if (hasFlushTask()) executor.runSubmitted();
     else store.flush();
@@ -174,12 +197,14 @@ final class Adapter implements Protocol.Server {
     return RaftNodeStatus.isTerminal(node.getStatus());
   }
 
+  /** Reports an applied entry. The operation is null for a membership change. */
   private void applied(long index, Object operation) {
     LogEntry entry = node.state().log().getLogEntry(index);
     Object applied = operation == null ? entry.getOperation() : operation;
     out.applied.add(new Protocol.Applied(index, Views.entry(entry.getTerm(), applied)));
   }
 
+  /** Reports that the state machine has loaded a snapshot. */
   private void restored(long index) {
     out.restored = new Protocol.Position(index, node.state().log().snapshotEntry().getTerm());
   }

@@ -18,8 +18,12 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * A payload is the name of a class of MicroRaft's default model, and its fields in Gson's lenient
- * JSON. That has no double quotes, which each request and reply would have to escape.
+ * Converts MicroRaft's messages to and from payloads: the strings that the checker raft-ref, which
+ * acts as the network, holds until it delivers them.
+ *
+ * <p>A payload is the name of a class of MicroRaft's default model, a space, and its fields in
+ * Gson's lenient JSON, such as <code>{term:2,groupId:'g'}</code>. That form has no double quotes,
+ * which would have to be escaped inside the JSON that is exchanged with raft-ref.
  */
 final class Codec {
   private static final String PACKAGE = "io.microraft.model.impl.message.";
@@ -31,9 +35,9 @@ final class Codec {
       .registerTypeAdapter(LogEntry.class,
           (JsonDeserializer<?>) (json, type, context) -> entry(json.getAsJsonObject()))
       .create();
-  /** Runs deliver the same messages again and again, and messages are immutable. */
+  /** A cache by payload. Runs deliver the same messages often, and messages are immutable. */
   private static final Map<String, RaftMessage> DECODED = new HashMap<>();
-  private static final int MOST_DECODED = 4096;
+  private static final int MAX_DECODED = 4096;
 
   private Codec() {}
 
@@ -43,6 +47,7 @@ final class Codec {
     return payload.toString();
   }
 
+  /** Appends a value as lenient JSON, with bare field names and single quotes. */
   private static void write(Object value, StringBuilder out) {
     if (value == null || value instanceof Number || value instanceof Boolean) {
       out.append(value);
@@ -65,7 +70,7 @@ final class Codec {
   }
 
   static RaftMessage decode(String payload) {
-    if (DECODED.size() == MOST_DECODED) DECODED.clear();
+    if (DECODED.size() == MAX_DECODED) DECODED.clear();
     return DECODED.computeIfAbsent(payload, Codec::parse);
   }
 
@@ -79,10 +84,12 @@ final class Codec {
     }
   }
 
+  /** Returns a deserializer that reads an interface as the given class. */
   private static JsonDeserializer<?> as(Class<?> implementation) {
     return (json, type, context) -> context.deserialize(json, implementation);
   }
 
+  /** Reads a log entry. An operation that is a JSON object is a membership change. */
   private static LogEntry entry(JsonObject json) {
     var operation = json.get("operation");
     Class<?> type =

@@ -1,7 +1,11 @@
 import io.microraft.RaftEndpoint;
 
-/** A server's address. Its hash code is the same in every process, and so is the order of sets. */
+/**
+ * A server's address in MicroRaft: the number by which the checker raft-ref knows the server. The
+ * hash code is that number, so that sets have the same order in every process and runs repeat.
+ */
 record Endpoint(int id) implements RaftEndpoint {
+  /** Returns the number of a server, or null for null. */
   static Integer idOf(RaftEndpoint endpoint) {
     return endpoint == null ? null : (Integer) endpoint.getId();
   }

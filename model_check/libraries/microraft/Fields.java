@@ -5,19 +5,26 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The fields of objects, by reflection, so that those of a fork are covered. */
+/**
+ * Lists and reads the fields of objects by reflection. Codec serializes MicroRaft's messages with
+ * it, and Fingerprint hashes a node's state, so both cover fields that a fork of the library adds.
+ */
 final class Fields {
   private static final Map<Class<?>, Field[]> BY_CLASS = new HashMap<>();
 
   private Fields() {}
 
-  /** The JDK's classes, such as futures, are closed to reflection and have no state of Raft. */
+  /**
+   * Returns the instance fields of a class and its superclasses, apart from transient fields. It
+   * skips the JDK's classes, such as futures, which are closed to reflection and hold no Raft
+   * state.
+   */
   static Field[] of(Class<?> type) {
     Field[] known = BY_CLASS.get(type);
     if (known != null) return known;
     List<Field> fields = new ArrayList<>();
-    for (Class<?> each = type; !each.getModule().isNamed(); each = each.getSuperclass()) {
-      for (Field field : each.getDeclaredFields()) {
+    for (Class<?> owner = type; !owner.getModule().isNamed(); owner = owner.getSuperclass()) {
+      for (Field field : owner.getDeclaredFields()) {
         boolean isState = (field.getModifiers() & (Modifier.STATIC | Modifier.TRANSIENT)) == 0;
         if (!isState || field.getName().equals("builder")) continue; // null once it is built
         field.setAccessible(true);

@@ -14,9 +14,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** A hash of all that a node refers to. */
+/**
+ * A hash of all state that is reachable from a MicroRaft node. The checker raft-ref uses it to
+ * recognize a state that it has explored before. The objects are traversed by reflection.
+ */
 final class Fingerprint {
-  /** Constants, statistics, and second references to an object. */
+  /** The fields that are left out: constants, statistics, and second references to an object. */
   private static final Set<String> IGNORED = Set.of("groupId", "localEndpointStr",
       "config", "transport", "modelFactory", "raftNodeReportListener", "clock", "random",
       "leaderHeartbeatTimeoutMillis", "commitCountToTakeSnapshot", "appendEntriesRequestBatchSize",
@@ -31,14 +34,16 @@ final class Fingerprint {
   private record Layout(Kind kind, Field[] fields, Field[] timestamps) {}
 
   private final RaftNodeImpl node;
+  /** The cached hashes of immutable objects, such as log entries. */
   private final Map<Object, Long> immutables = new IdentityHashMap<>();
+  /** The mutable objects that this traversal has reached, so that it ends on cycles. */
   private final Set<Object> visited = Collections.newSetFromMap(new IdentityHashMap<>());
 
   Fingerprint(RaftNodeImpl node) {
     this.node = node;
   }
 
-  /** The hash of the node as it is now, and of further state. */
+  /** Returns the hash of the node's current state, combined with further values. */
   String with(Object... more) {
     visited.clear();
     return Long.toHexString(mix(hash(node), hashItems(List.of(more))));
@@ -67,6 +72,10 @@ final class Fingerprint {
     return hash;
   }
 
+  /**
+   * Hashes an object's fields. A timestamp counts by its age, capped at the heartbeat timeout: with
+   * a timeout of 10 s, the ages 10 s and 60 s are the same state.
+   */
   private long hashFields(Object object, Layout layout) {
     long hash = 0;
     for (Field field : layout.fields) hash = mix(hash, hash(Fields.read(field, object)));
@@ -85,7 +94,9 @@ final class Fingerprint {
 
   private long hashMap(Map<?, ?> map) {
     long hash = 0;
-    for (var it : map.entrySet()) hash = mix(mix(hash, hash(it.getKey())), hash(it.getValue()));
+    for (var entry : map.entrySet()) {
+      hash = mix(mix(hash, hash(entry.getKey())), hash(entry.getValue()));
+    }
     return hash;
   }
 
@@ -107,6 +118,7 @@ final class Fingerprint {
     return hash;
   }
 
+  /** Returns a hash extended by a number. The large odd factors spread the bits. */
   private static long mix(long hash, long number) {
     long product = ((hash + 1) * 0xff51afd7ed558ccdL + number) * 0x9e3779b97f4a7c15L;
     return product ^ product >>> 32;
@@ -124,8 +136,8 @@ final class Fingerprint {
   }
 
   private static Kind kindOf(Class<?> type) {
-    for (Class<?> each : List.of(RaftModel.class, RaftGroupMembers.class, Protocol.Base.class)) {
-      if (each.isAssignableFrom(type)) return Kind.IMMUTABLE;
+    for (Class<?> base : List.of(RaftModel.class, RaftGroupMembers.class, Protocol.Base.class)) {
+      if (base.isAssignableFrom(type)) return Kind.IMMUTABLE;
     }
     if (Collection.class.isAssignableFrom(type)) return Kind.COLLECTION;
     if (Map.class.isAssignableFrom(type)) return Kind.MAP;

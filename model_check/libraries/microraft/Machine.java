@@ -5,16 +5,20 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
-/** A state machine whose state is the index of the last entry that it has applied. */
+/**
+ * The state machine of the adapter, the program through which the checker raft-ref drives MicroRaft
+ * one event at a time. Its only state is the last applied index, which a query returns. It passes
+ * applied entries and installed snapshots to callbacks, so that raft-ref can check them.
+ */
 final class Machine implements StateMachine, InternalCommitAware {
-  /** Commands are strings, so none equals these operations. */
+  /** A new leader's no-op, and a read. Commands are strings, so none equals these operations. */
   static final Object NEW_TERM = Boolean.TRUE, QUERY = Boolean.FALSE;
 
   private final transient BiConsumer<Long, Object> onApply;
   private final transient LongConsumer onRestore;
   private long lastApplied;
 
-  /** For a change of members, onApply gets no operation. */
+  /** Takes the callbacks. For a membership change, onApply gets null as the operation. */
   Machine(BiConsumer<Long, Object> onApply, LongConsumer onRestore) {
     this.onApply = onApply;
     this.onRestore = onRestore;
@@ -53,7 +57,10 @@ final class Machine implements StateMachine, InternalCommitAware {
     return NEW_TERM;
   }
 
-  /** With two chunks, a follower can fetch one of them from another follower. */
+  /**
+   * Returns the content of the snapshot at an index. It has two chunks, so that a follower can
+   * fetch a chunk from another follower.
+   */
   static List<Object> chunks(long index) {
     return List.of(index + "a", index + "b");
   }

@@ -3,7 +3,10 @@ import java.time.Instant;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
 
-/** A clock that stands still unless it is advanced. */
+/**
+ * A clock that stands still unless it is advanced. A MicroRaft node under test gets it in place of
+ * the system clock, so that the checker raft-ref decides when a timeout has passed.
+ */
 final class ManualClock extends Clock {
   private long millis = 1_000_000; // MicroRaft takes the time 0 for "long ago"
 

@@ -13,8 +13,17 @@ import io.microraft.model.message.VoteResponse;
 import io.microraft.transport.Transport;
 import java.util.function.Consumer;
 
-/** A transport that describes each message. MicroRaft's query sequence number is the round. */
+/**
+ * The transport of the adapter, the program through which the checker raft-ref drives MicroRaft one
+ * event at a time.
+ *
+ * <p>raft-ref acts as the network. Each message goes to an outbox in two forms: a description in
+ * the terms of the Raft paper, which raft-ref checks, and an opaque payload, which it hands back on
+ * delivery. The field "round" is MicroRaft's query sequence number, which shows that a reply was
+ * sent after a read began.
+ */
 final class Messages implements Transport {
+  /** The kind of a message, and its fields as alternating names and values. */
   private record Content(String kind, Object... namesAndValues) {}
 
   private final boolean withMembers;
@@ -41,6 +50,7 @@ final class Messages implements Transport {
     return true;
   }
 
+  /** Returns a message in the terms of the paper. */
   private static Content describe(RaftMessage message) {
     if (message instanceof AppendEntriesRequest m) {
       return new Content("AppendEntries", "prev_log_index", m.getPreviousLogIndex(),

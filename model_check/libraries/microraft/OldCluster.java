@@ -1,13 +1,17 @@
 import io.microraft.RaftEndpoint;
 import java.util.List;
 
-/** The store of a server that has run for a long time. */
+/**
+ * Prepares a MicroRaft store as if its cluster had run for a long time. The checker raft-ref starts
+ * some runs from such a state, to test large terms and indexes.
+ */
 final class OldCluster {
-  /** MicroRaft's terms are of the type int, and a run needs room for its elections. */
+  /** The highest initial term. Terms are ints in MicroRaft, and a run needs room for elections. */
   private static final int LAST_TERM = Integer.MAX_VALUE - 100_000;
 
   private OldCluster() {}
 
+  /** Stores the server's identity, the voters, the term of last, and a snapshot up to last. */
   static void fill(Store store, Endpoint self, List<RaftEndpoint> voters, Protocol.Position last) {
     if (last.term() > LAST_TERM) {
       throw new Protocol.Failure(

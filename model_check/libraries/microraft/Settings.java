@@ -6,12 +6,20 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The options, which library.toml describes. */
+/**
+ * The options of the adapter, the program through which the checker raft-ref drives MicroRaft one
+ * event at a time. From them follow each server's RaftConfig, and the capabilities that the adapter
+ * declares. library.toml describes the options.
+ */
 final class Settings {
-  /** A tenth of commitsPerSnapshot stays in the log, so large numbers leave no snapshot to send. */
+  /**
+   * Default limits. The servers take the values of an array in turn, so that one cluster tests
+   * several. A tenth of commitsPerSnapshot stays in the log, so with large values no snapshot is
+   * sent.
+   */
   private record Limits(int[] batchSize, int[] commitsPerSnapshot, int pendingEntries) {}
 
-  /** A short run reaches the narrow limits, and a burst of thousands of commands the wide ones. */
+  /** The two sets of defaults: a short run reaches NARROW, and thousands of commands WIDE. */
   private static final Limits
       NARROW = new Limits(new int[] {1000, 1, 2}, new int[] {16, 30, 4}, 500),
       WIDE = new Limits(new int[] {8192, 1000, 300}, new int[] {5000, 1000, 300}, 5000);
@@ -21,6 +29,7 @@ final class Settings {
   final boolean membership, slowDisk, assertions;
   private final boolean transfer, snapshots, reads, snapshotsFromFollowers;
   private final int[] batchSize, commitsPerSnapshot, maxPendingEntries;
+  /** The given options that have not been read yet. Any that remain are unknown. */
   private final Map<String, String> unread;
 
   Settings(Protocol.Cluster cluster) {
@@ -41,6 +50,10 @@ final class Settings {
     if (!unread.isEmpty()) throw refusal("unknown options: " + String.join(", ", unread.keySet()));
   }
 
+  /**
+   * Declares the features, which are the extensions of Raft that are on, and the reports, which are
+   * the optional events and fields that the adapter supports.
+   */
   void declare(Protocol.Description adapter) {
     Collections.addAll(adapter.features, "noop", "pre_vote", "sticky", "check_quorum");
     Collections.addAll(
@@ -81,7 +94,7 @@ final class Settings {
     throw refusal("option " + name + " must be true or false, not " + value);
   }
 
-  /** The values that the servers take in turn. */
+  /** Returns the values that the servers take in turn: the given number, or else the defaults. */
   private int[] numbers(String name, int... otherwise) {
     String value = unread.remove(name);
     if (value == null) return otherwise;

@@ -6,13 +6,17 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 
-/** An executor without a thread. Submitted and scheduled tasks wait until an event runs them. */
+/**
+ * An executor without a thread, which lets the checker raft-ref decide when a MicroRaft node's
+ * tasks run. Submitted tasks wait for runSubmitted. Scheduled tasks ignore their delay, and wait
+ * for fire.
+ */
 final class SteppedExecutor implements RaftNodeExecutor {
   private final List<Runnable> submitted = new ArrayList<>();
-  /** By the name of the task's class, or of the class that has made the lambda. */
+  /** The timer tasks, by the name of their class, or of the class that has made the lambda. */
   private final Map<String, List<Runnable>> scheduled = new TreeMap<>();
 
-  /** As in the default executor, an exception ends the task, and does not reach the caller. */
+  /** Runs a task at once. As in the default executor, an exception does not reach the caller. */
   @Override
   public void execute(Runnable task) {
     try {
@@ -22,7 +26,7 @@ final class SteppedExecutor implements RaftNodeExecutor {
     }
   }
 
-  /** MicroRaft submits only flush tasks. */
+  /** Queues a task. MicroRaft submits only the tasks that flush its store. */
   @Override
   public void submit(Runnable task) {
     submitted.add(task);
@@ -47,6 +51,7 @@ final class SteppedExecutor implements RaftNodeExecutor {
     tasks.forEach(this::execute);
   }
 
+  /** Runs the scheduled tasks of one class, as if their delay had passed. */
   void fire(Class<?> kind) {
     var tasks = scheduled.remove(kind.getSimpleName());
     if (tasks != null) tasks.forEach(this::execute);

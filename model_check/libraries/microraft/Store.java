@@ -16,19 +16,23 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * A store whose unflushed writes a crash loses. As in MicroRaft's SQLite store, all writes share one
- * transaction, which each flushing method commits.
+ * The simulated disk of the adapter, the program through which the checker raft-ref drives
+ * MicroRaft one event at a time.
+ *
+ * <p>Writes go to a buffered copy of the tables. A flush makes that copy durable, and a crash loses
+ * it. As in MicroRaft's SQLite store, all writes share one transaction, which each flushing method
+ * commits.
  */
 final class Store implements RaftStore {
   static final RaftModelFactory MODELS = new DefaultRaftModelFactory();
 
-  /** The part of the store that is buffered. */
+  /** The log and the sorted snapshot chunks: the part of the store whose writes are buffered. */
   private record Tables(TreeMap<Long, LogEntry> entries, List<SnapshotChunk> chunks) {
     Tables copy() {
       return new Tables(new TreeMap<>(entries), new ArrayList<>(chunks));
     }
 
-    /** The latest snapshot that has all its chunks, or null. */
+    /** Returns the latest snapshot that has all its chunks, or null. */
     SnapshotEntry snapshot() {
       for (int end = chunks.size(); end > 0; end--) {
         SnapshotChunk last = chunks.get(end - 1);
@@ -47,10 +51,13 @@ final class Store implements RaftStore {
   private RaftTermPersistentState term;
   private Tables durable = new Tables(new TreeMap<>(), new ArrayList<>());
   private Tables buffered = durable;
-  /** The node keeps entries before its snapshot, but not the term of the last one it discarded. */
+  /**
+   * The last entry that compaction has discarded, which raft-ref needs. The node keeps some entries
+   * before its snapshot, but not the term of this entry.
+   */
   private Protocol.Base lastDiscarded;
 
-  /** Loses the unflushed writes, and returns the rest. A node without a term starts anew. */
+  /** Simulates a crash: drops the unflushed writes, and returns the rest, if a term was stored. */
   Optional<RestoredRaftState> recover() {
     buffered = durable;
     if (term == null) return Optional.empty();
@@ -134,12 +141,13 @@ final class Store implements RaftStore {
     return view(buffered);
   }
 
+  /** Returns the buffered tables, which are copied at the first write after a flush. */
   private Tables writable() {
     if (!isDirty()) buffered = durable.copy();
     return buffered;
   }
 
-  /** The state of a node that restarts from these tables. */
+  /** Returns, in raft-ref's form, the state of a node that restarts from these tables. */
   private Protocol.Stored view(Tables tables) {
     Protocol.Base base = base(tables);
     var log = Views.entries(tables.entries.tailMap(base.index(), false).values());
@@ -147,6 +155,7 @@ final class Store implements RaftStore {
     return new Protocol.Stored(term.getTerm(), Endpoint.idOf(term.getVotedFor()), base, log);
   }
 
+  /** Returns the index, term and members of the latest snapshot, or those of an empty log. */
   private Protocol.Base base(Tables tables) {
     SnapshotEntry snapshot = tables.snapshot();
     if (snapshot == null) return new Protocol.Base(0, 0, Views.members(initialMembers));

@@ -5,19 +5,22 @@ import java.util.logging.LogRecord;
 import java.util.logging.Logger;
 
 /**
- * The exceptions of MicroRaft's tasks, which it logs or leaves to its executor. The node survives
- * most of them, but the task is left half done, so the step fails.
+ * Collects the exceptions of MicroRaft's tasks, and reports the first of each step to the checker
+ * raft-ref as a crash. The library only logs them or leaves them to its executor, so this class is
+ * a log handler. The node survives most exceptions, but the task is left half done.
  */
 final class TaskFailures extends Handler {
   private static final Logger LIBRARY = Logger.getLogger("io.microraft");
   private static Throwable first;
 
+  /** Routes the library's error log to this class. */
   static void install() {
     LIBRARY.setLevel(Level.SEVERE);
     LIBRARY.setUseParentHandlers(false);
     LIBRARY.addHandler(new TaskFailures());
   }
 
+  /** Runs a step, and then throws if any task has failed during it. */
   static void rethrowAfter(Runnable step) {
     first = null;
     step.run();
@@ -31,6 +34,7 @@ final class TaskFailures extends Handler {
     if (first == null) first = thrown;
   }
 
+  /** Returns a text that names the exception, and the library's innermost method on its stack. */
   private static String describe(Throwable thrown) {
     String outcome = thrown instanceof RaftNodeFatalException ? "terminated by " : "survived ";
     String start = outcome + thrown.getClass().getSimpleName(), end = ": " + thrown.getMessage();

@@ -10,8 +10,13 @@ import io.microraft.impl.task.TransferLeadershipTask;
 import io.microraft.model.message.InstallSnapshotRequest;
 import io.microraft.model.message.RaftMessage;
 
-/** Turns the protocol's timeouts into the passing of time and MicroRaft's scheduled tasks. */
+/**
+ * Fires timeouts for the adapter, the program through which the checker raft-ref drives MicroRaft
+ * one event at a time. raft-ref decides which timeout occurs. This class advances the node's
+ * simulated clock accordingly, and runs the scheduled tasks that would be due.
+ */
 final class Timers {
+  /** How often MicroRaft runs the task that counts down a leader's backoff for its followers. */
   private static final long BACKOFF_ROUNDS_PER_SECOND = 4;
 
   private final RaftNodeImpl node;
@@ -31,10 +36,12 @@ final class Timers {
     timeoutSeconds = node.getConfig().getLeaderHeartbeatTimeoutSecs();
   }
 
+  /** Lets the leader's last heartbeat expire at a non-leader, without starting an election. */
   void contactLost() {
     if (!leads) clock.advance(1000 * timeoutSeconds);
   }
 
+  /** Makes a non-leader start an election, by the timer of its current role. */
   void electionTimeout() {
     if (leads) return;
     contactLost();
@@ -59,13 +66,17 @@ final class Timers {
     }
   }
 
-  /** Half a timeout passes, so only the answers since the previous check are recent enough. */
+  /**
+   * Makes a leader check that a majority still answers. Half a timeout passes, so only the answers
+   * since the previous check are recent enough.
+   */
   void quorumCheck() {
     if (!leads) return;
     passHalfTimeout();
     executor.fire(HeartbeatTask.class);
   }
 
+  /** Adjusts the timers if the last event has begun or ended a leadership or a transfer. */
   void afterEvent() {
     boolean led = leads;
     leads = state.role() == RaftRole.LEADER;
@@ -75,14 +86,14 @@ final class Timers {
     if (state.leadershipTransferState() == null) transferRetries = 0;
   }
 
-  /** A transfer ends when it has used up its attempts. */
+  /** Ends a leadership transfer by running all its remaining attempts. */
   void transferTimeout() {
     for (long waited = 0; waited < timeoutSeconds; waited += periodSeconds) {
       executor.fire(TransferLeadershipTask.class);
     }
   }
 
-  /** When a leader offers its snapshot again, the follower's requests for chunks have timed out. */
+  /** Lets a follower's requests for chunks time out when its leader offers a snapshot again. */
   void beforeDelivery(RaftMessage message) {
     if (message instanceof InstallSnapshotRequest offer
         && offer.getSnapshotChunk() == null && offer.getTerm() == state.term()) {

@@ -9,7 +9,10 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 
-/** MicroRaft's state in the terms of the protocol. */
+/**
+ * Converts MicroRaft's roles, logs and configurations to the library-independent types of {@code
+ * Protocol}, in which the checker raft-ref compares them with the rules of Raft.
+ */
 final class Views {
   private Views() {}
 
@@ -22,6 +25,9 @@ final class Views {
     };
   }
 
+  /**
+   * Returns the node's term, vote and log. base is the last entry that compaction has discarded.
+   */
   static Protocol.Stored stored(RaftState state, Protocol.Base base) {
     long last = state.log().lastLogOrSnapshotIndex();
     List<LogEntry> log =
@@ -30,7 +36,7 @@ final class Views {
     return new Protocol.Stored(state.term(), vote, base, entries(log));
   }
 
-  /** The base of a log once it has discarded its first entry. */
+  /** Returns the base of a log once it has discarded its first entry. */
   static Protocol.Base base(Protocol.Base before, LogEntry first) {
     Protocol.Members members = entry(first.getTerm(), first.getOperation()).members();
     return new Protocol.Base(
@@ -43,6 +49,7 @@ final class Views {
     return views;
   }
 
+  /** Returns an entry with a configuration, with a command, or with neither for a no-op. */
   static Protocol.Entry entry(int term, Object operation) {
     if (operation instanceof UpdateRaftGroupMembersOp op) {
       return new Protocol.Entry(term, null, members(op.getMembers(), op.getVotingMembers()));
@@ -61,7 +68,10 @@ final class Views {
   private static Protocol.Members members(
       Collection<RaftEndpoint> all, Collection<RaftEndpoint> voting) {
     List<Integer> voters = new ArrayList<>(), learners = new ArrayList<>();
-    for (var each : all) (voting.contains(each) ? voters : learners).add(Endpoint.idOf(each));
+    for (var member : all) {
+      if (voting.contains(member)) voters.add(Endpoint.idOf(member));
+      else learners.add(Endpoint.idOf(member));
+    }
     Collections.sort(voters);
     Collections.sort(learners);
     return new Protocol.Members(voters, List.of(), learners);

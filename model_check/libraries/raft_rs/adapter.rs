@@ -1,4 +1,10 @@
-//! An adapter for raft-rs, the crate `raft`. It steps a `RawNode` through the public API.
+//! The adapter for raft-rs, the crate `raft`: an application around the library's `RawNode`,
+//! through which the checker raft-ref drives the library and compares it with the rules of Raft.
+//!
+//! raft-ref sends one event at a time to one server, such as a timeout, a message or a restart. The
+//! adapter turns the event into calls of the public API, and answers with the server's effects and
+//! its new state. There is no real clock, network or disk. The module `protocol`, which the build
+//! adds, implements this exchange.
 
 mod fingerprint;
 mod members;
@@ -15,30 +21,36 @@ use raft::{Progress, RawNode, SnapshotStatus, StateRole, INVALID_ID};
 use reads::PendingReads;
 use settings::{Settings, CAMPAIGN_TICKS, ELECTION_TICKS, HEARTBEAT_TICKS};
 use std::collections::{BTreeSet, VecDeque};
-use storage::{Image, Outline, Store};
+use storage::{Image, LogView, Store};
 
 fn main() -> std::io::Result<()> {
     serve::<Peer>()
 }
 
-/// A `RawNode`, and the application around it.
+/// One server: a `RawNode`, and the application around it.
 struct Peer {
     node: RawNode<Store>,
     settings: Settings,
+    /// The content of the disk, which survives a crash.
     durable: Image,
+    /// The writes that wait for the disk, the oldest first.
     writes: VecDeque<ready::Write>,
     /// The committed entries that wait for the apply thread.
     backlog: VecDeque<eraftpb::Entry>,
     reads: PendingReads,
-    /// The number of reads that have reached this leader in its term. Heartbeats carry it.
+    /// The current round: a counter that rises with each read at this leader in its term.
+    /// Heartbeats carry it and replies echo it, which shows that a reply was sent after a read
+    /// began.
     round: u64,
     /// The round of the message that is being handled, for its answer.
     received_round: u64,
-    /// With leases: the last round that has expired, and the last before a quorum check.
+    /// The last round whose lease has expired. Only lease reads use it.
     expired_round: u64,
+    /// The last round before the latest quorum check. Only lease reads use it.
     checked_round: u64,
     /// The messages of the next `Ready`, each with its description from when it was made.
     unsent: Vec<(eraftpb::Message, Message)>,
+    /// The outputs of the current event.
     effects: Effects,
 }
 
@@ -52,8 +64,8 @@ impl Server for Peer {
     fn new(id: Id, settings: &Settings, snapshot: Position) -> Self {
         let members = Members { voters: settings.voters.clone(), ..Members::default() };
         let base = if snapshot.index > 0 { snapshot } else { Position::default() };
-        let outline = Outline::after(base, members).into();
-        let mut disk = Image { outline, ..Image::default() };
+        let log_view = LogView::after(base, members).into();
+        let mut disk = Image { log_view, ..Image::default() };
         (disk.hard_state.term, disk.hard_state.commit) = (snapshot.term, snapshot.index);
         Self::start(id, settings, disk, snapshot.index)
     }
@@ -89,14 +101,15 @@ impl Server for Peer {
     fn state(&self) -> State {
         let raft = &self.node.raft;
         let with_members = self.settings.has("members");
-        let describe =
-            |it: &Image| Outline::clone(&it.outline).describe(&it.hard_state, with_members);
+        let describe = |image: &Image| {
+            LogView::clone(&image.log_view).describe(&image.hard_state, with_members)
+        };
         let writes = self.writes.iter().map(|write| PendingWrite {
             durable: describe(&write.image),
             messages: write.messages.clone(),
         });
         let stored = self.in_memory().describe(&raft.hard_state(), with_members);
-        let batch = self.is_collecting().then(|| PendingWrite {
+        let batch = self.is_batching().then(|| PendingWrite {
             durable: stored.clone(),
             messages: messages::for_others(self.unsent.iter().map(|(_, m)| m.clone())),
         });
@@ -133,6 +146,7 @@ impl Server for Peer {
 
 // An error of `propose_conf_change` or `step` is a refusal, which Raft always allows.
 impl Peer {
+    /// Starts a server from the content of a disk, with its state machine at the index `applied`.
     fn start(id: Id, settings: &Settings, durable: Image, applied: u64) -> Self {
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let node = Store::load(durable.clone(), applied, settings.has("auto_leave"))
@@ -153,8 +167,8 @@ impl Peer {
         }
     }
 
-    /// The state machine is durable, but never ahead of the durable commit index, as the library
-    /// demands.
+    /// Crashes the server, and starts it from its disk. The state machine is durable, but never
+    /// ahead of the durable commit index, as the library demands.
     fn restart(&mut self) {
         let applied = self.node.store().applied.min(self.durable.hard_state.commit);
         let started = Self::start(self.node.raft.id, &self.settings, self.durable.clone(), applied);
@@ -165,28 +179,29 @@ impl Peer {
         self.node.raft.state == StateRole::Leader
     }
 
-    /// The stored log, with the changes that no `Ready` has handed out yet.
-    fn in_memory(&self) -> Outline {
+    /// Returns the log as the node sees it: the stored log, with the changes that no `Ready` has
+    /// handed out yet.
+    fn in_memory(&self) -> LogView {
         let unstable = &self.node.raft.raft_log.unstable;
-        let received = unstable.snapshot.as_ref().and_then(Outline::of);
-        let mut log = received.unwrap_or_else(|| Outline::clone(&self.node.store().outline));
+        let received = unstable.snapshot.as_ref().and_then(LogView::of);
+        let mut log = received.unwrap_or_else(|| LogView::clone(&self.node.store().log_view));
         if !unstable.entries.is_empty() {
             log.write(unstable.offset, &unstable.entries);
         }
         log
     }
 
-    /// One tick, after the election timer has run for `elapsed` ticks.
+    /// Sets the election timer to `elapsed` ticks, and ticks once.
     fn tick_at(&mut self, elapsed: usize) {
         self.node.raft.election_elapsed = elapsed;
         self.node.tick();
     }
 
-    /// The transport gives up on unanswered snapshots, and the heartbeat timer runs out.
+    /// Fires the heartbeat timer, after ending the leader's wait for unanswered snapshots.
     fn heartbeat(&mut self) {
         self.round += u64::from(self.settings.has("lease_reads"));
         // A snapshot that was sent in full may still be lost, so either report is true.
-        let is_sent = self.settings.is_second_kind(self.node.raft.id);
+        let is_sent = self.settings.uses_alternative_api(self.node.raft.id);
         let status = if is_sent { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
         for peer in self.followers(|_| true) {
             self.node.report_snapshot(peer, status);
@@ -196,8 +211,8 @@ impl Peer {
         }
     }
 
-    /// One timer checks the quorum and ends a transfer. By then, the transport has noticed the
-    /// silent followers.
+    /// Fires a leader's election timer, which checks the quorum and ends a transfer. Silent
+    /// followers are first reported as unreachable, as a transport would have done by then.
     fn leader_timeout(&mut self) {
         for peer in self.followers(|progress| !progress.recent_active) {
             self.node.report_unreachable(peer);
@@ -208,7 +223,8 @@ impl Peer {
         self.tick_at(ELECTION_TICKS);
     }
 
-    /// The library has no timer for a lease, but one quorum check falls into its time.
+    /// Lets the read lease from `round` run out. The library has no timer for a lease, but one
+    /// quorum check falls into that time.
     fn expire_lease(&mut self, round: u64) {
         self.expired_round = round;
         if self.checked_round < round {
@@ -216,14 +232,16 @@ impl Peer {
         }
     }
 
+    /// Returns the other servers whose replication progress matches.
     fn followers(&self, matches: fn(&Progress) -> bool) -> BTreeSet<Id> {
         let raft = &self.node.raft;
         let found = raft.prs().iter().filter(|(&id, progress)| id != raft.id && matches(progress));
         found.map(|(&id, _)| id).collect()
     }
 
-    /// `propose` returns no index. As in the crate's example five_mem_node, a command is at the
-    /// next index if the log has grown.
+    /// Submits a client's command, and reports whether it was accepted or refused. The library
+    /// returns no index. As in its example five_mem_node, a command is at the next index if the log
+    /// has grown.
     fn propose(&mut self, command: String) {
         let (index, term) = (self.node.raft.raft_log.last_index() + 1, self.node.raft.term);
         let result = self.node.propose(Vec::new(), command.clone().into());
@@ -232,15 +250,16 @@ impl Peer {
         } else if result.is_ok() && self.node.raft.raft_log.last_index() >= index {
             self.effects.answers.push(Answer::Accepted { command, index, term });
         }
-        self.effects.redirect = known(self.node.raft.leader_id).filter(|_| !self.leads());
+        self.effects.redirect = optional_id(self.node.raft.leader_id).filter(|_| !self.leads());
     }
 
+    /// Proposes the configuration `new`, if one entry can express the change.
     fn change(&mut self, new: &Members) {
         let latest = self.in_memory().members_at(u64::MAX);
         let Some(mut change) = latest.change_to(new, self.settings.has("auto_leave")) else {
             return;
         };
-        if self.settings.is_second_kind(self.node.raft.id) {
+        if self.settings.uses_alternative_api(self.node.raft.id) {
             if let Some(single) = members::as_v1(&change) {
                 let _ = self.node.propose_conf_change(new.context(), single);
                 return;
@@ -252,6 +271,7 @@ impl Peer {
         let _ = self.node.propose_conf_change(new.context(), change);
     }
 
+    /// Begins a linearizable read, which raft-ref knows by `number`.
     fn read(&mut self, number: u64) {
         let (raft, leads) = (&self.node.raft, self.leads());
         if leads || self.settings.has("follower_reads") {
@@ -261,6 +281,7 @@ impl Peer {
         }
     }
 
+    /// Decodes a message, and passes it to the node.
     fn deliver(&mut self, payload: &str) {
         let (round, mut message) = messages::decode(payload).expect("a payload of this adapter");
         self.received_round = round;
@@ -275,6 +296,7 @@ impl Peer {
     }
 }
 
-fn known(id: Id) -> Option<Id> {
+/// Returns `id`, or `None` for the library's placeholder for no server.
+fn optional_id(id: Id) -> Option<Id> {
     (id != INVALID_ID).then_some(id)
 }

@@ -1,4 +1,8 @@
-//! A digest of all that influences a server, apart from its reported state.
+//! A server's fingerprint, by which the checker raft-ref recognizes a state that it has explored.
+//!
+//! raft-ref already sees the term, the vote, the log and the role. The fingerprint hashes the
+//! remaining state of raft-rs and of the application around it that affects later steps. Hash maps
+//! are sorted first, so that equal states have equal hashes.
 
 use crate::Peer;
 use raft::Progress;
@@ -7,6 +11,7 @@ use std::hash::{Hash, Hasher};
 use std::io::Write;
 
 impl Peer {
+    /// Returns the hash of the server's internal state.
     pub fn digest(&self) -> u64 {
         let (raft, log) = (&self.node.raft, &self.node.raft.raft_log);
         let hasher = &mut DefaultHasher::new();
@@ -26,6 +31,7 @@ impl Peer {
         hasher.finish()
     }
 
+    /// Hashes the pending reads, with the acknowledgements that each has collected.
     fn hash_reads(&self, hasher: &mut DefaultHasher) {
         let raft = &self.node.raft;
         raft.read_only.read_index_queue.len().hash(hasher);
@@ -36,17 +42,21 @@ impl Peer {
                 (read.index, BTreeSet::from_iter(others)).hash(hasher);
             }
         }
-        Vec::from_iter(raft.read_states.iter().map(|it| (it.index, &it.request_ctx))).hash(hasher);
+        Vec::from_iter(raft.read_states.iter().map(|read| (read.index, &read.request_ctx)))
+            .hash(hasher);
         (&self.reads, self.checked_round).hash(hasher);
     }
 }
 
-fn hash_progress(it: &Progress, hasher: &mut DefaultHasher) {
-    [it.matched, it.next_idx, it.committed_index, it.commit_group_id].hash(hasher);
-    [it.pending_snapshot, it.pending_request_snapshot].hash(hasher);
-    [it.state as u8, it.paused.into(), it.recent_active.into()].hash(hasher);
-    // Only `Debug` shows the window. A wide one counts by its bounds and its first slots.
+/// Hashes a leader's replication state for one follower.
+fn hash_progress(progress: &Progress, hasher: &mut DefaultHasher) {
+    [progress.matched, progress.next_idx, progress.committed_index, progress.commit_group_id]
+        .hash(hasher);
+    [progress.pending_snapshot, progress.pending_request_snapshot].hash(hasher);
+    [progress.state as u8, progress.paused.into(), progress.recent_active.into()].hash(hasher);
+    // Only `Debug` shows the window of messages in flight. The text of a wide window is cut off
+    // after its bounds and its first slots.
     let mut window = [0; 192];
-    let _ = write!(&mut window[..], "{:?}", it.ins);
+    let _ = write!(&mut window[..], "{:?}", progress.ins);
     window.hash(hasher);
 }

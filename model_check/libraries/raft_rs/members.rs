@@ -1,13 +1,17 @@
-//! Configurations: raft-ref names whole ones, while the entries of raft-rs hold differences.
+//! Translates membership changes for the adapter, the program through which the checker raft-ref
+//! drives raft-rs one event at a time.
 //!
-//! A proposal carries the whole configuration in its context. So the log shows what was asked for,
-//! and raft-ref can compare that with what the library has made of the differences.
+//! raft-ref names whole configurations (`Members`), such as voters {1, 2, 3}, while the library's
+//! entries hold differences, such as "add voter 3". A proposal also carries the whole configuration
+//! in its context. So the log shows what was asked for, and raft-ref can compare that with the
+//! configuration that the library computes from the differences.
 
 use crate::protocol::{Id, Members};
 use raft::prelude::*;
 use serde_json::json;
 
 impl Members {
+    /// Converts a configuration from the library's form.
     pub fn of(state: &ConfState) -> Self {
         Self {
             voters: state.voters.iter().copied().collect(),
@@ -16,6 +20,7 @@ impl Members {
         }
     }
 
+    /// Converts the configuration to the library's form.
     pub fn conf_state(&self, auto_leave: bool) -> ConfState {
         ConfState {
             voters: self.voters.iter().copied().collect(),
@@ -27,25 +32,26 @@ impl Members {
         }
     }
 
+    /// Returns the configuration as JSON, for the context of a proposal.
     pub fn context(&self) -> Vec<u8> {
         let Self { voters, outgoing, learners } = self;
         json!({"learners": learners, "outgoing": outgoing, "voters": voters}).to_string().into()
     }
 
-    /// The members after the change in `entry`.
+    /// Returns the members after the change in `entry`.
     pub fn after(self, entry: &Entry) -> Self {
         if entry.context.is_empty() {
-            return Self { outgoing: [].into(), ..self }; // auto-leave
+            return Self { outgoing: [].into(), ..self }; // the library's own entry, for auto-leave
         }
         serde_json::from_slice(&entry.context).expect("the context of a change")
     }
 
-    /// The proposal that leads to `new`; `None` if the library cannot express it.
+    /// Returns the proposal that leads to `new`, or `None` if the library cannot express it.
     pub fn change_to(&self, new: &Self, auto_leave: bool) -> Option<ConfChangeV2> {
         let mut change = ConfChangeV2::default();
         for node_id in &(&self.voters | &self.learners) | &(&new.voters | &new.learners) {
-            let change_type = new.place_of(node_id);
-            if change_type != self.place_of(node_id) {
+            let change_type = new.change_type_for(node_id);
+            if change_type != self.change_type_for(node_id) {
                 let single = ConfChangeSingle { node_id, change_type, ..Default::default() };
                 change.changes.push(single);
             }
@@ -60,7 +66,9 @@ impl Members {
         (new.outgoing == self.voters && !change.changes.is_empty()).then_some(change)
     }
 
-    fn place_of(&self, id: Id) -> ConfChangeType {
+    /// Returns the type of change that makes a server what it is here: a voter, a learner or a
+    /// non-member.
+    fn change_type_for(&self, id: Id) -> ConfChangeType {
         match (self.voters.contains(&id), self.learners.contains(&id)) {
             (true, _) => ConfChangeType::AddNode,
             (_, true) => ConfChangeType::AddLearnerNode,
@@ -69,7 +77,7 @@ impl Members {
     }
 }
 
-/// The older form of a simple change.
+/// Returns a change in the library's older format, if it affects one server and is not joint.
 pub fn as_v1(change: &ConfChangeV2) -> Option<ConfChange> {
     let [ConfChangeSingle { node_id, change_type, .. }] = *change.changes else { return None };
     let is_simple = change.transition == ConfChangeTransition::Auto;

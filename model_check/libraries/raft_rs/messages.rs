@@ -1,4 +1,10 @@
-//! The messages of raft-rs in the terms of the paper. A payload is `ROUND:PROTOBUF_IN_HEX`.
+//! Translates messages for the adapter, the program through which the checker raft-ref drives
+//! raft-rs one event at a time.
+//!
+//! raft-ref acts as the network. It gets each message in two forms: a description in the terms of
+//! the Raft paper, which it checks, and an opaque payload, which it hands back on delivery. A round
+//! is a number that a heartbeat carries and its reply echoes. It shows that the reply was sent
+//! after a read began.
 
 use crate::protocol::{self, Body, Members, Position};
 use crate::{reads, storage::describe_entry, Peer};
@@ -6,9 +12,12 @@ use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType::*};
 use serde_json::json;
 
+/// The kind of message by which a follower passes a client's command to its leader.
 pub const FORWARDED_COMMAND: &str = "ForwardedCommand";
+/// The kind of message by which a follower passes on a request for a leadership transfer.
 pub const FORWARDED_TRANSFER: &str = "ForwardedTransfer";
 
+/// Returns the payload of a message: `ROUND:PROTOBUF_IN_HEX`.
 fn encode(round: u64, message: &Message) -> String {
     let bytes = message.write_to_bytes().expect("an encoded message");
     let mut text = format!("{round}:");
@@ -17,14 +26,15 @@ fn encode(round: u64, message: &Message) -> String {
     text
 }
 
+/// Returns the round and the message in a payload, or `None` if it is malformed.
 pub fn decode(payload: &str) -> Option<(u64, Message)> {
     let (round, hex) = payload.split_once(':')?;
-    let byte = |at| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok();
+    let byte = |offset| u8::from_str_radix(hex.get(offset..offset + 2)?, 16).ok();
     let bytes: Vec<u8> = (0..hex.len()).step_by(2).map(byte).collect::<Option<_>>()?;
     Some((round.parse().ok()?, Message::parse_from_bytes(&bytes).ok()?))
 }
 
-/// The messages that go to the network.
+/// Returns the messages that are addressed to other servers, sorted by receiver.
 pub fn for_others(messages: impl Iterator<Item = protocol::Message>) -> Vec<protocol::Message> {
     let mut messages = Vec::from_iter(messages.filter(|m| m.to != m.from));
     messages.sort_by_key(|m| m.to); // the library iterates over a hash map
@@ -32,26 +42,30 @@ pub fn for_others(messages: impl Iterator<Item = protocol::Message>) -> Vec<prot
 }
 
 impl Peer {
+    /// Returns the messages for other servers in raft-ref's form.
     pub fn describe(&self, messages: Vec<Message>) -> Vec<protocol::Message> {
         for_others(self.describe_each(&messages))
     }
 
-    /// Describes new messages at once: the term, the round and the log may change before they leave.
+    /// Stores a description of each message that the node has queued. This cannot wait until they
+    /// are sent, since the term, the round and the log may change before then.
     pub fn note_unsent(&mut self) {
         let made = &self.node.raft.msgs;
         self.unsent = made.iter().cloned().zip(self.describe_each(made)).collect();
     }
 
+    /// Describes messages, using the descriptions from `note_unsent` where they still apply.
     fn describe_each<'a>(
         &'a self,
         messages: &'a [Message],
     ) -> impl Iterator<Item = protocol::Message> + 'a {
-        messages.iter().enumerate().map(|(at, m)| match self.unsent.get(at) {
+        messages.iter().enumerate().map(|(index, m)| match self.unsent.get(index) {
             Some((noted, described)) if noted == m => described.clone(),
             _ => self.describe_new(m), // also if `batch_append` has extended it
         })
     }
 
+    /// Describes a message from the server's current state.
     fn describe_new(&self, m: &Message) -> protocol::Message {
         let raft = &self.node.raft;
         let round = match m.msg_type {
@@ -64,6 +78,7 @@ impl Peer {
         protocol::Message { from: raft.id, to: m.to, term, body, payload }
     }
 
+    /// Returns the kind and the fields of a message in the terms of the paper.
     fn body_of(&self, m: &Message, round: u64) -> Body {
         let (last_log_index, last_log_term, vote_granted) = (m.index, m.log_term, !m.reject);
         let committed = (m.commit > 0).then_some(Position { index: m.commit, term: m.commit_term });

@@ -1,21 +1,32 @@
-//! The clients' reads, from `read_index` until the state machine has reached their index.
+//! Tracks linearizable reads (ReadIndex) for the adapter, the program through which the checker
+//! raft-ref drives raft-rs one event at a time.
+//!
+//! A read waits until the library confirms it with an index, and then until the state machine has
+//! applied that index.
 
 use crate::protocol::{AnsweredRead, Id};
 use crate::storage::Store;
 use raft::{Raft, ReadState};
 use std::collections::BTreeSet;
 
+/// A read that has not been answered.
 #[derive(Hash)]
 struct Read {
+    /// raft-ref's name for the read.
     number: u64,
+    /// The library's name for the read: `[SERVER,ID]` in JSON.
     context: Vec<u8>,
+    /// Whether this server is a follower that has asked its leader for the index.
     is_forwarded: bool,
+    /// The read index, once the library has returned it.
     index: Option<u64>,
 }
 
+/// The unanswered reads of one server, the oldest first.
 #[derive(Default, Hash)]
 pub struct PendingReads {
-    /// Stands in for a source of unique ids, so it survives a restart.
+    /// The id of the latest read. It stands in for a source of unique ids, so it survives a
+    /// restart.
     last_id: u64,
     reads: Vec<Read>,
 }
@@ -25,7 +36,7 @@ impl PendingReads {
         Self { last_id: self.last_id, reads: Vec::new() }
     }
 
-    /// Returns a context that no other read in the cluster ever has.
+    /// Adds a read, and returns its context, which no other read in the cluster ever has.
     pub fn begin(&mut self, server: Id, number: u64, is_forwarded: bool) -> Vec<u8> {
         self.last_id += 1;
         let context = format!("[{server},{}]", self.last_id).into_bytes();
@@ -33,20 +44,23 @@ impl PendingReads {
         context
     }
 
+    /// Stores the index that the library has returned for a read.
     pub fn confirm(&mut self, state: &ReadState) {
-        // The contexts of one server ascend in this order.
+        // The reads are sorted by the length and then the bytes of their contexts: [1,9], [1,10].
         let wanted = (state.request_ctx.len(), &state.request_ctx);
-        if let Ok(at) =
-            self.reads.binary_search_by(|it| (it.context.len(), &it.context).cmp(&wanted))
+        if let Ok(slot) =
+            self.reads.binary_search_by(|read| (read.context.len(), &read.context).cmp(&wanted))
         {
-            self.reads[at].index.get_or_insert(state.index);
+            self.reads[slot].index.get_or_insert(state.index);
         }
     }
 
-    /// Answers the reads that are due, and forgets those that a leader no longer has.
+    /// Removes the reads whose index is applied, and returns their answers. It also forgets the
+    /// local reads that the library has dropped, as it does when a leader steps down.
     pub fn answer(&mut self, applied: u64, raft: &Raft<Store>) -> Vec<AnsweredRead> {
         let mut answers = Vec::new();
-        let confirmed = BTreeSet::from_iter(raft.read_states.iter().map(|it| &it.request_ctx));
+        let confirmed =
+            BTreeSet::from_iter(raft.read_states.iter().map(|state| &state.request_ctx));
         self.reads.retain(|read| match read.index {
             Some(index) if index <= applied => {
                 answers.push(AnsweredRead { read: read.number, index: applied });
@@ -67,6 +81,7 @@ impl PendingReads {
     }
 }
 
+/// Returns the id in the context of a read.
 pub fn id_in(context: &[u8]) -> u64 {
     serde_json::from_slice::<(Id, u64)>(context).expect("the context of a read").1
 }

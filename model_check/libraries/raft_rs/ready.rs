@@ -1,4 +1,11 @@
-//! The application's side of a `Ready`: send, write and apply, as the crate's documentation says.
+//! Does the work that a node hands out in a `Ready`: sends messages, stores entries and applies
+//! them. This is part of the adapter, the program through which the checker raft-ref drives raft-rs
+//! one event at a time.
+//!
+//! raft-ref decides when the simulated disk completes a write, and when the simulated apply thread
+//! takes a turn, so a crash can come before either. An asynchronous server takes each `Ready` at
+//! once, and queues its write. A synchronous server leaves the work in the node until the disk's
+//! turn, and then handles it as one `Ready`.
 
 use crate::protocol::{self, Applied, Position};
 use crate::storage::{describe_entry, is_change, position_of, Image};
@@ -9,10 +16,13 @@ use raft::{prelude::*, INVALID_ID};
 /// A write that the disk has not completed.
 #[derive(Default)]
 pub struct Write {
+    /// The content of the disk after the write.
     pub image: Image,
+    /// The messages that must wait for the write.
     pub messages: Vec<protocol::Message>,
+    /// The last entry of a leader's snapshot, if the write stores such a snapshot.
     pub snapshot: Option<Position>,
-    /// The number of the last `Ready` in it; `None` for a compaction alone.
+    /// The number of the last `Ready` in the write; `None` for a compaction alone.
     pub ready: Option<u64>,
 }
 
@@ -22,14 +32,15 @@ impl Peer {
         if self.node.snap().is_some() {
             self.backlog.clear(); // the snapshot replaces these entries
         }
-        while self.node.has_ready() && !self.is_collecting() {
+        while self.node.has_ready() && !self.is_batching() {
             self.process_ready();
         }
         self.note_unsent();
     }
 
-    /// Whether a synchronous server goes on taking events, to write them all in one `Ready`.
-    pub fn is_collecting(&self) -> bool {
+    /// Returns whether a synchronous server has changes that wait for the disk. It goes on taking
+    /// events, and later writes all their changes in one `Ready`.
+    pub fn is_batching(&self) -> bool {
         let (raft, durable) = (&self.node.raft, &self.durable.hard_state);
         let needs_write = (raft.term, raft.vote) != (durable.term, durable.vote)
             || !raft.raft_log.unstable_entries().is_empty()
@@ -37,6 +48,7 @@ impl Peer {
         needs_write && self.settings.has("disk") && !self.is_asynchronous()
     }
 
+    /// Takes the node's next `Ready`, and does or queues its work.
     pub fn process_ready(&mut self) {
         let mut ready = self.node.ready();
         self.node.mut_store().save(&ready).expect("a Ready that can be stored");
@@ -53,6 +65,7 @@ impl Peer {
         }
     }
 
+    /// Makes a `Ready` durable at once, and sends the messages that depend on it.
     fn write_now(&mut self, mut ready: Ready) {
         let snapshot = position_of(ready.snapshot());
         self.send(ready.take_persisted_messages());
@@ -67,7 +80,8 @@ impl Peer {
         self.restore(snapshot);
     }
 
-    /// A `Ready` that needs no sync joins the last write, or is complete at once if there is none.
+    /// Queues a `Ready` for the disk. If it needs no sync, it joins the last queued write, or is
+    /// complete at once if there is none.
     fn write_later(&mut self, mut ready: Ready) {
         let is_complete = !ready.must_sync() && self.writes.is_empty();
         let mut write = if ready.must_sync() {
@@ -89,12 +103,14 @@ impl Peer {
         }
     }
 
-    /// A disk that is far behind syncs once for several `Ready`s: a group commit.
+    /// Returns the write to add a `Ready` to. That is a new write, unless the disk is far behind:
+    /// then the last write is taken off the queue, so that one sync serves both (a group commit).
     fn write_for(&mut self, ready: &Ready) -> Write {
-        let joins = self.writes.len() >= self.settings.most_writes() && ready.snapshot().is_empty();
+        let joins = self.writes.len() >= self.settings.max_writes() && ready.snapshot().is_empty();
         joins.then(|| self.writes.pop_back()).flatten().unwrap_or_default()
     }
 
+    /// Makes the oldest write durable, sends the messages that waited for it, and tells the node.
     pub fn complete_write(&mut self) {
         let Some(write) = self.writes.pop_front() else { return };
         self.durable = write.image;
@@ -105,8 +121,9 @@ impl Peer {
         self.restore(write.snapshot);
     }
 
+    /// Discards the log up to `index`, and writes the result to the disk.
     pub fn compact(&mut self, index: u64) {
-        if self.is_collecting() {
+        if self.is_batching() {
             return; // a synchronous server compacts between one `Ready` and the next batch
         }
         if self.node.mut_store().compact(index).expect("a compaction of applied entries") {
@@ -117,7 +134,7 @@ impl Peer {
         }
     }
 
-    /// One turn of the apply thread.
+    /// Applies the next batch of committed entries, as one turn of the apply thread.
     pub fn apply_next(&mut self) {
         let count = self.backlog.len().min(self.settings.apply_batch());
         let batch = Vec::from_iter(self.backlog.drain(..count));

@@ -1,4 +1,10 @@
-//! The options, the capabilities that follow from them, and each server's `Config`.
+//! Reads the options of the adapter, the program through which the checker raft-ref drives raft-rs
+//! one event at a time.
+//!
+//! The options turn named switches on and off, as in `without=pre_vote,lag`; library.toml describes
+//! them. From the switches follow each server's `Config`, and the capabilities that the adapter
+//! declares. With the switch `mixed`, settings differ by server, so that one cluster tests several
+//! configurations.
 
 use crate::messages::{FORWARDED_COMMAND, FORWARDED_TRANSFER};
 use crate::protocol::{About, Id, Init};
@@ -6,12 +12,13 @@ use raft::{Config, ReadOnlyOption, NO_LIMIT};
 use std::collections::BTreeSet;
 
 pub const HEARTBEAT_TICKS: usize = 2;
-/// After this time, a follower's contact ends, and a leader checks its quorum.
+/// The ticks after which a follower may vote against its leader, and a leader checks its quorum.
 pub const ELECTION_TICKS: usize = 10;
 /// The only value that the randomized election timeout can take.
 pub const CAMPAIGN_TICKS: usize = 2 * ELECTION_TICKS;
 
-/// The switches that are on by default, each with its `features` and its `reports`.
+/// The switches that are on by default. Each has a name, the extensions of Raft that it turns on
+/// (`features`), and the optional events and fields that it adds (`reports`).
 const SWITCHES: [(&str, &str, &str); 12] = [
     ("pre_vote", "pre_vote", ""),
     ("check_quorum", "check_quorum sticky", "quorum_check contact_lost in_contact"),
@@ -26,11 +33,13 @@ const SWITCHES: [(&str, &str, &str); 12] = [
     ("lag", "", "apply_turn"),
     ("mixed", "", ""),
 ];
-/// These are off by default: leases replace ReadIndex, and the others work around known bugs.
+/// The switches that are off by default. Leases replace ReadIndex, and the others work around known
+/// bugs of the library.
 const EXTRAS: [&str; 3] = ["lease_reads", "step_down", "strip"];
 
 type Switches = BTreeSet<&'static str>;
 
+/// The settings of a cluster: its initial voters, and the switches that are on.
 #[derive(Clone)]
 pub struct Settings {
     pub voters: BTreeSet<Id>,
@@ -39,6 +48,7 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// Parses the options in raft-ref's first request.
     pub fn read(init: &mut Init) -> Result<Self, String> {
         let only = listed(init, "only")?.unwrap_or(SWITCHES.map(|(name, ..)| name).into());
         let asked = &only | &listed(init, "with")?.unwrap_or_default();
@@ -61,15 +71,17 @@ impl Settings {
         self.switches.contains(&switch)
     }
 
+    /// Returns the capabilities that the adapter declares to raft-ref.
     pub fn about(&self) -> About {
         let mut features = vec!["noop"];
         let mut reports = vec!["applied", "redirect", "answers", "initial_snapshot", "wide_limits"];
-        for (_, more_features, more_reports) in SWITCHES.iter().filter(|each| self.has(each.0)) {
+        for (_, more_features, more_reports) in SWITCHES.iter().filter(|(name, ..)| self.has(name))
+        {
             features.extend(more_features.split_whitespace());
             reports.extend(more_reports.split_whitespace());
         }
         if self.has("lease_reads") {
-            features.retain(|&each| each != "read_index");
+            features.retain(|&feature| feature != "read_index");
             features.push("lease_reads");
             reports.push("lease_expired");
         }
@@ -77,15 +89,17 @@ impl Settings {
         About { name: "raft-rs", features, reports, harmless_kinds, ..About::default() }
     }
 
-    /// Whether the server goes on while its disk writes. In a mixed cluster, one does not.
+    /// Returns whether a server takes further `Ready`s while its disk writes. A mixed cluster has
+    /// one server that does not.
     pub fn is_asynchronous(&self, id: Id) -> bool {
-        // Its messages wait for the disk, so it has a small window.
+        // The synchronous server's messages wait for the disk, so it is a server with a small
+        // window.
         let synchronous = if self.has_wide_limits { 2 } else { 3 };
         self.has("disk") && !(self.has("mixed") && id == synchronous)
     }
 
-    /// Further writes join the last one.
-    pub fn most_writes(&self) -> usize {
+    /// Returns the number of outstanding writes at which further writes are merged into the last.
+    pub fn max_writes(&self) -> usize {
         if self.has_wide_limits {
             3
         } else {
@@ -93,7 +107,7 @@ impl Settings {
         }
     }
 
-    /// The most entries in one turn of the apply thread.
+    /// Returns the maximum number of entries in one turn of the apply thread.
     pub fn apply_batch(&self) -> usize {
         if self.has_wide_limits {
             usize::MAX
@@ -102,11 +116,13 @@ impl Settings {
         }
     }
 
-    /// Where the API offers two ways, a mixed cluster has servers of either kind.
-    pub fn is_second_kind(&self, id: Id) -> bool {
+    /// Returns whether a server takes the second way where the API offers two, such as `ConfChange`
+    /// in place of `ConfChangeV2`. In a mixed cluster, the servers with even ids do.
+    pub fn uses_alternative_api(&self, id: Id) -> bool {
         self.has("mixed") && id & 1 == 0
     }
 
+    /// Returns the library's configuration for a server that starts with `applied` applied.
     pub fn config(&self, id: Id, applied: u64) -> Config {
         let config = Config {
             applied,
@@ -131,7 +147,7 @@ impl Settings {
         }
     }
 
-    /// Limits for bursts of thousands of commands. Sizes are in bytes.
+    /// Adds limits that suit bursts of thousands of commands. Sizes are in bytes.
     fn wide(&self, config: Config) -> Config {
         let (size, max_inflight_msgs, max_uncommitted_size) = match config.id % 3 {
             2 if self.has("mixed") => (NO_LIMIT, 2, NO_LIMIT),
@@ -147,7 +163,7 @@ impl Settings {
         }
     }
 
-    /// Limits that a short run reaches.
+    /// Adds limits that are small enough for a short run to reach them.
     fn narrow(&self, config: Config) -> Config {
         match config.id % 4 {
             _ if !self.has("mixed") => config,
@@ -165,12 +181,12 @@ impl Settings {
     }
 }
 
-/// The switches in the value of an option, if it is given.
+/// Returns the switches that an option lists, or `None` if the option is not given.
 fn listed(init: &mut Init, option: &'static str) -> Result<Option<Switches>, String> {
     let known = [&SWITCHES.map(|(name, ..)| name)[..], &EXTRAS].concat();
     let switch = |name: &str| {
         let error = || format!("option {option}: no switch {name}; use {}", known.join(", "));
-        known.iter().copied().find(|&each| each == name).ok_or_else(error)
+        known.iter().copied().find(|&candidate| candidate == name).ok_or_else(error)
     };
     let list = init.option::<String>(option)?;
     list.map(|list| list.split_terminator(',').map(str::trim).map(switch).collect()).transpose()

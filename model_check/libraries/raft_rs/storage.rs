@@ -1,23 +1,30 @@
-//! The `Storage` that the library reads, and the images of it that reach the disk.
+//! Simulates storage for the adapter, the program through which the checker raft-ref drives raft-rs
+//! one event at a time.
+//!
+//! `Store` is the `Storage` that the library reads, and a crash loses it. An `Image` is a copy of
+//! its content that stands for the disk, and a restart loads it. A `LogView` is the log in the form
+//! that is reported to raft-ref.
 
 use crate::protocol::{self, Log, Members, Position, Stored};
 use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError};
 use std::rc::Rc;
 
-/// A log in the terms of the protocol. It is kept up to date, since a log may be long.
+/// A log in raft-ref's form. It is updated with each write, since converting a long log is slow.
 #[derive(Clone, Default)]
-pub struct Outline {
+pub struct LogView {
     /// The last discarded entry, and the configuration as of it.
     pub base: Position,
     pub base_members: Members,
     log: Log,
 }
 
-impl Outline {
+impl LogView {
+    /// Returns an empty log that begins after `base`.
     pub fn after(base: Position, base_members: Members) -> Self {
         Self { base, base_members, log: Log::default() }
     }
 
+    /// Returns the empty log that follows a snapshot, or `None` for an empty snapshot.
     pub fn of(snapshot: &Snapshot) -> Option<Self> {
         let base = position_of(snapshot)?;
         Some(Self::after(base, Members::of(snapshot.get_metadata().get_conf_state())))
@@ -32,15 +39,17 @@ impl Outline {
         }
     }
 
+    /// Returns the last configuration up to `index`.
     pub fn members_at(&self, index: u64) -> Members {
         let in_log = self.log.members_within(index.saturating_sub(self.base.index));
         in_log.unwrap_or(&self.base_members).clone()
     }
 
+    /// Returns the persistent state for raft-ref: this log, with a term and a vote.
     pub fn describe(self, hard_state: &HardState, with_members: bool) -> Stored {
         Stored {
             current_term: hard_state.term,
-            voted_for: crate::known(hard_state.vote),
+            voted_for: crate::optional_id(hard_state.vote),
             log: self.log,
             snapshot_index: self.base.index,
             snapshot_term: self.base.term,
@@ -49,8 +58,9 @@ impl Outline {
     }
 }
 
-/// Only a change needs the `log` that it is in.
-pub fn describe_entry(entry: &Entry, log: impl FnOnce() -> Outline) -> protocol::Entry {
+/// Returns an entry in raft-ref's form. `log` is called only for a membership change, which depends
+/// on the configuration before it.
+pub fn describe_entry(entry: &Entry, log: impl FnOnce() -> LogView) -> protocol::Entry {
     protocol::Entry {
         term: entry.term,
         command: command_in(entry).map(|bytes| String::from_utf8_lossy(bytes).into()),
@@ -70,41 +80,43 @@ fn command_in(entry: &Entry) -> Option<&[u8]> {
 #[derive(Clone, Default)]
 pub struct Image {
     pub hard_state: HardState,
-    pub outline: Rc<Outline>,
+    pub log_view: Rc<LogView>,
     pub entries: Rc<Vec<Rc<Entry>>>,
 }
 
-/// The library's `MemStorage`, which calls itself incomplete, with what `Storage` also demands:
-/// the term of the last discarded entry, and snapshots of the state machine.
+/// The `Storage` of a node. It wraps the library's incomplete `MemStorage`, and adds the term of
+/// the last discarded entry, and snapshots of the state machine.
 pub struct Store {
     pub memory: MemStorage,
-    /// The state machine. raft-ref needs no more of it than the last index applied.
+    /// The last applied index, which is all that raft-ref needs of a state machine.
     pub applied: u64,
     /// The log, as it was read back from `memory` after each write.
-    pub outline: Rc<Outline>,
+    pub log_view: Rc<LogView>,
     entries: Rc<Vec<Rc<Entry>>>,
     auto_leave: bool,
 }
 
 impl Store {
+    /// Returns a store with the content of `image`.
     pub fn load(image: Image, applied: u64, auto_leave: bool) -> Result<Self> {
-        let Image { hard_state, outline, entries } = image;
-        let (memory, base) = (MemStorage::new(), outline.base);
+        let Image { hard_state, log_view, entries } = image;
+        let (memory, base) = (MemStorage::new(), log_view.base);
         if base.index > 0 {
-            let members = outline.base_members.conf_state(auto_leave);
+            let members = log_view.base_members.conf_state(auto_leave);
             memory.wl().apply_snapshot(snapshot(base, members))?;
         }
         memory.wl().append(&Vec::from_iter(entries.iter().map(|entry| Entry::clone(entry))))?;
         memory.wl().set_hardstate(hard_state);
-        let mut store = Self { memory, applied, outline, entries, auto_leave };
+        let mut store = Self { memory, applied, log_view, entries, auto_leave };
         store.read_back(base.index + 1)?;
         Ok(store)
     }
 
+    /// Stores the snapshot, the hard state and the entries of a `Ready`.
     pub fn save(&mut self, ready: &Ready) -> Result<()> {
-        if let Some(outline) = Outline::of(ready.snapshot()) {
+        if let Some(log_view) = LogView::of(ready.snapshot()) {
             self.memory.wl().apply_snapshot(ready.snapshot().clone())?;
-            self.rebase(outline)?;
+            self.rebase(log_view)?;
         }
         if let Some(hard_state) = ready.hs() {
             self.memory.wl().set_hardstate(hard_state.clone());
@@ -113,28 +125,32 @@ impl Store {
         ready.entries().first().map_or(Ok(()), |first| self.read_back(first.index))
     }
 
-    /// Whether any entry was discarded. The library leaves the check of `applied` to its caller.
+    /// Discards the entries up to `index`, and returns whether any were discarded. It refuses an
+    /// index that is not applied, since the library leaves that check to its caller.
     pub fn compact(&mut self, index: u64) -> Result<bool> {
-        if index <= self.outline.base.index || index > self.applied {
+        if index <= self.log_view.base.index || index > self.applied {
             return Ok(false);
         }
         let base = Position { index, term: self.term(index)? };
         self.memory.wl().compact(index)?; // keeps the entry at `index`, and so its term
-        self.rebase(Outline::after(base, self.outline.members_at(index)))?;
+        self.rebase(LogView::after(base, self.log_view.members_at(index)))?;
         Ok(true)
     }
 
-    fn rebase(&mut self, outline: Outline) -> Result<()> {
-        self.outline = outline.into();
+    /// Rebuilds the view of the log on a new base, after a snapshot or a compaction.
+    fn rebase(&mut self, log_view: LogView) -> Result<()> {
+        self.log_view = log_view.into();
         self.read_back(self.first_index()?)
     }
 
+    /// Copies the entries from the index `from` on out of `memory`, so that raft-ref sees the log
+    /// that the library has really stored.
     fn read_back(&mut self, from: u64) -> Result<()> {
         let (first, high) = (self.first_index()?, self.last_index()? + 1);
         let low = from.min(high).max(first);
         let context = GetEntriesContext::empty(false);
         let read = if low < high { self.entries(low, high, None, context)? } else { Vec::new() };
-        Rc::make_mut(&mut self.outline).write(low, &read);
+        Rc::make_mut(&mut self.log_view).write(low, &read);
         let entries = Rc::make_mut(&mut self.entries);
         entries.truncate((low - first) as usize);
         entries.extend(read.into_iter().map(Rc::new));
@@ -143,11 +159,11 @@ impl Store {
 
     pub fn image(&self) -> Image {
         let hard_state = self.memory.rl().hard_state().clone();
-        Image { hard_state, outline: self.outline.clone(), entries: self.entries.clone() }
+        Image { hard_state, log_view: self.log_view.clone(), entries: self.entries.clone() }
     }
 
     fn conf_state(&self) -> ConfState {
-        self.outline.members_at(self.applied).conf_state(self.auto_leave)
+        self.log_view.members_at(self.applied).conf_state(self.auto_leave)
     }
 }
 
@@ -163,7 +179,7 @@ impl Storage for Store {
         max_size: impl Into<Option<u64>>,
         context: GetEntriesContext,
     ) -> Result<Vec<Entry>> {
-        if low <= self.outline.base.index {
+        if low <= self.log_view.base.index {
             return Err(StorageError::Compacted.into());
         }
         self.memory.entries(low, high, max_size, context)
@@ -174,24 +190,25 @@ impl Storage for Store {
     }
 
     fn first_index(&self) -> Result<u64> {
-        Ok(self.outline.base.index + 1)
+        Ok(self.log_view.base.index + 1)
     }
 
     fn last_index(&self) -> Result<u64> {
         self.memory.last_index()
     }
 
-    /// Made on demand: a new member refuses an older snapshot, which does not name it.
+    /// Returns a snapshot of the current state machine. It is made on demand, since a new member
+    /// refuses an older snapshot, which does not name it.
     fn snapshot(&self, request_index: u64, _to: u64) -> Result<Snapshot> {
         let index = self.applied;
-        if index < request_index.max(self.outline.base.index) {
+        if index < request_index.max(self.log_view.base.index) {
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }
         Ok(snapshot(Position { index, term: self.term(index)? }, self.conf_state()))
     }
 }
 
-/// The last entry of a snapshot; `None` if it is empty.
+/// Returns the last entry that a snapshot covers, or `None` for an empty snapshot.
 pub fn position_of(snapshot: &Snapshot) -> Option<Position> {
     let SnapshotMetadata { index, term, .. } = *snapshot.get_metadata();
     (index > 0).then_some(Position { index, term })
