@@ -6,7 +6,6 @@ from functools import partial
 from pathlib import Path
 
 import click
-from msgspec.structs import replace
 
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
@@ -129,7 +128,7 @@ def lab_command(
     )
     with live_status("reading the checkout") as update, enforced(deadline):
         report = judge_lab(directory, options, deadline, update)
-    has_stdout = write_json(replace(report, reason=str(report.reason)), json_path)
+    has_stdout = write_json(report, json_path)
     if html_path is not None:
         from model_check.pages.lab import write_lab  # it takes long to import
 

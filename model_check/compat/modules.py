@@ -455,25 +455,163 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.setup": "model_check.drive.configurations: voters_at_start",
     "model_check.wiretap.lab.repeatable": "model_check.oracle.libraries.go_runtime",
     # --- after e4ae29f ---
-    "model_check.oracle.libraries": "model_check.libraries",
     "model_check.drive.baseline": "model_check.findings",
+    "model_check.drive.baseline.signature": "model_check.findings.signature: * ENOUGH=MIN_SAMPLES",
+    "model_check.drive.bursts": (
+        "model_check.drive.bursts: FEWEST_LAPS=MIN_REPETITIONS LONGEST_LAP=MAX_PERIOD"
+    ),
+    "model_check.drive.choosers.backlogs": (
+        "model_check.drive.choosers.backlogs: PATIENCE=SETTLING_MOVES"
+    ),
+    "model_check.drive.choosers.phases.partitions": (
+        "model_check.drive.choosers.phases.partitions: IMPATIENT=EARLY_HEARTBEAT TORN=EARLY_CRASH"
+        " PATIENCE=MAX_EXCHANGE"
+    ),
+    "model_check.drive.choosers.rates": (
+        "model_check.drive.choosers.rates: Happening=EnvironmentActivity"
+    ),
+    "model_check.drive.choosers.scripted": (
+        "model_check.drive.chooser: ScriptMoves=ChosenMoves",
+        "model_check.drive.choosers.scripted: PATIENCE=MAX_MOVES_PER_SERVER "
+        "KEPT_BACK=MAX_OLD_MESSAGES",
+    ),
+    "model_check.drive.consequences.attacks": (
+        "model_check.drive.consequences.violation_strategies: * Attacks=ViolationStrategies"
+    ),
+    "model_check.drive.consequences.causes": (
+        "model_check.drive.consequences.causes: effective=effective_breaches "
+        "precursors=earlier_liveness_rules"
+    ),
+    "model_check.drive.consequences.culprits": (
+        "model_check.drive.consequences.cause_names: * Culprits=CauseNames"
+    ),
+    "model_check.drive.consequences.guides": (
+        "model_check.drive.consequences.guides: Cue=GuideStep Following=GuideFollower"
+    ),
+    "model_check.drive.consequences.hazards": (
+        "model_check.drive.consequences.risk: * FAR=MAX_MISSING_VOTES Hazards=RiskScores "
+        "Outlook=RiskEstimator"
+    ),
+    "model_check.drive.consequences.monitor": (
+        "model_check.drive.consequences.monitor: HarmJudge=ConsequenceChecker"
+    ),
+    "model_check.drive.consequences.search": (
+        "model_check.drive.consequences.search: GUIDED=GUIDED_SHARE LONGEST=MAX_MOVES_PER_SERVER "
+        "KEPT=RUNS_PER_BUCKET GREED=CLOSENESS_FACTOR HEALING=FAULT_FREE_SHARE"
+    ),
+    "model_check.drive.consequences.tactics": (
+        "model_check.drive.consequences.strategies: * Tactics=Strategies"
+    ),
     "model_check.drive.cost": "model_check.findings.cost",
-    "model_check.drive.stall": "model_check.findings.stall",
-    "model_check.drive.situations": "model_check.raft.situations",
-    "model_check.oracle.baseline_file": "model_check.findings.baseline_file",
-    "model_check.wiretap.threaded.rates": "model_check.findings.rates",
-    "model_check.drive.healing.patience": "model_check.drive.healing.limits",
+    "model_check.drive.failures": "model_check.findings.crashes: NO_ANSWER",
+    "model_check.drive.goals": (
+        "model_check.drive.goals: OF_ELECTIONS=ELECTION_MESSAGES OF_LOGS=LOG_MESSAGES"
+    ),
+    "model_check.drive.guided.large": "model_check.drive.guided.large: FOR_LAPS=LOAD_SHARE",
+    "model_check.drive.guided.precursors": (
+        "model_check.drive.guided.earlier_violations: * Precursors=EarlierViolations"
+    ),
+    "model_check.drive.guided.search": (
+        "model_check.drive.guided.search: EXTENSION=EXTENSION_SHARE FRESH=FRESH_SHARE "
+        "LONGEST=MAX_LENGTH_FACTOR WITH_BURST=BURST_SHARE TOURNAMENT=TOURNAMENT_SIZE "
+        "IN_VAIN=TIMEOUT_PENALTY Reach=SearchCoverage"
+    ),
+    "model_check.drive.guided.survey": (
+        "model_check.drive.guided.continuing: * SurveyJudge=ContinuingChecker "
+        "Survey=ContinuingSearch"
+    ),
     "model_check.drive.healing.lack": "model_check.drive.healing.unmet: * Lack=UnmetGoal",
-    "model_check.drive.judge": "model_check.drive.run_checker",
-    "model_check.drive.guided.survey": "model_check.drive.guided.continuing",
-    "model_check.drive.guided.precursors": "model_check.drive.guided.earlier_violations",
-    "model_check.drive.rejuvenation": "model_check.drive.age_reduction",
-    "model_check.drive.retaking": "model_check.drive.move_removal",
-    "model_check.ladder.climb": "model_check.ladder.execution",
-    "model_check.oracle.play.recalling": "model_check.oracle.play.caching",
-    "model_check.drive.consequences.tactics": "model_check.drive.consequences.strategies",
-    "model_check.drive.consequences.attacks": "model_check.drive.consequences.violation_strategies",
-    "model_check.drive.consequences.hazards": "model_check.drive.consequences.risk",
-    "model_check.wiretap.judge": "model_check.wiretap.verdict",
-    "model_check.wiretap.promises": "model_check.wiretap.acknowledgements",
+    "model_check.drive.healing.patience": (
+        "model_check.drive.healing.limits: * Patience=RecoveryLimits"
+    ),
+    "model_check.drive.judge": (
+        "model_check.drive.run_checker: * Judge=RunChecker PropertyJudge=PropertyChecker"
+    ),
+    "model_check.drive.links": "model_check.drive.links: Sending=SentMessage",
+    "model_check.drive.rejuvenation": (
+        "model_check.drive.age_reduction: * Rejuvenation=AgeReduction"
+    ),
+    "model_check.drive.retaking": "model_check.drive.move_removal: * Retaking=MoveRemoval",
+    "model_check.drive.situation_observer": (
+        "model_check.drive.situation_observer: stance_at=state_class_at"
+    ),
+    "model_check.drive.situations": (
+        "model_check.raft.situations: * Stance=ServerStateClass stance_of=state_class_of"
+    ),
+    "model_check.drive.stall": "model_check.findings.stall",
+    "model_check.ladder.aged": "model_check.ladder.aged: AgedSurvey=OldClusterSearch",
+    "model_check.ladder.climb": (
+        "model_check.ladder.execution: * AFTER_SAFE=RUNGS_AFTER_HARMLESS "
+        "FOR_COSTS=CONSEQUENCE_SHARE climb=run_plan"
+    ),
+    "model_check.ladder.costs": (
+        "model_check.ladder.costs: OF_LIVENESS=LIVENESS_DIVISOR SHORTENING=SHORTENING_STEPS "
+        "AFTER_DIVERGENCE=DIVERGENCE_DIVISOR"
+    ),
+    "model_check.ladder.guided": (
+        "model_check.ladder.guided: RESERVE=RESERVED_SECONDS HURRY=SHORTEN_AT_ONCE_SHARE"
+    ),
+    "model_check.ladder.large": "model_check.ladder.large: MOST_ADDED=MOST_ADDED_STEPS",
+    "model_check.ladder.measure": "model_check.ladder.measure: LIMIT=SECONDS_PER_CELL",
+    "model_check.ladder.plan": (
+        "model_check.ladder.plan: UNMEASURED=UNMEASURED_SECONDS cost=estimated_seconds"
+    ),
+    "model_check.ladder.played": "model_check.ladder.played: PlayedSurvey=PlayedSearch",
+    "model_check.ladder.reference": (
+        "model_check.ladder.reference: SHARE=STEP_SHARE OFTEN=MIN_OCCURRENCES"
+    ),
+    "model_check.ladder.searches": "model_check.ladder.searches: Scouts=SpeculativeSearches",
+    "model_check.ladder.text": "model_check.ladder.notes: notes_on_uncombined",
+    "model_check.ladder.verdict": (
+        "model_check.ladder.verdict: Climb=PlanResult MARGIN=ESTIMATE_MARGIN START=STARTUP_SECONDS"
+    ),
+    "model_check.oracle.baseline_file": "model_check.findings.baseline_file",
+    "model_check.oracle.libraries": "model_check.libraries",
+    "model_check.oracle.play.recalling": (
+        "model_check.oracle.play.caching: * RecallingServers=CachingServers"
+    ),
+    "model_check.present.text.answer": "model_check.findings.severity: Severity",
+    "model_check.present.text.story": (
+        "model_check.present.text.clauses: NOISE MINOR USUAL MOST_LISTED"
+    ),
+    "model_check.present.text.wording": "model_check.present.text.notes: note_rows",
+    "model_check.raft.most_general": "model_check.raft.most_general: SentMessage=MessageOrForged",
+    "model_check.wiretap.calls": "model_check.wiretap.calls: OF_LEADERS=LEADER_REQUESTS",
+    "model_check.wiretap.checks": "model_check.wiretap.checks: WireBreach=WireViolation",
+    "model_check.wiretap.hints": (
+        "model_check.wiretap.hints: RECENT=HASTY_ELECTION_MS MANY=MIN_REPEATS OF_STALLS=STALL_HINTS"
+    ),
+    "model_check.wiretap.judge": (
+        "model_check.wiretap.verdict: * judge_wire=check_wire judge_recording=check_recording"
+    ),
+    "model_check.wiretap.lab.plan": (
+        "model_check.wiretap.lab.plan: SLEEPERS=REAL_TIME_RUNS_PER_JOB",
+        "model_check.wiretap.lab.check: judge_lab",
+    ),
+    "model_check.wiretap.lab.process": "model_check.wiretap.runner.process: * RunOrder=RunSpec",
+    "model_check.wiretap.lab.toolchain": (
+        "model_check.libraries.go: * OLDEST=OLDEST_MINOR GoToolchain=GoInstallation"
+    ),
+    "model_check.wiretap.maelstrom.dialect": (
+        "model_check.wiretap.maelstrom.dialect: OF_LEADERS=LEADER_REQUESTS "
+        "MessageGist=MessageMeaning"
+    ),
+    "model_check.wiretap.maelstrom.runs": (
+        "model_check.wiretap.maelstrom.runs: JudgedNodes=MaelstromResult"
+    ),
+    "model_check.wiretap.maelstrom.steering": (
+        "model_check.wiretap.maelstrom.steering: PATIENCE=MIN_ELECTION_WAIT MOMENT=REACTION_SECONDS"
+    ),
+    "model_check.wiretap.names": (
+        "model_check.wiretap.names: OF_RAFT=RAFT_FIELD OF_MEMBERSHIP=MEMBERSHIP_FIELD "
+        "OF_CHANGE=CHANGE_FIELD HARMLESS_FLAG=TRANSFER_FLAG"
+    ),
+    "model_check.wiretap.origins": "model_check.wiretap.origins: OriginSurvey=OriginEvidence",
+    "model_check.wiretap.promises": (
+        "model_check.wiretap.acknowledgements: * PromisedEntry=RequiredEntry "
+        "TermPledges=TermActivity ServerPledges=ServerActivity "
+        "PromiseChecks=AcknowledgementChecks"
+    ),
+    "model_check.wiretap.threaded.causes": "model_check.findings.severity: gravity=severity_class",
+    "model_check.wiretap.threaded.rates": "model_check.findings.rates",
 }

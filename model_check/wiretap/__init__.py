@@ -27,6 +27,7 @@ The second pass, `all_checks`, replays the translated events:
 
 - `lab` runs a solution of the Raft lab of MIT's course 6.5840.
 - `threaded` runs a library that has its own threads and timers.
+- `runner` starts the Go programs of both.
 - `maelstrom` runs nodes that speak the protocol of Jepsen's Maelstrom.
 - `proxy` relays the traffic of a running etcd cluster.
 """

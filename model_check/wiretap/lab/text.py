@@ -13,8 +13,15 @@ from collections.abc import Iterator, Mapping
 
 from model_check.present.text.rows import as_line, as_rows
 from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun
-from model_check.wiretap.text import LATER_FINDINGS, REMEDY, finding_lines, reading_rows
-from raft_ref.files.text import abridged, listed
+from model_check.wiretap.text import (
+    LATER_FINDINGS,
+    REMEDY,
+    finding_lines,
+    hint_row,
+    not_reached_row,
+    reading_rows,
+)
+from raft_ref.files.text import abridged
 
 _EXPECTED_EVENTS = ("leaders", "committed entries", "applied commands", "restarts", "snapshots")
 """The events that a meaningful check includes. The report warns of any that no run has reached."""
@@ -66,13 +73,13 @@ def lab_rows(report: LabReport) -> Iterator[tuple[str, str]]:
         ", ".join(f"{name} {count:,}" for name, count in report.reached.items() if count),
     )
     if lacking := [name for name in _EXPECTED_EVENTS if not report.reached.get(name)]:
-        yield "not reached", f"{', '.join(lacking)}: the verdict says nothing about these"
+        yield not_reached_row(lacking)
     if report.run:
         yield from _run_rows(report.run, report)
     yield from (("note", note) for note in report.notes)
     if wire := report.wire:
         yield from (("note", note) for note in wire.notes)
-        yield from (("hint", f"{hint.text}. See line {listed(hint.lines)}") for hint in wire.hints)
+        yield from map(hint_row, wire.hints)
         if wire.reasons and wire.reading:
             yield from (("unknown", reason) for reason in wire.reasons)
             yield "remedy", REMEDY
