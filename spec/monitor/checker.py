@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from itertools import product
 
+from raft_ref.compat.changes import renamed_methods
 from raft_ref.events import (
     ClientRequest,
     Compact,
@@ -43,6 +44,7 @@ _DECIDABLE_PART = {
 """By rule, the part of a step that can be judged without the discarded entries."""
 
 
+@renamed_methods(judge="check")
 @dataclass(frozen=True, slots=True)
 class RuleChecker:
     """Checks steps against rules, as far as they can be observed.

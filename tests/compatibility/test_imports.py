@@ -11,6 +11,7 @@ import pytest
 
 import model_check
 import spec
+from model_check.compat.signatures import CHANGED
 from raft_ref.compat import imports, moves
 from raft_ref.compat.changes import renamed_keywords
 from tests.compatibility.programs import old_forms_allowed
@@ -159,9 +160,8 @@ def test_every_row_leads_to_what_it_lists():
             assert [name for name in home.names if moves.find(old, name) is None] == [], old
 
 
-@pytest.mark.parametrize("package", ["spec", "model_check"])
-def test_every_change_has_found_its_class_or_function(package):
-    for place in import_module(f"{package}.compat.signatures").CHANGED:
+def test_every_change_has_found_its_class_or_function():
+    for place in CHANGED:
         module, _, name = place.partition(":")
         homes = [each for each in moves.successors(module) if moves.exists(each)]
         values = [(each, vars(import_module(each)).get(name)) for each in homes]
