@@ -1,4 +1,10 @@
-//! An adapter for openraft 0.9: the unchanged `Raft` with all its tasks, on a stepped runtime.
+//! The adapter for openraft 0.9: the program through which the checker raft-ref drives the
+//! unchanged library and compares it with the rules of Raft.
+//!
+//! raft-ref sends one event at a time to one server, such as a timeout, a message or a restart. The
+//! adapter runs the server's async tasks on its own executor until all of them wait, and answers
+//! with the server's effects and its new state. Clock, network and disk are simulated. The module
+//! `protocol`, which the build adds, implements this exchange.
 
 mod clients;
 mod disk;
@@ -29,14 +35,18 @@ fn main() -> io::Result<()> {
     protocol::serve::<Node>()
 }
 
+/// One server: a `Raft`, the executor of its tasks, and its simulated environment.
 struct Node {
     raft: Raft,
     executor: Executor,
     host: SharedHost,
-    /// A copy of the core's state after the last event.
+    /// A copy of the state of openraft's main task, `RaftCore`, after the last event.
     core: RaftState,
     core_digest: u64,
+    /// Hashes of the readable state. With `history`, they form the fingerprint by which raft-ref
+    /// recognizes a state that it has explored.
     visible: Visible,
+    /// A hash of recent events, which stands in for the state that openraft keeps private.
     history: History,
     has_received_chunks: bool,
 }
@@ -118,6 +128,7 @@ impl Server for Node {
 }
 
 impl Node {
+    /// Starts a `Raft` from the disk of `host`.
     fn start(host: SharedHost) -> Self {
         let id = host.get().id;
         let config = Arc::new(host.get().settings.config(id));
@@ -139,6 +150,7 @@ impl Node {
         }
     }
 
+    /// Fires all timers, and returns how that may affect openraft's private state.
     fn fire_timers(&mut self) -> Activity {
         let had_chunk = self.host.get().calls.sends_snapshot(); // its timer fires after the tick
         self.executor.fire_timers(|| self.host.get().calls.note_timer());
@@ -149,6 +161,7 @@ impl Node {
         }
     }
 
+    /// Passes a response to the call that awaits it, or starts a task that answers a request.
     fn deliver(&mut self, from: Id, payload: &str) -> Activity {
         match serde_json::from_str(payload).expect("the payload is one of this adapter") {
             Payload::Response { call, response } => {
@@ -166,10 +179,10 @@ impl Node {
                 let (raft, host) = (self.raft.clone(), self.host.clone());
                 self.executor.start(async move {
                     if let Some(response) = network::respond(&raft, request.clone()).await {
-                        let meaning = host.get().describe_response(&request, round, &response);
+                        let description = host.get().describe_response(&request, round, &response);
                         host.get().send(
                             from,
-                            meaning,
+                            description,
                             Payload::Response { call, response }.encoded(),
                         );
                     }
@@ -186,6 +199,7 @@ impl Node {
         self.executor.run();
     }
 
+    /// Runs the tasks until all wait, reads the new state, and returns the effects of the event.
     fn finish_event(&mut self) -> Effects {
         self.executor.run();
         let raft = self.raft.clone();
@@ -212,20 +226,21 @@ impl Node {
         Effects { messages, ..mem::take(&mut host.effects) }
     }
 
-    /// Whether the lease of the known leader runs. Every advance of the clock outlasts it.
+    /// Returns whether the known leader's lease still runs. Every advance of the clock outlasts it.
     fn refuses_votes(&self) -> bool {
         self.core.vote_ref().committed
             && self.core.vote_last_modified() == Some(self.executor.now())
     }
 
-    /// The last index that each follower is known to hold, if the server leads.
+    /// Returns the last index that each follower is known to hold, if the server leads.
     fn matching(&self) -> Option<Vec<Option<u64>>> {
         let metrics = self.raft.metrics();
         let followers = &metrics.borrow().replication;
         Some(followers.as_ref()?.values().map(|id| id.map(|id| id.index)).collect())
     }
 
-    /// Whether a task waits. Otherwise, all queues are empty and nothing is in flight.
+    /// Returns whether a task waits in the middle of some work, with state that cannot be read.
+    /// Otherwise, all queues are empty and nothing is in flight.
     fn has_hidden_state(&self) -> bool {
         let host = self.host.get();
         !host.calls.waiting.is_empty()

@@ -1,22 +1,26 @@
-//! Fingerprints of a server whose state is partly private.
+//! Fingerprints of an openraft server: hashes by which the checker raft-ref recognizes a state that
+//! it has explored before.
 //!
-//! Counted votes, the ranges in flight and the queues of tasks cannot be read. A digest of the events
-//! that led to them stands in. It is dropped whenever the server is at rest, and stops growing while
-//! a leader only repeats itself, so heartbeats lead to finitely many fingerprints.
+//! Part of the state is private: counted votes, the ranges in flight and the queues of tasks. A
+//! hash of the events that led to that state stands in for it. The caller resets that hash whenever
+//! the server is at rest. It stops changing while a leader only repeats itself, so heartbeats lead
+//! to finitely many fingerprints.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 
-/// A replication task holds one request in flight and one in its queue. Each tick ends one of them.
+/// The number of timer ticks that flush a replication task. It holds one request in flight and one
+/// in its queue, and each tick ends one request.
 const TICKS_TO_DRAIN: u8 = 2;
 
-/// Digests of the state that the adapter can read.
+/// Hashes of the readable state: of the server itself, and of its unanswered RPCs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Hash)]
 pub struct Visible {
     pub server: u64,
     pub calls: u64,
 }
 
-/// What an event may do to the private state, even if the visible state stays the same.
+/// The way in which an event may change the private state, even if the visible state stays the
+/// same.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Activity {
     None,
@@ -26,6 +30,7 @@ pub enum Activity {
     Other,
 }
 
+/// A hash of the events that may have changed the private state.
 #[derive(Clone, Copy, Default, Hash)]
 pub struct History {
     events: u64,
@@ -34,6 +39,8 @@ pub struct History {
 }
 
 impl History {
+    /// Adds an event, unless it has had no effect or only repeats heartbeats. For example, an idle
+    /// leader's first two ticks change the hash, and further ticks do not.
     pub fn record(&mut self, event: u64, activity: Activity, before: Visible, after: Visible) {
         if activity == Activity::None && before == after {
             return;
@@ -48,6 +55,7 @@ impl History {
     }
 }
 
+/// Returns a hash that is the same in every process.
 pub fn digest(value: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
 }

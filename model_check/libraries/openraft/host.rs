@@ -1,4 +1,6 @@
-//! The surroundings of one `Raft`, which its tasks share with the adapter.
+//! The simulated environment of one server: its disk, state machine, open RPCs and clients.
+//! openraft's tasks share it with the adapter, the program through which the checker raft-ref
+//! drives openraft one event at a time.
 
 use crate::disk::{Contents, Disk};
 use crate::machine::Machine;
@@ -9,6 +11,7 @@ use crate::settings::Settings;
 use std::cell::{RefCell, RefMut};
 use std::{collections::BTreeSet, rc::Rc};
 
+/// All state of a server outside the library.
 pub struct Host {
     pub id: Id,
     pub settings: Settings,
@@ -16,8 +19,9 @@ pub struct Host {
     pub machine: Machine,
     pub calls: Calls,
     pub reads: Reads,
-    /// A digest of the commands whose clients wait.
+    /// A hash of the commands whose clients wait for an answer.
     pub writers: u64,
+    /// The outputs of the current event.
     pub effects: Effects,
     /// The terms in which the server has granted a vote. A stored `Vote` does not say so: it is also
     /// adopted from other messages, like a term of the paper.
@@ -25,10 +29,12 @@ pub struct Host {
 }
 
 impl Host {
+    /// Returns the current term, numbered as in the Raft paper, where a term has only one leader.
     pub fn term(&self) -> u64 {
         self.settings.terms.of(self.disk.cached.vote.leader_id)
     }
 
+    /// Discards all that a crash loses, and restores the state machine from the durable snapshot.
     pub fn crash(&mut self) {
         self.disk = Disk::holding(self.disk.durable.clone());
         self.machine = Machine::restored(self.disk.durable.snapshot.clone());
@@ -43,11 +49,14 @@ impl Host {
         self.disk.flush(self.settings.terms);
     }
 
-    /// A leader's write lags only if a message has overtaken it. Otherwise the core has waited for
-    /// it, and a crash meanwhile is the same as one before the event. Running ahead would show a
-    /// leader that loses entries and goes on leading, as it does after every restart.
+    /// Completes the writes that raft-ref may not delay: all without `slow_disk`, and otherwise
+    /// those of a leader that no message has overtaken.
+    ///
+    /// The library has waited for such a write, so a crash during it equals a crash before the
+    /// event. Delaying it would falsely show a leader that loses entries and goes on leading, since
+    /// an openraft leader resumes its role after a restart.
     pub fn complete_fast_writes(&mut self) {
-        let leads = |it: &Contents| it.vote.committed && it.vote.leader_id.node_id == self.id;
+        let leads = |disk: &Contents| disk.vote.committed && disk.vote.leader_id.node_id == self.id;
         while let Some(write) = self.disk.writes.front() {
             let is_of_leader = leads(&self.disk.cached) || leads(&self.disk.durable);
             if self.settings.slow_disk && (write.is_overtaken || !is_of_leader) {
@@ -57,6 +66,7 @@ impl Host {
         }
     }
 
+    /// Returns the term, vote and log of `contents` in raft-ref's form.
     pub fn stored(&self, contents: &Contents) -> Stored {
         let (terms, leader) = (self.settings.terms, contents.vote.leader_id);
         let has_voted = leader.node_id == self.id || self.granted.contains(&terms.of(leader));
@@ -74,11 +84,12 @@ impl Host {
     }
 }
 
-/// openraft's log store, state machine and network.
+/// A shared handle to a `Host`. It implements openraft's log store, state machine and network.
 #[derive(Clone)]
 pub struct SharedHost(Rc<RefCell<Host>>);
 
 impl SharedHost {
+    /// Returns the host of a new server, whose log begins after `snapshot`.
     pub fn new(id: Id, mut settings: Settings, snapshot: Position) -> Self {
         settings.terms.first = snapshot.term;
         let disk = match snapshot.index {

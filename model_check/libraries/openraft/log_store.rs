@@ -1,4 +1,8 @@
-//! The log store. Every method but `append` returns only once its write is durable.
+//! Implements openraft's log storage on a simulated disk. This is part of the adapter, the program
+//! through which the checker raft-ref drives openraft one event at a time.
+//!
+//! Reads see `disk.cached`, which includes the writes that a crash may still lose. Each write is
+//! queued on the disk, which holds back the server's later messages until the write is durable.
 
 use crate::host::SharedHost;
 use crate::runtime::{idle, SteppedRuntime};
@@ -31,7 +35,7 @@ impl RaftLogStorage<Types> for SharedHost {
 
     async fn save_vote(&mut self, vote: &Vote) -> StorageResult {
         if self.get().disk.cached.vote.leader_id != vote.leader_id {
-            self.get().reads.round = 0; // each term counts its own
+            self.get().reads.round = 0; // each term counts its rounds of read heartbeats anew
         }
         self.write(|stored| stored.vote = *vote).await;
         Ok(())
@@ -53,6 +57,8 @@ impl RaftLogStorage<Types> for SharedHost {
         Ok(self.get().disk.cached.committed)
     }
 
+    /// Makes the entries readable at once, but flushes them only when no other task can run. So any
+    /// message that does not wait for the flush leaves before it.
     async fn append<I>(&mut self, entries: I, callback: LogFlushed<Types>) -> StorageResult
     where
         I: IntoIterator<Item = Entry>,
@@ -74,6 +80,8 @@ impl RaftLogStorage<Types> for SharedHost {
         Ok(())
     }
 
+    /// Discards the entries up to `upto`, and keeps the configuration as of that entry for
+    /// raft-ref.
     async fn purge(&mut self, upto: LogId) -> StorageResult {
         let arriving = self.get().machine.arriving.clone();
         self.write(|stored| {

@@ -1,4 +1,9 @@
-//! A state machine in memory, with durable snapshots. Its only data is the last applied index.
+//! The state machine of the adapter, the program through which the checker raft-ref drives openraft
+//! one event at a time.
+//!
+//! It lives in memory, and has durable snapshots. Its only data is the last applied index: entries
+//! are reported to raft-ref, which checks them. raft-ref may also delay each batch of entries, to
+//! simulate a slow apply thread.
 
 use crate::host::SharedHost;
 use crate::protocol::Applied;
@@ -9,10 +14,12 @@ use openraft::storage::RaftStateMachine;
 use openraft::{RaftSnapshotBuilder, Snapshot};
 use std::io::Cursor;
 
+/// The size of a snapshot's data, which is its last index.
 pub const SNAPSHOT_BYTES: u64 = size_of::<u64>() as u64;
 
 type Data = Box<Cursor<Vec<u8>>>;
 
+/// The volatile state of the state machine.
 #[derive(Default)]
 pub struct Machine {
     pub applied: Option<LogId>,
@@ -25,6 +32,7 @@ pub struct Machine {
 }
 
 impl Machine {
+    /// Returns the state machine of a server that starts from `snapshot`.
     pub fn restored(snapshot: Option<SnapshotMeta>) -> Self {
         let meta = snapshot.unwrap_or_default();
         Self { applied: meta.last_log_id, membership: meta.last_membership, ..Self::default() }
@@ -34,6 +42,7 @@ impl Machine {
         self.waiting.is_some()
     }
 
+    /// Lets the waiting batch of entries, if any, be applied.
     pub fn take_turn(&mut self) {
         if let Some(batch) = self.waiting.take() {
             let _ = batch.send(());
@@ -41,6 +50,7 @@ impl Machine {
     }
 }
 
+/// Returns the data that the snapshot with this metadata must have.
 fn data(meta: &SnapshotMeta) -> Vec<u8> {
     index(meta.last_log_id).to_le_bytes().to_vec()
 }
@@ -107,6 +117,7 @@ impl RaftStateMachine<Types> for SharedHost {
     }
 }
 
+/// The state captured for a snapshot, which `build_snapshot` writes to the disk.
 pub struct SnapshotBuilder {
     host: SharedHost,
     meta: SnapshotMeta,

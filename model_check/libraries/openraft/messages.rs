@@ -1,4 +1,10 @@
-//! The encoding of requests and responses, and their meaning for the rules.
+//! Translates requests and responses for the adapter, the program through which the checker
+//! raft-ref drives openraft one event at a time.
+//!
+//! raft-ref acts as the network. It gets each message in two forms: a description in the terms of
+//! the Raft paper, which it checks, and an opaque payload, which it hands back on delivery. A round
+//! is a number that a request carries and its reply echoes. It shows that the reply was sent after
+//! a read began.
 
 use crate::host::Host;
 use crate::protocol::{Body, Id, Message};
@@ -9,6 +15,8 @@ use openraft::raft::{InstallSnapshotRequest, InstallSnapshotResponse};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
+/// A message as it travels. `epoch` tells equal requests apart, and `call` is the hash of the
+/// request that a response answers.
 #[derive(Serialize, Deserialize)]
 pub enum Payload<'a> {
     Request { epoch: u64, round: u64, request: Cow<'a, Request> },
@@ -36,11 +44,12 @@ pub enum Response {
     WrongChunk(InstallSnapshotError),
 }
 
-/// The vote gives the message its term.
-type Meaning = (Vote, Body);
+/// A message in the terms of the paper: the vote that determines its term, and its other fields.
+type Description = (Vote, Body);
 
 impl Host {
-    pub fn send(&mut self, to: Id, (vote, body): Meaning, payload: String) {
+    /// Sends a message, which leaves once the outstanding writes are durable.
+    pub fn send(&mut self, to: Id, (vote, body): Description, payload: String) {
         let term = self.settings.terms.of(vote.leader_id);
         if matches!(body, Body::RequestVoteReply { vote_granted: true, .. }) {
             self.granted.insert(term);
@@ -48,7 +57,8 @@ impl Host {
         self.disk.send(Message { from: self.id, to, term, body, payload });
     }
 
-    pub fn describe_request(&self, request: &Request, round: u64) -> Meaning {
+    /// Returns a request in the terms of the paper.
+    pub fn describe_request(&self, request: &Request, round: u64) -> Description {
         let terms = self.settings.terms;
         match request {
             Request::Vote(request) => {
@@ -86,8 +96,14 @@ impl Host {
         }
     }
 
-    /// Most responses have neither a term nor an index. The caller takes them from its request.
-    pub fn describe_response(&self, request: &Request, round: u64, response: &Response) -> Meaning {
+    /// Returns a response in the terms of the paper. Most of openraft's responses have neither a
+    /// term nor an index, so these come from the request.
+    pub fn describe_response(
+        &self,
+        request: &Request,
+        round: u64,
+        response: &Response,
+    ) -> Description {
         let ack = |last, round| Body::AppendEntriesReply {
             success: true,
             match_index: index(last),
@@ -99,7 +115,7 @@ impl Host {
                 (vote, Body::RequestVoteReply { vote_granted, committed: None })
             }
             (Request::Append(request), Response::Append(response)) => {
-                let last = request.entries.last().map(|it| it.log_id).or(request.prev_log_id);
+                let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
                 match *response {
                     AppendEntriesResponse::Success => (request.vote, ack(last, round)),
                     AppendEntriesResponse::PartialSuccess(last) => (request.vote, ack(last, round)),

@@ -1,4 +1,8 @@
-//! Remote calls. The request and the response are one message each.
+//! Implements openraft's network for the adapter, the program through which the checker raft-ref
+//! drives openraft one event at a time.
+//!
+//! An RPC becomes two messages, which raft-ref may delay, lose or repeat. The calling task waits
+//! until the response is delivered, or until its own timeout fires.
 
 use crate::fingerprint::{digest, Activity};
 use crate::host::SharedHost;
@@ -16,16 +20,20 @@ use std::collections::{btree_map::Entry, BTreeMap};
 
 type CallResult<T, E = Infallible> = Result<T, RPCError<Id, EmptyNode, RaftError<Id, E>>>;
 
-/// A response names its call by the digest of the request's payload. So a late response also answers
+/// The RPCs of a server that await a response.
+///
+/// A response names its call by the hash of the request's payload. So a late response also answers
 /// a retry of the same request, unless the caller has learnt something from that peer in between.
 #[derive(Default)]
 pub struct Calls {
-    /// By peer, a number in each request. It rises with every response that brings news, and
-    /// survives a crash.
+    /// By peer, a counter that each request carries. It rises with every response but that to a
+    /// successful heartbeat, and survives a crash.
     epochs: BTreeMap<Id, u64>,
+    /// The open calls, by peer and hash of the payload.
     pub waiting: BTreeMap<(Id, u64), Call>,
 }
 
+/// An RPC that awaits its response.
 pub struct Call {
     caller: oneshot::Sender<Response>,
     is_heartbeat: bool,
@@ -40,7 +48,7 @@ impl Calls {
         self.epochs.entry(peer).or_default()
     }
 
-    /// Returns the payload of the request.
+    /// Registers a call, and returns a payload that no other open call to that peer has.
     fn begin(&mut self, peer: Id, round: u64, request: &Request, call: Call) -> String {
         self.forget_ended();
         loop {
@@ -54,7 +62,8 @@ impl Calls {
         }
     }
 
-    /// Does nothing if the call has ended.
+    /// Passes a response to its caller, unless the call has ended. Returns how that may affect
+    /// openraft's private state.
     pub fn resolve(&mut self, peer: Id, call: u64, response: Response) -> Activity {
         if self.would_depose_later(peer, call, &response) {
             return Activity::None;
@@ -69,8 +78,9 @@ impl Calls {
         Activity::Other
     }
 
-    /// The refusal of a chunk would be queued until the peer's other call ends, and then change the
-    /// term in a step without a message. So it is dropped: a later delivery has the same effect.
+    /// Returns whether a response refuses a snapshot chunk with a higher vote, while another call
+    /// to that peer is open. openraft would queue it until that call ends, and then change its term
+    /// in a step without a message. So it is dropped: a later delivery has the same effect.
     fn would_depose_later(&self, peer: Id, call: u64, response: &Response) -> bool {
         let Response::Snapshot(response) = response else { return false };
         let vote = self.waiting.get(&(peer, call)).and_then(|call| call.chunk_vote);
@@ -83,6 +93,7 @@ impl Calls {
         self.waiting.values_mut().for_each(|call| call.has_seen_timer = true);
     }
 
+    /// Removes the calls whose callers have given up.
     pub fn forget_ended(&mut self) {
         self.waiting.retain(|_, call| !call.caller.is_canceled());
     }
@@ -105,18 +116,20 @@ impl RaftNetworkFactory<Types> for SharedHost {
     }
 }
 
+/// The connection to one peer.
 pub struct Client {
     host: SharedHost,
     peer: Id,
 }
 
 impl Client {
+    /// Sends a request, and returns the future of its response.
     fn call(&self, request: Request) -> oneshot::Receiver<Response> {
         let (caller, response) = oneshot::channel();
         let mut host = self.host.get();
         let call = Call {
             caller,
-            is_heartbeat: matches!(&request, Request::Append(it) if it.entries.is_empty()),
+            is_heartbeat: matches!(&request, Request::Append(append) if append.entries.is_empty()),
             chunk_vote: if let Request::Snapshot(chunk) = &request {
                 Some(chunk.vote)
             } else {
@@ -126,8 +139,8 @@ impl Client {
         };
         let round = host.reads.round;
         let payload = host.calls.begin(self.peer, round, &request, call);
-        let meaning = host.describe_request(&request, round);
-        host.send(self.peer, meaning, payload);
+        let description = host.describe_request(&request, round);
+        host.send(self.peer, description, payload);
         response
     }
 }
@@ -170,7 +183,7 @@ impl RaftNetwork<Types> for Client {
     }
 }
 
-/// The receiver's side of a call. There is no response if the `Raft` has stopped.
+/// Passes a request to its receiver, and returns the response, or `None` if the `Raft` has stopped.
 pub async fn respond(raft: &Raft, request: Request) -> Option<Response> {
     match request {
         Request::Vote(request) => raft.vote(request).await.ok().map(Response::Vote),

@@ -1,8 +1,10 @@
-//! An `AsyncRuntime` whose tasks run, and whose clock moves, only when the adapter says so.
+//! A deterministic `AsyncRuntime`, in place of tokio. Its tasks run, and its clock moves, only on a
+//! call from the adapter, the program through which the checker raft-ref drives openraft one event
+//! at a time.
 //!
 //! openraft also uses tokio's channels and `select!`, which need no tokio runtime. Two `select!`s
 //! choose at random, but only if their timers fire: those of `Raft::wait`, after 100 years, and of
-//! the backoff from an `Unreachable` error, which this network never returns.
+//! the backoff from an `Unreachable` error, which the simulated network never returns.
 
 use futures::channel::oneshot::{self, Canceled, Receiver};
 use futures::executor::{LocalPool, LocalSpawner};
@@ -17,9 +19,10 @@ use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::task::{Context, Poll};
 use std::{fmt, future::Future, pin::Pin, rc::Rc, time::Duration};
 
-/// Longer than every timeout and lease of the default `Config`.
+/// The step by which the clock advances. It exceeds every timeout and lease of the default
+/// `Config`.
 const LONG_TIME: Duration = Duration::from_secs(10);
-/// A sleep up to this length, such as the pause between two chunks, ends within its event.
+/// The longest sleep that ends within its event, such as the pause between two snapshot chunks.
 const SHORT_TIME: Duration = Duration::from_millis(10);
 
 /// The tasks and the clock of one server. Dropping it is a crash.
@@ -28,15 +31,17 @@ pub struct Executor {
     scheduler: Rc<Scheduler>,
 }
 
+/// The part of an `Executor` that running tasks use.
 struct Scheduler {
     spawner: LocalSpawner,
     now: Cell<Instant>,
     timers: RefCell<Vec<(Instant, oneshot::Sender<()>)>>,
+    /// The tasks that wait in `idle`.
     yielded: RefCell<VecDeque<oneshot::Sender<()>>>,
 }
 
 thread_local! {
-    /// The functions of `AsyncRuntime` have no `self`, so they find the running server here.
+    /// The scheduler of the running server. The functions of `AsyncRuntime` have no `self`.
     static CURRENT: RefCell<Option<Rc<Scheduler>>> = const { RefCell::new(None) };
 }
 
@@ -83,12 +88,13 @@ impl Executor {
         self.scheduler.now.get()
     }
 
-    /// Lets all leases expire. Timers become due, but do not fire yet.
+    /// Advances the clock, so that all leases expire. Timers become due, but do not fire yet.
     pub fn advance_clock(&mut self) {
         self.scheduler.now.set(self.now() + LONG_TIME);
     }
 
-    /// Lets all calls time out, and the ticker tick once.
+    /// Advances the clock, and fires the due timers in order: all RPCs time out, and openraft's
+    /// ticker ticks once.
     pub fn fire_timers(&mut self, before_each: impl Fn()) {
         self.advance_clock();
         let mut timers = self.scheduler.timers.take();
@@ -111,6 +117,7 @@ pub async fn idle() {
     let _ = receiver.await;
 }
 
+/// The runtime that openraft is configured with. It forwards to the running server's `Executor`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct SteppedRuntime;
 
@@ -168,6 +175,7 @@ impl AsyncRuntime for SteppedRuntime {
     }
 }
 
+/// A future that fails if its timer fires before it is ready.
 pub struct Timeout<F> {
     future: Pin<Box<F>>,
     timer: LocalBoxFuture<'static, ()>,
@@ -198,6 +206,7 @@ impl<T> fmt::Debug for Sender<T> {
     }
 }
 
+/// A time on a server's simulated clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Instant(Duration);
 

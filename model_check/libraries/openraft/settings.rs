@@ -1,4 +1,6 @@
-//! The options of library.toml.
+//! Reads the options of the adapter, the program through which the checker raft-ref drives openraft
+//! one event at a time. From the options follow each server's `Config`, and the capabilities that
+//! the adapter declares. library.toml describes the options.
 
 use crate::machine::SNAPSHOT_BYTES;
 use crate::protocol::{About, Id, Init};
@@ -6,6 +8,7 @@ use crate::types::{Membership, Terms};
 use openraft::{Config, SnapshotPolicy};
 use std::num::NonZeroU64;
 
+/// The settings of a cluster. Where an option is `None`, its default differs by server.
 #[derive(Clone)]
 pub struct Settings {
     pub terms: Terms,
@@ -20,11 +23,12 @@ pub struct Settings {
     max_payload_entries: Option<NonZeroU64>,
     max_in_snapshot_log_to_keep: Option<u64>,
     chunked_snapshots: Option<bool>,
-    /// `Config::default` runs a command-line parser, which is too slow for every reset.
+    /// A cached `Config::default()`, which runs a command-line parser and is too slow to repeat.
     defaults: Config,
 }
 
 impl Settings {
+    /// Parses the options in raft-ref's first request.
     pub fn read(init: &mut Init) -> Result<Self, String> {
         Ok(Self {
             terms: Terms { servers: init.nodes.len() as u64, first: 0 },
@@ -43,7 +47,11 @@ impl Settings {
         })
     }
 
-    /// Not `sticky`: followers refuse votes while they hear from a leader, but a leader does not.
+    /// Returns the adapter's capabilities: the extensions of Raft that are on (`features`), and the
+    /// optional events and fields that it supports (`reports`).
+    ///
+    /// The feature `sticky` is left out: followers refuse votes while they hear from a leader, but
+    /// a leader does not.
     pub fn about(&self) -> About {
         let mut about = About { name: "openraft", ..About::default() };
         let mut declare = |is_on, features: &[_], reports: &[_]| {
@@ -62,6 +70,9 @@ impl Settings {
         about
     }
 
+    /// Returns a server's configuration. The limits differ by id, so that one cluster tests
+    /// several. A short run reaches the small limits, and `wide_limits` suits thousands of
+    /// commands.
     pub fn config(&self, id: Id) -> Config {
         let (batch, kept, is_chunked, policy) = match id % 3 {
             1 if self.wide_limits => (8192, 1000, false, SnapshotPolicy::Never),

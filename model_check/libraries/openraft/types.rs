@@ -1,4 +1,5 @@
-//! openraft's types, and their meaning in the paper's terms.
+//! Names openraft's types, and converts them to the terms of the Raft paper, in which the checker
+//! raft-ref compares a server with the rules of Raft.
 //!
 //! openraft's log begins at index 0, with the initial members. Every server starts with that entry,
 //! and raft-ref sees it as `snapshot_members`. So indexes need no translation.
@@ -20,21 +21,25 @@ pub type StoredMembership = openraft::StoredMembership<Id, EmptyNode>;
 pub type SnapshotMeta = openraft::SnapshotMeta<Id, EmptyNode>;
 pub type StorageResult<T = ()> = Result<T, openraft::StorageError<Id>>;
 
+/// The mapping from openraft's terms to those of the paper.
+///
 /// A term of openraft may have several leaders, ordered by id. So a term of the paper is a pair
 /// (term, id). The pairs are numbered in order: with three servers, (1, 3) is 3 and (2, 1) is 4.
-/// An old cluster begins at (`first`, 0), which is `first`: the library gets the term that was drawn.
 #[derive(Clone, Copy)]
 pub struct Terms {
     pub servers: u64,
+    /// The term in which the cluster starts. Terms up to this map to themselves.
     pub first: u64,
 }
 
 impl Terms {
+    /// Returns the paper's term for a leader.
     pub fn of(self, leader: LeaderId<Id>) -> u64 {
         let between = leader.term.checked_sub(self.first + 1);
         between.map_or(leader.term, |terms| self.first + terms * self.servers + leader.node_id)
     }
 
+    /// Returns the index and the paper's term of an entry, or zeros for `None`.
     pub fn position(self, id: Option<LogId>) -> Position {
         id.map(|id| Position { index: id.index, term: self.of(id.leader_id) }).unwrap_or_default()
     }
@@ -48,6 +53,7 @@ impl Terms {
         protocol::Entry { term: self.of(entry.log_id.leader_id), command, members }
     }
 
+    /// Appends an entry to a log in raft-ref's form.
     pub fn push(self, log: &mut protocol::Log, entry: &Entry) {
         let term = self.of(entry.log_id.leader_id);
         match &entry.payload {
@@ -56,8 +62,10 @@ impl Terms {
         }
     }
 
+    /// Converts entries to raft-ref's form, without the entry at index 0.
     pub fn entries<'a>(self, log: impl IntoIterator<Item = &'a Entry>) -> Vec<protocol::Entry> {
-        log.into_iter().filter(|each| each.log_id.index > 0).map(|each| self.entry(each)).collect()
+        let reported = log.into_iter().filter(|entry| entry.log_id.index > 0);
+        reported.map(|entry| self.entry(entry)).collect()
     }
 }
 
@@ -65,6 +73,7 @@ pub fn index(id: Option<LogId>) -> u64 {
     id.map_or(0, |id| id.index)
 }
 
+/// Converts a configuration, which may be joint, to raft-ref's form.
 pub fn members(membership: &Membership) -> Members {
     let mut halves = membership.get_joint_config().iter().rev().cloned();
     Members {
