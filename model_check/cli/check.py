@@ -316,19 +316,20 @@ def _check_ladder(options: CheckOptions, setup: Setup) -> int:
     if write_json(core_ladder_report(result), options.json_path):
         answer = partial(answer_of_core_ladder, result, core_name(setup.core, setup.mutant))
         show_answer(answer, partial(_show_ladder, result, show))
-    if result.faults:
-        _save(result.findings[0].finding, options.schedule_path)
+    if result.rung_findings:
+        _save(result.findings[0].counterexample, options.schedule_path)
     return ladder_exit_code(result)
 
 
 def _show_ladder(result: PlanResult[CheckResult], show: Rendering) -> None:
     click.echo(summary_of_core_ladder(result), err=show != "table")
-    for number, fault in enumerate(result.findings):
-        finding, words = fault.finding, describe_core_finding(fault.finding, fault.cost)
-        rows = as_rows([("bounds", describe_bounds(finding.setup))])
+    for number, finding in enumerate(result.findings):
+        checked = finding.counterexample
+        words = describe_core_finding(checked, finding.cost)
+        rows = as_rows([("bounds", describe_bounds(checked.setup))])
         click.echo("\n".join(["", words, *rows]), err=show != "table")
-        if finding.counterexample and (show == "table" or number == 0):  # a file holds one run
-            show_run(finding.setup, finding.counterexample, show)
+        if checked.counterexample and (show == "table" or number == 0):  # a file holds one run
+            show_run(checked.setup, checked.counterexample, show)
 
 
 def _show(result: CheckResult, rendering: Rendering) -> None:

@@ -285,10 +285,10 @@ def conform_command(options: _ConformOptions, /) -> int:
     error = None if failure is None else describe_failure(text_of_failure(setup, failure))
     if options.ladder.junit_path is not None:  # its detection power takes a second
         write_junit(as_junit(result, describe_finding, error))
-    if failure is not None and not result.faults:
+    if failure is not None and not result.rung_findings:
         return adapter_failed(failure, setup, sinks, github=options.github)
     text = text_of_foreign_ladder(result, subject)
-    text = with_baseline(text, result.known, known, is_complete=not result.left)
+    text = with_baseline(text, result.known, known, is_complete=not result.unfinished_rungs)
     sinks.show(partial(foreign_ladder_report, result, text), text)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)

@@ -54,7 +54,7 @@ from model_check.oracle.traces.files import TraceFormat, read_trace
 from model_check.oracle.traces.steps import TraceError
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.setup import NETWORK_NAMES, NetworkName
-from model_check.wiretap.files import read_and_judge
+from model_check.wiretap.files import read_and_check_wire
 from raft_ref.files.documents import read_json_or_text
 from raft_ref.files.finding import files_in
 from spec.monitor.fallbacks import fallbacks_for
@@ -274,7 +274,7 @@ def _of_wire(
     path: Path, fields: Path | None, arguments: list[str]
 ) -> tuple[ExplorerPages, RunAddress]:
     with readable(path):
-        wire, verdict = read_and_judge(path, corrections_in(fields))
+        wire, verdict = read_and_check_wire(path, corrections_in(fields))
     if wire is None:
         raise click.ClickException(verdict.reasons[0])
     pages = ExplorerPages(given={"wire": wire_run(wire, verdict)}, arguments=arguments)

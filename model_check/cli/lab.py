@@ -18,7 +18,7 @@ from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.wiretap.corrections import read_corrections
 from model_check.wiretap.lab.answer import lab_answer
-from model_check.wiretap.lab.check import judge_lab
+from model_check.wiretap.lab.check import check_lab
 from model_check.wiretap.lab.plan import STEERED_RUNS, TEST_RUNS, LabOptions
 from model_check.wiretap.lab.text import lab_lines
 from raft_ref.entry.systems import require
@@ -127,7 +127,7 @@ def lab_command(
         jobs=jobs,
     )
     with live_status("reading the checkout") as update, enforced(deadline):
-        report = judge_lab(directory, options, deadline, update)
+        report = check_lab(directory, options, deadline, update)
     has_stdout = write_json(report, json_path)
     if html_path is not None:
         from model_check.pages.lab import write_lab  # it takes long to import

@@ -37,7 +37,7 @@ from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.measure import CellKey, measure_cell, measure_matrix
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
-from model_check.ladder.subject import F, Subject
+from model_check.ladder.subject import CounterexampleT, Subject
 from model_check.ladder.text import (
     CORE_VERDICTS,
     describe_last_rung,
@@ -111,12 +111,12 @@ def is_ladder(by_hand: Iterable[str], of_ladder: Iterable[str]) -> bool:
 
 def run_ladder(
     options: LadderOptions,
-    subject: Subject[F],
+    subject: Subject[CounterexampleT],
     deadline: Deadline,
     *,
     where: Means | Plan,
     profile: Profile | None,
-) -> PlanResult[F]:
+) -> PlanResult[CounterexampleT]:
     """Run the ladder and find the costs of its findings, with progress on standard error.
 
     ``where`` has the engine and the workers, and ``profile`` is that of ``--profile``.
@@ -165,7 +165,7 @@ def _progress() -> Iterator[tuple[Callable[[PlanResult[Any]], None], Callable[[s
         )
 
 
-def ladder_exit_code(result: PlanResult[F]) -> int:
+def ladder_exit_code(result: PlanResult[CounterexampleT]) -> int:
     """The exit code. Findings that ``--fail-on`` tolerates count as none."""
     if result.is_tolerated:
         return exit_code(is_wrong=False, is_unfinished=result.why_worse_may_be_missed is not None)

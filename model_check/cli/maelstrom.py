@@ -17,7 +17,7 @@ from model_check.cli.output import live_status, require_writable, usable, write_
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
 from model_check.wiretap.maelstrom.answer import maelstrom_answer
-from model_check.wiretap.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromPlan, judge_nodes
+from model_check.wiretap.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromPlan, check_nodes
 from model_check.wiretap.maelstrom.text import maelstrom_lines
 from raft_ref.entry.systems import require
 
@@ -121,7 +121,7 @@ def maelstrom_command(
     )
     with usable(directory), live_status("starting the nodes") as update:
         deadline = deadline_of(max_seconds)
-        result = judge_nodes(plan, deadline, update)
+        result = check_nodes(plan, deadline, update)
     report, history = result.report, result.history
     has_stdout = write_json(report, json_path)
     if html_path is not None:

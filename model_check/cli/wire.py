@@ -17,7 +17,7 @@ from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.wiretap.answer import wire_answer
 from model_check.wiretap.corrections import FieldCorrections, read_corrections
-from model_check.wiretap.files import judge_file
+from model_check.wiretap.files import check_wire_file
 from model_check.wiretap.report import WireVerdict, wire_report
 from model_check.wiretap.text import wire_lines
 
@@ -73,7 +73,7 @@ def wire_command(
             for number, path in enumerate(paths, start=1):
                 update(f"judging run {number:,} of {len(paths):,}")
                 with readable(path):
-                    wires.append(judge_file(path, corrections))
+                    wires.append(check_wire_file(path, corrections))
     except sqlite3.OperationalError as error:
         raise click.ClickException(f"cannot write a temporary file: {error}; set TMPDIR") from None
     except KeyboardInterrupt as interrupt:

@@ -318,7 +318,10 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.pytest_plugin": "raft_ref.entry.pytest_plugin",
     # --- after 2b9d725 ---
-    "model_check.ladder.rungs": "model_check.ladder.plan: RUNGS",
+    "model_check.ladder.rungs": (
+        "model_check.ladder.plan: RUNGS",
+        "model_check.ladder.rungs: PlayedRuns=SchedulesToPlay",
+    ),
     "model_check.raft.check": (
         "model_check.kernel.means: EngineName ENGINE_NAMES COMPILED_ENGINES ADDRESS_HELP",
         "model_check.raft.setup: NetworkName NETWORK_NAMES",
@@ -461,11 +464,14 @@ MOVED: dict[str, Homes] = {
         "model_check.drive.bursts: FEWEST_LAPS=MIN_REPETITIONS LONGEST_LAP=MAX_PERIOD"
     ),
     "model_check.drive.choosers.backlogs": (
-        "model_check.drive.choosers.backlogs: PATIENCE=SETTLING_MOVES"
+        "model_check.drive.choosers.backlogs: SKIPPED=SKIP_CHANCE PATIENCE=SETTLING_MOVES"
+    ),
+    "model_check.drive.choosers.environment": (
+        "model_check.drive.choosers.environment: RESENT=RESEND_CHANCE"
     ),
     "model_check.drive.choosers.phases.partitions": (
-        "model_check.drive.choosers.phases.partitions: IMPATIENT=EARLY_HEARTBEAT TORN=EARLY_CRASH"
-        " PATIENCE=MAX_EXCHANGE"
+        "model_check.drive.choosers.phases.partitions: LATE=LATE_CHANCE REORDERED=REORDER_CHANCE "
+        "CRASH=CRASH_CHANCE IMPATIENT=EARLY_HEARTBEAT TORN=EARLY_CRASH PATIENCE=MAX_EXCHANGE"
     ),
     "model_check.drive.choosers.rates": (
         "model_check.drive.choosers.rates: Happening=EnvironmentActivity"
@@ -480,7 +486,8 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.drive.consequences.causes": (
         "model_check.drive.consequences.causes: effective=effective_breaches "
-        "precursors=earlier_liveness_rules"
+        "blamed=rules_to_blame precursors=earlier_liveness_rules "
+        "serve_liveness=are_liveness_rules"
     ),
     "model_check.drive.consequences.culprits": (
         "model_check.drive.consequences.cause_names: * Culprits=CauseNames"
@@ -502,8 +509,14 @@ MOVED: dict[str, Homes] = {
     "model_check.drive.consequences.tactics": (
         "model_check.drive.consequences.strategies: * Tactics=Strategies"
     ),
-    "model_check.drive.cost": "model_check.findings.cost",
-    "model_check.drive.failures": "model_check.findings.crashes: NO_ANSWER",
+    "model_check.drive.cost": (
+        "model_check.findings.cost: * ANSWERS=CLIENT_ANSWERS DAMAGE=DATA_DAMAGE "
+        "SAFETY=SAFETY_VIOLATIONS HARM=CASCADING_VIOLATIONS"
+    ),
+    "model_check.drive.failures": (
+        "model_check.drive.failures: RESTART=RESTART_COST HANG=HANG_COST",
+        "model_check.findings.crashes: NO_ANSWER",
+    ),
     "model_check.drive.goals": (
         "model_check.drive.goals: OF_ELECTIONS=ELECTION_MESSAGES OF_LOGS=LOG_MESSAGES"
     ),
@@ -520,6 +533,9 @@ MOVED: dict[str, Homes] = {
         "model_check.drive.guided.continuing: * SurveyJudge=ContinuingChecker "
         "Survey=ContinuingSearch"
     ),
+    "model_check.drive.healing.healed": (
+        "model_check.drive.healing.healed: SHARE=HEALING_SHARE AGAIN=HEAL_AGAIN_SHARE"
+    ),
     "model_check.drive.healing.lack": "model_check.drive.healing.unmet: * Lack=UnmetGoal",
     "model_check.drive.healing.patience": (
         "model_check.drive.healing.limits: * Patience=RecoveryLimits"
@@ -531,7 +547,14 @@ MOVED: dict[str, Homes] = {
     "model_check.drive.rejuvenation": (
         "model_check.drive.age_reduction: * Rejuvenation=AgeReduction"
     ),
-    "model_check.drive.retaking": "model_check.drive.move_removal: * Retaking=MoveRemoval",
+    "model_check.drive.retaking": (
+        "model_check.drive.move_removal: * DENSE=CHECKPOINTED_TAIL Retaking=MoveRemoval"
+    ),
+    "model_check.drive.servers": "model_check.drive.servers: M=MessageT",
+    "model_check.drive.shorten": (
+        "model_check.drive.shorten: LONG=COSTLY_LENGTH FOR_ELECTIONS=ELECTION_REMOVAL_BUDGET "
+        "LARGE=LARGE_RUN_MOVES FOR_LARGE=LARGE_RUN_BUDGET"
+    ),
     "model_check.drive.situation_observer": (
         "model_check.drive.situation_observer: stance_at=state_class_at"
     ),
@@ -546,7 +569,10 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.ladder.costs": (
         "model_check.ladder.costs: OF_LIVENESS=LIVENESS_DIVISOR SHORTENING=SHORTENING_STEPS "
-        "AFTER_DIVERGENCE=DIVERGENCE_DIVISOR"
+        "LOSS=LOST_COMMIT AFTER_DIVERGENCE=DIVERGENCE_DIVISOR"
+    ),
+    "model_check.ladder.foreign_results": (
+        "model_check.ladder.foreign_results: rung_fault=rung_finding"
     ),
     "model_check.ladder.guided": (
         "model_check.ladder.guided: RESERVE=RESERVED_SECONDS HURRY=SHORTEN_AT_ONCE_SHARE"
@@ -561,6 +587,9 @@ MOVED: dict[str, Homes] = {
         "model_check.ladder.reference: SHARE=STEP_SHARE OFTEN=MIN_OCCURRENCES"
     ),
     "model_check.ladder.searches": "model_check.ladder.searches: Scouts=SpeculativeSearches",
+    "model_check.ladder.subject": (
+        "model_check.ladder.subject: F=CounterexampleT RungFault=RungFinding"
+    ),
     "model_check.ladder.text": "model_check.ladder.notes: notes_on_uncombined",
     "model_check.ladder.verdict": (
         "model_check.ladder.verdict: Climb=PlanResult MARGIN=ESTIMATE_MARGIN START=STARTUP_SECONDS"
@@ -570,25 +599,33 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.play.recalling": (
         "model_check.oracle.play.caching: * RecallingServers=CachingServers"
     ),
+    "model_check.present.json.report": "model_check.present.json.report: P=StructT",
     "model_check.present.text.answer": "model_check.findings.severity: Severity",
     "model_check.present.text.story": (
         "model_check.present.text.clauses: NOISE MINOR USUAL MOST_LISTED"
     ),
     "model_check.present.text.wording": "model_check.present.text.notes: note_rows",
     "model_check.raft.most_general": "model_check.raft.most_general: SentMessage=MessageOrForged",
-    "model_check.wiretap.calls": "model_check.wiretap.calls: OF_LEADERS=LEADER_REQUESTS",
+    "model_check.wiretap.calls": (
+        "model_check.wiretap.calls: OF_LEADERS=LEADER_REQUESTS EntryPlace=EntryIndexTerm"
+    ),
     "model_check.wiretap.checks": "model_check.wiretap.checks: WireBreach=WireViolation",
+    "model_check.wiretap.files": (
+        "model_check.wiretap.files: judge_file=check_wire_file read_and_judge=read_and_check_wire"
+    ),
     "model_check.wiretap.hints": (
         "model_check.wiretap.hints: RECENT=HASTY_ELECTION_MS MANY=MIN_REPEATS OF_STALLS=STALL_HINTS"
     ),
     "model_check.wiretap.judge": (
         "model_check.wiretap.verdict: * judge_wire=check_wire judge_recording=check_recording"
     ),
+    "model_check.wiretap.lab.edits": "model_check.wiretap.lab.edits: RENAMED=RENAMED_PREFIX",
     "model_check.wiretap.lab.plan": (
-        "model_check.wiretap.lab.plan: SLEEPERS=REAL_TIME_RUNS_PER_JOB",
-        "model_check.wiretap.lab.check: judge_lab",
+        "model_check.wiretap.lab.plan: SLEEPERS=REAL_TIME_RUNS_PER_JOB JudgedRun=CheckedLabRun",
+        "model_check.wiretap.lab.check: judge_lab=check_lab",
     ),
     "model_check.wiretap.lab.process": "model_check.wiretap.runner.process: * RunOrder=RunSpec",
+    "model_check.wiretap.lab.report": "model_check.wiretap.lab.report: LabWord=LabVerdictName",
     "model_check.wiretap.lab.toolchain": (
         "model_check.libraries.go: * OLDEST=OLDEST_MINOR GoToolchain=GoInstallation"
     ),
@@ -596,8 +633,14 @@ MOVED: dict[str, Homes] = {
         "model_check.wiretap.maelstrom.dialect: OF_LEADERS=LEADER_REQUESTS "
         "MessageGist=MessageMeaning"
     ),
+    "model_check.wiretap.maelstrom.network": (
+        "model_check.wiretap.maelstrom.network: NodeFlight=MessageInFlight"
+    ),
+    "model_check.wiretap.maelstrom.report": (
+        "model_check.wiretap.maelstrom.report: NodesWord=MaelstromVerdictName"
+    ),
     "model_check.wiretap.maelstrom.runs": (
-        "model_check.wiretap.maelstrom.runs: JudgedNodes=MaelstromResult"
+        "model_check.wiretap.maelstrom.runs: JudgedNodes=MaelstromResult judge_nodes=check_nodes"
     ),
     "model_check.wiretap.maelstrom.steering": (
         "model_check.wiretap.maelstrom.steering: PATIENCE=MIN_ELECTION_WAIT MOMENT=REACTION_SECONDS"
@@ -612,6 +655,11 @@ MOVED: dict[str, Homes] = {
         "TermPledges=TermActivity ServerPledges=ServerActivity "
         "PromiseChecks=AcknowledgementChecks"
     ),
+    "model_check.wiretap.report": "model_check.wiretap.report: WireWord=WireVerdictName",
+    "model_check.wiretap.storage": "model_check.wiretap.storage: V=ValueT",
     "model_check.wiretap.threaded.causes": "model_check.findings.severity: gravity=severity_class",
     "model_check.wiretap.threaded.rates": "model_check.findings.rates",
+    "model_check.wiretap.threaded.runs": (
+        "model_check.wiretap.threaded.runs: judged_run=run_and_check"
+    ),
 }

@@ -8,6 +8,12 @@ boundary. A reported run has large numbers only if the bug needs them.
 The moves (events and deliveries) stay, and their terms and indexes shift with the start. A bug may
 need just any snapshot or any earlier term, so a new cluster is also tried after a *prelude* of
 ordinary moves that gives it these.
+
+A *healing phase* is the fault-free end of a run, in which the cluster must recover. A *stall* is a
+failure to do so.
+
+A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
+reaction to a move.
 """
 
 from __future__ import annotations
@@ -20,7 +26,7 @@ from model_check.drive.ages import distance, younger
 from model_check.drive.healing.phase import heal
 from model_check.drive.move_removal import kind_of_message, moves_before_healing
 from model_check.drive.run import Run, RunMove, SentMessage
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.drive.stabilize import stabilizing, take_moves
 from model_check.raft.age import ClusterAge
 from raft_ref import (
@@ -42,7 +48,7 @@ PRELUDE = 60
 """The maximum length of the prelude, in moves per server."""
 
 
-class AgeReduction(Generic[M]):
+class AgeReduction(Generic[MessageT]):
     """Replays runs at lower ages. An attempt returns a run with the same violation, or None.
 
     ``before_each`` is called before each move, and may raise an exception.
@@ -51,18 +57,18 @@ class AgeReduction(Generic[M]):
     def __init__(self, before_each: Callable[[], None]) -> None:
         self._before_each, self._steps = before_each, 0
 
-    def as_new(self, run: Run[M]) -> Run[M] | None:
+    def in_new_cluster(self, run: Run[MessageT]) -> Run[MessageT] | None:
         """``run`` in a new cluster, if it is in an old one."""
         return None if run.servers.setup.age is None else self._replay_at(None, run)
 
-    def youngest(self, run: Run[M]) -> Run[M] | None:
+    def at_lowest_age(self, run: Run[MessageT]) -> Run[MessageT] | None:
         """``run`` in a new cluster, or else as near to as low a boundary as possible."""
         found = None
         while (better := next(filter(None, self._attempts(found or run)), None)) is not None:
             found = better
         return found
 
-    def _attempts(self, run: Run[M]) -> Iterator[Run[M] | None]:
+    def _attempts(self, run: Run[MessageT]) -> Iterator[Run[MessageT] | None]:
         """The results of replaying ``run`` at other ages, the simplest age first."""
         if (age := run.servers.setup.age) is None:
             return
@@ -76,18 +82,18 @@ class AgeReduction(Generic[M]):
     def _replay_at(
         self,
         age: ClusterAge | None,
-        old: Run[M],
+        old: Run[MessageT],
         without: Collection[int] = (),
         *,
         has_prelude: bool = False,
-    ) -> Run[M] | None:
+    ) -> Run[MessageT] | None:
         """Replay ``old`` from ``age`` (None is a new cluster), ``without`` the moves at some
         positions. If it ended in a fault-free phase without progress, that phase is run anew."""
         if self._steps > MOST_STEPS or (servers := old.servers.aged(age)) is None:
             return None
         run, waste = Run(servers, only=old.violated).resume(), servers.waste
 
-        def take(move: RunMove[M]) -> None:
+        def take(move: RunMove[MessageT]) -> None:
             self._before_each()
             run.take(move)
 
@@ -100,7 +106,9 @@ class AgeReduction(Generic[M]):
         return run if run.label == old.label and not run.is_known() else None
 
 
-def _later_starts(run: Run[M], age: ClusterAge) -> Iterator[tuple[ClusterAge, Collection[int]]]:
+def _later_starts(
+    run: Run[MessageT], age: ClusterAge
+) -> Iterator[tuple[ClusterAge, Collection[int]]]:
     """Ages nearer to the boundary, each with the positions of moves that it may make unnecessary.
 
     For example, a run that starts in term 253 and needs term 256 may start in term 255 instead,
@@ -124,12 +132,12 @@ def _later_starts(run: Run[M], age: ClusterAge) -> Iterator[tuple[ClusterAge, Co
         yield from ((later, without) for without in (requests[:gain], ()))
 
 
-def _prelude(run: Run[M], old: Run[M]) -> Iterator[RunMove[M]]:
+def _prelude(run: Run[MessageT], old: Run[MessageT]) -> Iterator[RunMove[MessageT]]:
     """The moves that make new servers resemble the start of ``old``: an election, a snapshot if
     ``old`` starts with one, and a restart of every server."""
     has_snapshot = old.servers.initial[0].log.base != run.states[0].log.base
 
-    def settled(node: NodeId, *events: EnvironmentEvent) -> Iterator[RunMove[M]]:
+    def settled(node: NodeId, *events: EnvironmentEvent) -> Iterator[RunMove[MessageT]]:
         for event in events:
             yield from run.moves_for(node, event)
             yield from stabilizing(run, run.nodes)
@@ -147,13 +155,15 @@ def _prelude(run: Run[M], old: Run[M]) -> Iterator[RunMove[M]]:
         yield from settled(node, Restart(), ContactLost())
 
 
-def _shifted_moves(run: Run[M], old: Run[M], without: Collection[int]) -> Iterator[RunMove[M]]:
+def _shifted_moves(
+    run: Run[MessageT], old: Run[MessageT], without: Collection[int]
+) -> Iterator[RunMove[MessageT]]:
     """The moves of ``old`` from the present states of ``run``, as far as they are possible. If some
     are left out, the start has made up for them, and the numbers stay."""
     then, now = old.servers.initial[0], run.states[0]
     by_index = 0 if without else now.log.last_index - then.log.last_index
     by_term = 0 if without else now.current_term - then.current_term
-    sent: dict[int, Sequence[SentMessage[M]]] = {}
+    sent: dict[int, Sequence[SentMessage[MessageT]]] = {}
     for position, move in enumerate(moves_before_healing(old)):
         if position not in without:
             for counterpart in _counterparts(run, move, sent, by_index, by_term):
@@ -162,8 +172,11 @@ def _shifted_moves(run: Run[M], old: Run[M], without: Collection[int]) -> Iterat
 
 
 def _counterparts(
-    run: Run[M], move: RunMove[M], sent: dict[int, Sequence[SentMessage[M]]], *shifts: int
-) -> Iterator[RunMove[M]]:
+    run: Run[MessageT],
+    move: RunMove[MessageT],
+    sent: dict[int, Sequence[SentMessage[MessageT]]],
+    *shifts: int,
+) -> Iterator[RunMove[MessageT]]:
     """The moves of ``run`` that correspond to ``move`` of the old run.
 
     ``sent`` has the new messages of each old position. ``shifts`` are the offsets of indexes and of
@@ -188,8 +201,8 @@ def _counterparts(
 
 
 def _deliverable_like(
-    wanted: SentMessage[M], run: Run[M], messages: Sequence[SentMessage[M]]
-) -> list[SentMessage[M]]:
+    wanted: SentMessage[MessageT], run: Run[MessageT], messages: Sequence[SentMessage[MessageT]]
+) -> list[SentMessage[MessageT]]:
     """The ``messages`` that have the link and the kind of ``wanted``, and can arrive now."""
     links, kind = run.links, kind_of_message(wanted)
     return [
@@ -204,7 +217,9 @@ def _deliverable_like(
     ]
 
 
-def _matching_fields(new: SentMessage[M], old: SentMessage[M], shifts: Collection[int]) -> int:
+def _matching_fields(
+    new: SentMessage[MessageT], old: SentMessage[MessageT], shifts: Collection[int]
+) -> int:
     """The number of fields in which two messages of one kind agree, but for the ``shifts``."""
     if not (isinstance(new.arrival, Receive) and isinstance(old.arrival, Receive)):
         return 0

@@ -28,7 +28,7 @@ class Burst(NamedTuple):
     """The number of times that the block occurs."""
 
     @property
-    def places(self) -> range:
+    def positions(self) -> range:
         """The positions in the run of all actions of the burst."""
         return self.after(0)
 
@@ -55,7 +55,7 @@ def repetitions(items: Sequence[object]) -> Iterator[Burst]:
     """The repetitions in ``items``, from left to right, each with its least period.
 
     >>> [*repetitions("x" + "ab" * 9 + "a" * 8)]
-    [Burst(start=1, period=2, repetitions=9), Burst(start=19, period=1, laps=8)]
+    [Burst(start=1, period=2, repetitions=9), Burst(start=19, period=1, repetitions=8)]
     """
     start = 0
     while periods := range(1, min(MAX_PERIOD, (len(items) - start) // MIN_REPETITIONS) + 1):
@@ -68,7 +68,7 @@ def repetitions(items: Sequence[object]) -> Iterator[Burst]:
             (candidate for candidate in tried if candidate.repetitions >= MIN_REPETITIONS), None
         ):
             yield burst
-        start = burst.places.stop if burst else start + 1
+        start = burst.positions.stop if burst else start + 1
 
 
 def _burst_at(start: int, period: int, items: Sequence[object]) -> Burst:
@@ -85,7 +85,7 @@ def units(length: int, bursts: Iterable[Burst]) -> list[Burst]:
     by_start, found, position = {burst.start: burst for burst in bursts}, [], 0
     while position < length:
         found.append(by_start.get(position) or Burst(position, 1, 1))
-        position = found[-1].places.stop
+        position = found[-1].positions.stop
     return found
 
 

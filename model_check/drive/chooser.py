@@ -10,22 +10,22 @@ from collections.abc import Iterator
 from typing import Protocol, TypeAlias
 
 from model_check.drive.run import Run, RunMove
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 
-ChosenMoves: TypeAlias = Iterator[RunMove[M]]
+ChosenMoves: TypeAlias = Iterator[RunMove[MessageT]]
 """Moves that are computed lazily from the run's state. Take each before asking for the next."""
 
 
-class Chooser(Protocol[M]):
+class Chooser(Protocol[MessageT]):
     """Proposes the moves of one run, but does not execute them. A seed determines the moves.
 
     Its caller owns the loop, the budget and the verdict, as in
     `model_check.drive.stabilize.take_moves`.
     """
 
-    run: Run[M]
+    run: Run[MessageT]
 
-    def moves(self) -> ChosenMoves[M]:
+    def moves(self) -> ChosenMoves[MessageT]:
         """The next group of related moves, which may be empty.
 
         Take each move before asking for the next. The caller may stop at any move.

@@ -105,7 +105,7 @@ class CoreServers(Servers[Message]):
     default, those that ``swarm`` requires.
     """
 
-    takes_any_event = is_transparent = True
+    takes_any_event = is_white_box = True
 
     def __init__(self, setup: Setup, swarm: Swarm, features: frozenset[str] | None = None) -> None:
         self._shape, self._swarm = setup, swarm

@@ -17,8 +17,10 @@ from model_check.kernel.monitor import TOTALITY
 
 MOST_KINDS = 8
 """The maximum number of kinds of failure to report. Their texts may differ only by data."""
-RESTART, HANG = 50, 4_000
-"""The cost, in steps, of a process that has exited and of a process that has hung."""
+RESTART_COST = 50
+"""The time lost to a process that has exited, as an equivalent number of steps."""
+HANG_COST = 4_000
+"""The time lost to a process that has hung, as an equivalent number of steps."""
 MOST_WASTE = 10_000
 """The total cost of failures, in steps, at which a search is given up."""
 TOO_MANY = "servers that hung, or ended their process, too often"

@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any, Generic
 
 from model_check.drive.run import Run, RunMove, SentMessage, delivery_of, loss_of
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.drive.stabilize import Stabilized, background_work, never, take_moves
 from raft_ref import (
     AppendEntries,
@@ -72,18 +72,21 @@ def holds(log: Log, other: Log, index: Index) -> bool:
     return log.term_at(index) == other.term_at(index)
 
 
-class GoalDriver(Generic[M]):
+class GoalDriver(Generic[MessageT]):
     """Takes moves on ``run`` through ``take``. A goal that is out of reach is given up silently.
 
     The ``slow`` servers complete a write, or apply an entry, only when a goal needs it.
     """
 
     def __init__(
-        self, run: Run[M], take: Callable[[RunMove[M]], None], slow: Collection[NodeId] = ()
+        self,
+        run: Run[MessageT],
+        take: Callable[[RunMove[MessageT]], None],
+        slow: Collection[NodeId] = (),
     ) -> None:
-        self.run: Run[M] = run
+        self.run: Run[MessageT] = run
         self.slow = slow
-        self._take: Callable[[RunMove[M]], None] = take
+        self._take: Callable[[RunMove[MessageT]], None] = take
 
     @property
     def now(self) -> int:
@@ -110,11 +113,11 @@ class GoalDriver(Generic[M]):
             self._take(move)
         self._flush_unless_slow(node)
 
-    def can_arrive(self, sent: SentMessage[M]) -> bool:
+    def can_arrive(self, sent: SentMessage[MessageT]) -> bool:
         """Whether a message can arrive, perhaps again."""
         return self.run.links.is_pending(sent) or sent in self.run.delivered
 
-    def deliver(self, sent: SentMessage[M]) -> None:
+    def deliver(self, sent: SentMessage[MessageT]) -> None:
         """Deliver a message. On a link that keeps the order, those before it are lost, or else
         delivered."""
         run, node = self.run, sent.link[1]
@@ -130,7 +133,7 @@ class GoalDriver(Generic[M]):
             self._take(move)
         return move is not None
 
-    def _next_work(self, node: NodeId) -> RunMove[M] | None:
+    def _next_work(self, node: NodeId) -> RunMove[MessageT] | None:
         """The next write or apply turn of a server; None if it is idle."""
         return next(self.run.work_left([node]), None)
 
@@ -171,7 +174,7 @@ class GoalDriver(Generic[M]):
             self.run, moves, limit=MOST_EXCHANGED, until=until, take=self._take_in_link_order
         )
 
-    def _take_in_link_order(self, move: RunMove[M]) -> None:
+    def _take_in_link_order(self, move: RunMove[MessageT]) -> None:
         """Take a move; before a delivery, clear the messages ahead of it on its link."""
         if move.sent_message is None:
             self._take(move)
@@ -180,7 +183,7 @@ class GoalDriver(Generic[M]):
 
     def _exchange_moves(
         self, node: NodeId, other: NodeId, since: int, without: tuple[type, ...], *, is_hasty: bool
-    ) -> Iterator[RunMove[M]]:
+    ) -> Iterator[RunMove[MessageT]]:
         """The moves of `exchange`. ``asked`` is the time of the last delivery, if ``other`` got
         it."""
         links, asked = ((node, other), (other, node)), None

@@ -6,7 +6,8 @@ This is the test step of shrinking a counterexample; `model_check.drive.shorten`
 Without one move, later messages have other terms and indexes: without the first of two timeouts,
 the RequestVote of term 2 has term 1. So a delivery identifies its message by the move that sent it,
 not by its contents. If that move is gone, the newest message of the same kind on the link takes its
-place. A *literal* attempt adapts nothing, and skips the moves that have become impossible.
+place; on a FIFO link, the next message of any kind. A *literal* attempt adapts nothing, and skips
+the moves that have become impossible.
 
 A run may end in a *stall*: a lack of progress in a final fault-free (*healing*) phase. That phase
 is not replayed, but run anew.
@@ -21,87 +22,94 @@ from typing import Generic, TypeAlias
 from model_check.drive.bursts import Burst, bursts_in
 from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run, RunMove, SentMessage
-from model_check.drive.servers import M, Servers
+from model_check.drive.servers import MessageT, Servers
 from raft_ref import NodeId, NodeState, ReadRequest, Receive
 
-DENSE = 100
-"""The number of final moves that each have a checkpoint, from which an attempt can resume. It is
-also the length above which a burst of repeated moves counts as long."""
+CHECKPOINTED_TAIL = 100
+"""The number of final moves that each have a checkpoint, from which an attempt can resume."""
+SPREAD_CHECKPOINTS = 50
+"""The approximate number of checkpoints that are spread evenly over a long run."""
+LONG_BURST = 100
+"""The length above which a *burst*, a block of repeated moves, is too costly to replay in vain."""
 
-_Sent: TypeAlias = Mapping[int, Sequence[SentMessage[M]]]
+_Sent: TypeAlias = Mapping[int, Sequence[SentMessage[MessageT]]]
 """The messages that each move has sent in the new run, by the move's position in the old run."""
 
 
-def moves_before_healing(run: Run[M]) -> list[RunMove[M]]:
+def moves_before_healing(run: Run[MessageT]) -> list[RunMove[MessageT]]:
     """The moves of ``run`` without those of a healing phase that has failed."""
     return run.moves if run.stall is None else run.moves[: run.stall.begins]
 
 
 @dataclass
-class _TakenRun(Generic[M]):
+class _ReplayRecord(Generic[MessageT]):
     """The record of a replay: the states before each move, the messages that each move sent, and
-    checkpoints (``prefixes``), which are copies of the run before some moves."""
+    checkpoints, which are copies of the run before some moves."""
 
     states: list[tuple[NodeState, ...]] = field(default_factory=list)
-    sent: list[Sequence[SentMessage[M]]] = field(default_factory=list)
-    prefixes: dict[int, Run[M]] = field(default_factory=dict)
+    sent: list[Sequence[SentMessage[MessageT]]] = field(default_factory=list)
+    checkpoints: dict[int, Run[MessageT]] = field(default_factory=dict)
 
-    def add(self, run: Run[M], *, has_checkpoint: bool) -> None:
+    def add(self, run: Run[MessageT], *, has_checkpoint: bool) -> None:
         if has_checkpoint:
-            self.prefixes[len(self.states)] = run.copy()
+            self.checkpoints[len(self.states)] = run.copy()
         self.states.append((*run.states,))
 
-    def up_to(self, position: int) -> _TakenRun[M]:
+    def up_to(self, position: int) -> _ReplayRecord[MessageT]:
         """The record up to the last checkpoint at or before ``position``."""
-        prefixes = {start: prefix for start, prefix in self.prefixes.items() if start <= position}
-        end = max(prefixes, default=0)
-        return _TakenRun(self.states[:end], self.sent[:end], prefixes)
+        checkpoints = {
+            start: prefix for start, prefix in self.checkpoints.items() if start <= position
+        }
+        end = max(checkpoints, default=0)
+        return _ReplayRecord(self.states[:end], self.sent[:end], checkpoints)
 
 
-class MoveRemoval(Generic[M]):
+class MoveRemoval(Generic[MessageT]):
     """Replays variants of the shortest run so far. An attempt returns the new run if it has the
     same violation, and otherwise None.
 
-    ``before_each`` is called before each move. For ``trusts_fingerprints``, see `heal`.
+    ``before_each`` is called before each move. ``trusts_fingerprints`` lets a healing phase take
+    servers that report equal states to be in equal states.
     """
 
     def __init__(self, before_each: Callable[[], None], *, trusts_fingerprints: bool) -> None:
         self._before_each, self._trusts_fingerprints = before_each, trusts_fingerprints
         self.steps = 0
         """The steps of all attempts."""
-        self._last: _TakenRun[M] = _TakenRun()
+        self._last: _ReplayRecord[MessageT] = _ReplayRecord()
         """The run that was returned last."""
-        self._bursts: tuple[Run[M] | None, list[Burst]] = None, []
+        self._bursts: tuple[Run[MessageT] | None, list[Burst]] = None, []
 
-    def bursts(self, run: Run[M]) -> list[Burst]:
+    def bursts(self, run: Run[MessageT]) -> list[Burst]:
         """The repeated blocks of moves before the move or phase that shows the violation."""
         if self._bursts[0] is not run:
             moves = run.moves[: run.stall.begins if run.stall else -1]
             self._bursts = run, bursts_in(move.action for move in moves)
         return self._bursts[1]
 
-    def on(self, servers: Servers[M], run: Run[M]) -> Run[M] | None:
-        """The same moves on other servers."""
+    def replayed_on(self, servers: Servers[MessageT], run: Run[MessageT]) -> Run[MessageT] | None:
+        """``run`` replayed literally on ``servers``, such as the same servers without a cache."""
         return self._replay(run, servers, (), is_literal=True)
 
     def without(
-        self, run: Run[M], positions: Collection[int], *, is_literal: bool = False
-    ) -> Run[M] | None:
+        self, run: Run[MessageT], positions: Collection[int], *, is_literal: bool = False
+    ) -> Run[MessageT] | None:
         """``run`` without the moves at ``positions``."""
         return self._replay(run, run.servers, positions, is_literal=is_literal)
 
-    def with_a_feature_less(self, run: Run[M]) -> Run[M] | None:
+    def with_a_feature_less(self, run: Run[MessageT]) -> Run[MessageT] | None:
         """``run`` with one feature turned off: the first that the violation does not need."""
         tried = (self._replay(run, servers, ()) for servers in run.servers.simpler())
         return next(filter(None, tried), None)
 
-    def with_a_server_more(self, run: Run[M]) -> Run[M] | None:
-        """``run`` with one server fewer that stays down during its fault-free phase."""
+    def with_a_server_revived(self, run: Run[MessageT]) -> Run[MessageT] | None:
+        """``run`` with one of the servers that were down now taking part in the healing phase. A
+        stall that needs fewer failed servers is the simpler counterexample."""
         down = frozenset[NodeId]() if run.stall is None else run.stall.down
         tried = (self._replay(run, run.servers, (), revived=node) for node in sorted(down))
         return next(filter(None, tried), None)
 
-    def irrelevant(self, run: Run[M], nodes: Collection[NodeId]) -> set[int]:
+    def irrelevant(self, run: Run[MessageT], nodes: Collection[NodeId]) -> set[int]:
         """The positions of the moves that influence neither the last move nor the states of
         ``nodes``.
 
@@ -111,90 +119,103 @@ class MoveRemoval(Generic[M]):
         """
         found, origins, links, observed = set(), set(), set(), {*nodes}
         states = self._last.states
-        for position, (node, _, sent, _) in reversed([*enumerate(moves_before_healing(run))]):
+        for position, (node, _, received, _) in reversed([*enumerate(moves_before_healing(run))]):
             if not (
                 position >= len(states) - 1
                 or position in origins
                 or (node in observed and states[position] != states[position + 1])
-                or (sent is not None and run.network == "fifo" and sent.link in links)
+                or (received is not None and run.network == "fifo" and received.link in links)
             ):
                 found.add(position)
                 continue
             observed.add(node)
-            if sent is not None:
-                origins.add(sent.origin)
-                links.add(sent.link)
+            if received is not None:
+                origins.add(received.origin)
+                links.add(received.link)
         return found
 
     def _replay(
         self,
-        old: Run[M],
-        servers: Servers[M],
+        old: Run[MessageT],
+        servers: Servers[MessageT],
         without: Collection[int],
-        revived: NodeId = 0,
+        revived: NodeId | None = None,
         *,
         is_literal: bool = False,
-    ) -> Run[M] | None:
+    ) -> Run[MessageT] | None:
         """Replay ``old`` on ``servers``, ``without`` some moves, from the nearest checkpoint.
 
         The result may not be longer, and must be shorter if a move was left out. The ``revived``
-        server, if any, takes part in the fault-free phase.
+        server, if any, takes part in the healing phase. If moves are left out, ``old`` must be the
+        run that was returned last, since its checkpoints are used.
         """
-        first = min([*without, len(self._last.states) - 1]) if without and self._last.states else 0
-        taken = self._last.up_to(first)
-        shared, moves = len(taken.states), moves_before_healing(old)
-        run = (self._last.prefixes[shared] if shared else Run(servers, only=old.violated)).resume()
-        sent = dict(enumerate(taken.sent))
+        first_change = (
+            min([*without, len(self._last.states) - 1]) if without and self._last.states else 0
+        )
+        record = self._last.up_to(first_change)
+        shared, moves = len(record.states), moves_before_healing(old)
+        run = (
+            self._last.checkpoints[shared] if shared else Run(servers, only=old.violated)
+        ).resume()
+        sent = dict(enumerate(record.sent))
         max_length = len(moves) - 1 if without else len(moves)
-        starts = {burst.start for burst in self.bursts(old) if len(burst.places) > DENSE}
+        long_burst_starts = {
+            burst.start for burst in self.bursts(old) if len(burst.positions) > LONG_BURST
+        }
         for position in range(shared, len(moves)):
             if position in without:
                 continue
             self._before_each()
-            if position in starts and self._has_other_role(run, moves[position].node, position):
-                return None  # the whole burst would be in vain
-            adapted = _literal_moves if is_literal or position < first else _adapted_moves
+            if position in long_burst_starts and self._has_other_role(
+                run, moves[position].node, position
+            ):
+                return None  # say, 500 commands for a server that no longer leads
+            adapted = _literal_moves if is_literal or position < first_change else _adapted_moves
             for move in adapted(run, moves[position], sent):
-                taken.add(run, has_checkpoint=_has_checkpoint(position, len(moves)))
+                record.add(run, has_checkpoint=_has_checkpoint(position, len(moves)))
                 run.take(move)
-                taken.sent.append(run.sent)
+                record.sent.append(run.sent)
                 sent[position] = run.sent
                 self.steps += 1
                 if run.violated is not None:
                     is_longer = len(run.moves) > max_length
-                    return None if is_longer else self._accept_if_same_violation(old, run, taken)
+                    return None if is_longer else self._accept_if_same_violation(old, run, record)
         if old.stall is None or len(run.moves) > max_length:
             return None
         down, trusts = old.stall.down - {revived}, self._trusts_fingerprints
         healing = heal(run, down, trusts_fingerprints=trusts, before_each=self._before_each)
         self.steps += healing.steps
-        taken.add(run, has_checkpoint=True)
-        return self._accept_if_same_violation(old, healing.run, taken)
+        record.add(run, has_checkpoint=True)
+        return self._accept_if_same_violation(old, healing.run, record)
 
-    def _has_other_role(self, run: Run[M], node: NodeId, position: int) -> bool:
-        """Whether ``node`` has another role in ``run`` than at ``position`` in the last good
-        run."""
+    def _has_other_role(self, run: Run[MessageT], node: NodeId, position: int) -> bool:
+        """Whether ``node`` has another role in ``run`` than at ``position`` in the run that was
+        returned last."""
         before, role = self._last.states[position : position + 1], run.states[node - 1].role
         return any(type(states[node - 1].role) is not type(role) for states in before)
 
     def _accept_if_same_violation(
-        self, old: Run[M], run: Run[M], taken: _TakenRun[M]
-    ) -> Run[M] | None:
-        """Record and return ``run`` if it has the violation of ``old``, and no baseline accepts
-        it."""
+        self, old: Run[MessageT], run: Run[MessageT], record: _ReplayRecord[MessageT]
+    ) -> Run[MessageT] | None:
+        """Record and return ``run`` if it has the violation of ``old``, and is not a bug that the
+        user has listed as known."""
         if run.label != old.label or run.is_known():
             return None
-        self._last = taken
+        self._last = record
         return run
 
 
 def _has_checkpoint(position: int, length: int) -> bool:
     """Whether to keep a checkpoint before this move. A checkpoint before every move would take
     quadratic memory, so a run of 1,000 moves has them at every 20th move, and at the last 100."""
-    return length <= 4 * DENSE or position >= length - DENSE or not position % (2 * length // DENSE)
+    if length <= 4 * CHECKPOINTED_TAIL or position >= length - CHECKPOINTED_TAIL:
+        return True
+    return position % (length // SPREAD_CHECKPOINTS) == 0
 
 
-def _adapted_moves(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[RunMove[M]]:
+def _adapted_moves(
+    run: Run[MessageT], move: RunMove[MessageT], sent: _Sent[MessageT]
+) -> Iterator[RunMove[MessageT]]:
     """The moves that stand in for ``move`` of the old run, adapted to the state of ``run``."""
     if (wanted := move.sent_message) is None:
         assert move.event is not None
@@ -208,7 +229,9 @@ def _adapted_moves(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[Ru
     )
 
 
-def _literal_moves(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[RunMove[M]]:
+def _literal_moves(
+    run: Run[MessageT], move: RunMove[MessageT], sent: _Sent[MessageT]
+) -> Iterator[RunMove[MessageT]]:
     """``move`` with exactly the same event or message, if that is possible in ``run``."""
     node, event, wanted, _ = move
     if wanted is not None:
@@ -223,23 +246,27 @@ def _literal_moves(run: Run[M], move: RunMove[M], sent: _Sent[M]) -> Iterator[Ru
 
 
 def _closest_delivery(
-    run: Run[M], move: RunMove[M], sent: _Sent[M], fits: Callable[[SentMessage[M]], bool]
-) -> Iterator[RunMove[M]]:
+    run: Run[MessageT],
+    move: RunMove[MessageT],
+    sent: _Sent[MessageT],
+    fits: Callable[[SentMessage[MessageT]], bool],
+) -> Iterator[RunMove[MessageT]]:
     """The delivery or loss of the message that best replaces the message of ``move``, if any
     ``fits``.
 
     Messages from the same originating move come first. Then an equal message is preferred, then a
-    message that is still in flight, and then the newest.
+    message that is still in flight, and then the newest. A ``replayable`` network can also deliver
+    a message again.
     """
     wanted, links = move.sent_message, run.links
     assert wanted is not None
 
-    def among(messages: Iterable[SentMessage[M]]) -> list[SentMessage[M]]:
+    def among(messages: Iterable[SentMessage[MessageT]]) -> list[SentMessage[MessageT]]:
         return [
             candidate for candidate in messages if candidate.link == wanted.link and fits(candidate)
         ]
 
-    def preference(candidate: SentMessage[M]) -> tuple[bool, bool, int]:
+    def preference(candidate: SentMessage[MessageT]) -> tuple[bool, bool, int]:
         return candidate.message == wanted.message, links.is_pending(candidate), candidate.origin
 
     possible = among(
@@ -252,7 +279,7 @@ def _closest_delivery(
         yield RunMove(move.node, None, max(possible, key=preference), move.is_loss)
 
 
-def kind_of_message(sent: SentMessage[M]) -> object:
+def kind_of_message(sent: SentMessage[MessageT]) -> object:
     """The class of a message; if its kind is unknown, the event of its arrival."""
     arrival = sent.arrival
     return type(arrival.message) if isinstance(arrival, Receive) else arrival

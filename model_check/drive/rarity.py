@@ -3,6 +3,9 @@
 A step is classified by its *situation*, such as "RequestVote of a later term at a leader", and by
 several finer *details*, such as "the sender is a learner". See `model_check.raft.situations` and
 `model_check.drive.details`.
+
+A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
+reaction to a move.
 """
 
 from __future__ import annotations
@@ -15,7 +18,7 @@ from typing import TypeVar
 
 from model_check.raft.situations import Detailed
 
-_T = TypeVar("_T")
+_ItemT = TypeVar("_ItemT")
 
 _NUMBERS = defaultdict[Hashable, int](count().__next__)
 """The number of each detail, assigned when it is first seen."""
@@ -26,7 +29,9 @@ def numbered(details: Iterable[Hashable]) -> tuple[int, ...]:
     return tuple(map(_NUMBERS.__getitem__, details))
 
 
-def rarest(moves: Iterable[_T], frequency: Callable[[_T], float], below: float = inf) -> _T | None:
+def rarest(
+    moves: Iterable[_ItemT], frequency: Callable[[_ItemT], float], below: float = inf
+) -> _ItemT | None:
     """The first move with the lowest ``frequency``; None unless that is ``below`` the limit.
 
     After a move with the frequency 0, no further frequency is computed.

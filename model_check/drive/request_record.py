@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Generic
 
 from model_check.drive.links import SentMessage
-from model_check.drive.servers import M, Servers
+from model_check.drive.servers import MessageT, Servers
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -31,11 +31,11 @@ from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
 
 
-class RequestRecord(Generic[M]):
+class RequestRecord(Generic[MessageT]):
     """The commands, reads and requests of an operator, and the snapshots that leaders sent."""
 
     def __init__(self) -> None:
-        self.snapshots: dict[tuple[NodeId, NodeId], SentMessage[M]] = {}
+        self.snapshots: dict[tuple[NodeId, NodeId], SentMessage[MessageT]] = {}
         """The last snapshot sent on each link (sender, receiver). Until there is one, the last
         message of an unknown kind, which may be a library's own form of snapshot."""
         self.rounds_begun: dict[tuple[NodeId, ReadId], Term | None] = {}
@@ -48,14 +48,14 @@ class RequestRecord(Generic[M]):
         self.accepted: frozenset[type] = frozenset()
         """Which of `ChangeRequest` and `TransferRequest` have ever changed a server's state."""
 
-    def copy(self) -> RequestRecord[M]:
+    def copy(self) -> RequestRecord[MessageT]:
         """The same record, for another continuation of the run."""
         other = shallow_copy(self)
         other.unanswered = {*self.unanswered}
         other.snapshots, other.rounds_begun = {**self.snapshots}, {**self.rounds_begun}
         return other
 
-    def note_step(self, step: MonitoredStep, servers: Servers[M]) -> None:
+    def note_step(self, step: MonitoredStep, servers: Servers[MessageT]) -> None:
         """Record the request and the answers of a step."""
         if isinstance(step.event, ReadRequest):
             self.rounds_begun[step.node, step.event.id] = self._term_of_round(step, servers)
@@ -73,7 +73,7 @@ class RequestRecord(Generic[M]):
             if isinstance(output, (ReadReady, ReadLost)):
                 self.unanswered -= {(step.node, output.id)}
 
-    def _term_of_round(self, step: MonitoredStep, servers: Servers[M]) -> Term | None:
+    def _term_of_round(self, step: MonitoredStep, servers: Servers[MessageT]) -> Term | None:
         """The term of the new round of heartbeats that ``step`` sends; None if it sends none."""
         earlier = servers.reads(step.before).round
         sent = (output.message for output in step.outputs if isinstance(output, Send))
@@ -86,7 +86,7 @@ class RequestRecord(Generic[M]):
             None,
         )
 
-    def note_sent(self, sent: SentMessage[M]) -> None:
+    def note_sent(self, sent: SentMessage[MessageT]) -> None:
         """Record a message if it may be a snapshot, even if its link loses it."""
         link, arrival = sent.link, sent.arrival
         if isinstance(arrival, Receive):

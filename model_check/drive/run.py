@@ -20,7 +20,7 @@ from model_check.drive.links import RunLinks
 from model_check.drive.links import SentMessage as SentMessage
 from model_check.drive.request_record import RequestRecord
 from model_check.drive.run_checker import PropertyChecker, RunChecker
-from model_check.drive.servers import M, Servers, Stepped
+from model_check.drive.servers import MessageT, Servers, Stepped
 from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
@@ -56,17 +56,17 @@ NEW_COMMAND = ClientRequest("v?")
 """A placeholder for a fresh command. `Run.moves_for` replaces it with the next of v1, v2, ..."""
 
 
-class RunMove(NamedTuple, Generic[M]):
+class RunMove(NamedTuple, Generic[MessageT]):
     """An event at ``node``, or else the delivery or loss of a message to ``node``."""
 
     node: NodeId
     event: EnvironmentEvent | None
-    sent_message: SentMessage[M] | None = None
+    sent_message: SentMessage[MessageT] | None = None
     """The message that is delivered or lost; None if the move is an event."""
     is_loss: bool = False
 
     @property
-    def action(self) -> Action[EnvironmentEvent, M]:
+    def action(self) -> Action[EnvironmentEvent, MessageT]:
         """The move as an action of the model checker, which is independent of this run."""
         if self.sent_message is None:
             assert self.event is not None
@@ -76,12 +76,12 @@ class RunMove(NamedTuple, Generic[M]):
         )
 
 
-def delivery_of(sent: SentMessage[M]) -> RunMove[M]:
+def delivery_of(sent: SentMessage[MessageT]) -> RunMove[MessageT]:
     """The move that delivers a message to its receiver."""
     return RunMove(sent.link[1], None, sent)
 
 
-def loss_of(sent: SentMessage[M]) -> RunMove[M]:
+def loss_of(sent: SentMessage[MessageT]) -> RunMove[MessageT]:
     """The move that loses a message."""
     return RunMove(sent.link[1], None, sent, is_loss=True)
 
@@ -108,18 +108,18 @@ class RunObserver(ABC):
 _Observer = TypeVar("_Observer", bound=RunObserver)
 
 
-class Run(Generic[M]):
+class Run(Generic[MessageT]):
     """A run on ``servers``. Each step is checked; after a violation, no more may be taken.
 
     With ``only``, no other property or rule is checked.
     """
 
-    def __init__(self, servers: Servers[M], only: str | None = None) -> None:
-        self.servers: Servers[M] = servers
+    def __init__(self, servers: Servers[MessageT], only: str | None = None) -> None:
+        self.servers: Servers[MessageT] = servers
         self.states = [*servers.initial]
-        self.moves: list[RunMove[M]] = []
+        self.moves: list[RunMove[MessageT]] = []
         self._connect(RunLinks(servers.setup.network, servers.setup.max_in_flight))
-        self.sent: Sequence[SentMessage[M]] = ()
+        self.sent: Sequence[SentMessage[MessageT]] = ()
         """The messages that the last move has put in flight."""
         checks = servers.checks if only is None else servers.checks.only(only)
         kind = RunChecker if only is None or only in RULES_BY_ID else PropertyChecker
@@ -135,29 +135,29 @@ class Run(Generic[M]):
         """Whether the answers to clients are checked even if nothing else is."""
         self.stall: Stall | None = None
         """The lack of progress that a fault-free phase at the end of the run has found."""
-        self.requests: RequestRecord[M] = RequestRecord()
+        self.requests: RequestRecord[MessageT] = RequestRecord()
         self.network = servers.setup.network
         self._observers: dict[type[RunObserver], Any] = {}
         self._timers = _CLOCKS.initial() if LeaseExpired in servers.events else None
         self._removed = _IDS.initial()
 
-    def _connect(self, links: RunLinks[M]) -> None:
+    def _connect(self, links: RunLinks[MessageT]) -> None:
         """Use ``links`` as the network, and expose its lists of messages."""
-        self.links: RunLinks[M] = links
-        self.pending: Sequence[SentMessage[M]] = links.pending
-        self.delayed: Sequence[SentMessage[M]] = links.delayed
-        self.delivered: Sequence[SentMessage[M]] = links.delivered
+        self.links: RunLinks[MessageT] = links
+        self.pending: Sequence[SentMessage[MessageT]] = links.pending
+        self.delayed: Sequence[SentMessage[MessageT]] = links.delayed
+        self.delivered: Sequence[SentMessage[MessageT]] = links.delivered
 
     @classmethod
     def of(
         cls,
-        servers: Servers[M],
-        actions: Iterable[Action[EnvironmentEvent, M]],
+        servers: Servers[MessageT],
+        actions: Iterable[Action[EnvironmentEvent, MessageT]],
         only: str | None = PROGRESS,
-    ) -> Run[M]:
+    ) -> Run[MessageT]:
         """The run of ``actions``, up to the first that is impossible or violates ``only``."""
         run = cls(servers, only).resume()
-        copies = defaultdict[M, deque[SentMessage[M]]](deque)
+        copies = defaultdict[MessageT, deque[SentMessage[MessageT]]](deque)
         for action in takewhile(lambda _: run.violated is None, actions):
             if isinstance(action, Occur):
                 run.take(RunMove(action.node, action.event))
@@ -169,7 +169,7 @@ class Run(Generic[M]):
                 copies[sent.message].append(sent)
         return run
 
-    def _first_possible(self, copies: deque[SentMessage[M]]) -> SentMessage[M] | None:
+    def _first_possible(self, copies: deque[SentMessage[MessageT]]) -> SentMessage[MessageT] | None:
         """The oldest of these copies of one message that is in flight; on a replayable network,
         otherwise the last copy, which can arrive again. Older copies leave the queue."""
         kept = 1 if self.network == "replayable" else 0
@@ -208,13 +208,13 @@ class Run(Generic[M]):
         observer: _Observer = self._observers[kind]
         return observer
 
-    def unchecked(self) -> Run[M]:
+    def unchecked(self) -> Run[MessageT]:
         """A `copy` without observers, whose steps are not checked, but see `checks_answers`."""
         other = self.copy()
         other.is_checked, other.violated, other._observers = False, None, {}
         return other
 
-    def copy(self) -> Run[M]:
+    def copy(self) -> Run[MessageT]:
         """The run as it is now. Call `resume` before it takes a step."""
         other = shallow_copy(self)
         other.states, other.moves = [*self.states], [*self.moves]
@@ -224,18 +224,18 @@ class Run(Generic[M]):
         other.requests = self.requests.copy()
         return other
 
-    def resume(self) -> Run[M]:
+    def resume(self) -> Run[MessageT]:
         """A copy that can take steps, until another run on the same servers is resumed."""
         self.servers.restore((move.action for move in self.moves), self.states)
         return self.copy()
 
     # --- what can happen -----------------------------------------------------------------------
 
-    def deliverable(self) -> list[SentMessage[M]]:
+    def deliverable(self) -> list[SentMessage[MessageT]]:
         """The messages in flight that can arrive next. Do not change the list."""
         return self.links.deliverable()
 
-    def moves_for(self, node: NodeId, event: EnvironmentEvent) -> Iterator[RunMove[M]]:
+    def moves_for(self, node: NodeId, event: EnvironmentEvent) -> Iterator[RunMove[MessageT]]:
         """The moves that cause ``event`` at ``node``, adapted to its state; none if it cannot
         occur.
 
@@ -258,7 +258,7 @@ class Run(Generic[M]):
                 return
         yield RunMove(node, possible)
 
-    def work_left(self, nodes: Iterable[NodeId]) -> Iterator[RunMove[M]]:
+    def work_left(self, nodes: Iterable[NodeId]) -> Iterator[RunMove[MessageT]]:
         """The next move of each busy disk and apply thread at these servers."""
         for node in nodes:
             if self._is_writing(node):
@@ -300,7 +300,7 @@ class Run(Generic[M]):
 
     # --- taking moves --------------------------------------------------------------------------
 
-    def take(self, move: RunMove[M]) -> MonitoredStep | None:
+    def take(self, move: RunMove[MessageT]) -> MonitoredStep | None:
         """Take a move that is possible. Returns its step; None for a loss, or if a server fails."""
         node, event, sent, is_loss = move
         state = self.states[node - 1]
@@ -314,7 +314,7 @@ class Run(Generic[M]):
         self.links.consume(sent)
         return None if is_loss else self._record(self.servers.deliver(state, sent.message))
 
-    def _record(self, stepped: Stepped[M]) -> MonitoredStep | None:
+    def _record(self, stepped: Stepped[MessageT]) -> MonitoredStep | None:
         """Store the new state, send the messages, notify the observers, and check the step."""
         step = stepped.step
         self.checker.known.add(step)
@@ -338,7 +338,7 @@ class Run(Generic[M]):
             self.violated = self.checker.wrong_answer(step)
         return step
 
-    def _track(self, message: M) -> SentMessage[M]:
+    def _track(self, message: MessageT) -> SentMessage[MessageT]:
         """Wrap an outgoing message with its link and origin, and note it in `requests`."""
         link, arrival = (message.source, message.destination), self.servers.arrival(message)
         sent = SentMessage(message, arrival, link, len(self.moves) - 1)

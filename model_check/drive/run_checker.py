@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import Any, NamedTuple, cast
 
 from model_check.drive.servers import Checks
-from model_check.findings.cost import ANSWERS, SPOILS_ANSWERS
+from model_check.findings.cost import CLIENT_ANSWERS, SPOILS_ANSWERS
 from model_check.findings.monitor import BaselineMonitor
 from raft_ref import NodeState
 from spec.extensions.disk.evidence import from_durable_state
@@ -52,13 +52,13 @@ class RunChecker:
         return next(iter(self._broken_rules(step)), None)
 
     def wrong_answer(self, step: MonitoredStep) -> str | None:
-        """As `violated`, but checks only the answers to clients. That property, `ANSWERS`, is the
-        last of the properties if it is enabled."""
+        """As `violated`, but checks only the answers to clients. That property, `CLIENT_ANSWERS`,
+        is the last of the properties if it is enabled."""
         item = self._properties[-1] if self._properties else None
         if not isinstance(item, ClientAnswers) or not (fact := item.fact(cast("RaftStep", step))):
             return None
         memory = self._memories[item] = item.remember(self._memories[item], fact)
-        return ANSWERS if item.violation(memory) else None
+        return CLIENT_ANSWERS if item.violation(memory) else None
 
     def _broken_rules(self, step: MonitoredStep) -> list[str]:
         """The rules that the next step breaks in a way that the baseline does not accept."""
@@ -75,7 +75,7 @@ class RunChecker:
                 break
             names.append(name)
             self._memories = memories  # the properties after it have not seen the step
-            done = (name, ANSWERS) if name in SPOILS_ANSWERS else (name,)
+            done = (name, CLIENT_ANSWERS) if name in SPOILS_ANSWERS else (name,)
             self._properties = tuple(prop for prop in self._properties if prop.name not in done)
         return names
 

@@ -42,7 +42,8 @@ class RoutedMessage(Hashable, Protocol):
         """Its receiver."""
 
 
-M = TypeVar("M", bound=RoutedMessage)
+MessageT = TypeVar("MessageT", bound=RoutedMessage)
+"""The type of the messages of the implementation under test."""
 
 
 class ServerReads(Protocol):
@@ -62,11 +63,11 @@ class ServerReads(Protocol):
         """The last round of its term whose lease has expired."""
 
 
-class Stepped(NamedTuple, Generic[M]):
+class Stepped(NamedTuple, Generic[MessageT]):
     """The result of a step."""
 
     step: MonitoredStep
-    messages: tuple[M, ...]
+    messages: tuple[MessageT, ...]
     """The messages that leave the server in this step."""
     failure: str | None = None
     """The kind of failure, if the server has failed; see `model_check.oracle.foreign.failures`."""
@@ -108,7 +109,7 @@ class Scale(NamedTuple):
     """The features to turn off."""
 
 
-class Servers(ABC, Generic[M]):
+class Servers(ABC, Generic[MessageT]):
     """A cluster with fixed features."""
 
     setup: Setup
@@ -121,7 +122,7 @@ class Servers(ABC, Generic[M]):
     """Whether the servers also accept events that the adapter protocol rules out."""
     has_unique_ids = False
     """Whether a server that was removed must never be added again."""
-    is_transparent = False
+    is_white_box = False
     """Whether this is a core: its states hide nothing, and it leaves no work to an application."""
 
     @property
@@ -130,26 +131,26 @@ class Servers(ABC, Generic[M]):
         steps."""
         return 0
 
-    def drawn(self, chance: Random) -> Servers[M]:
+    def drawn(self, chance: Random) -> Servers[MessageT]:
         """The servers for a new run, with random features and age if these can be chosen."""
         return self
 
-    def scaled(self, scale: Scale) -> Servers[M]:
+    def scaled(self, scale: Scale) -> Servers[MessageT]:
         """The same servers with these settings, as far as they can be chosen."""
         return self
 
-    def aged(self, age: ClusterAge | None) -> Servers[M] | None:
+    def aged(self, age: ClusterAge | None) -> Servers[MessageT] | None:
         """The same servers starting at ``age``; None if they cannot start there.
 
         The result is closed together with ``self``. Afterwards, a run on either must be resumed.
         """
         return self if age == self.setup.age else None
 
-    def simpler(self) -> Sequence[Servers[M]]:
+    def simpler(self) -> Sequence[Servers[MessageT]]:
         """The variants of these servers with one feature turned off, if features can be chosen."""
         return ()
 
-    def memoized(self) -> Servers[M] | None:
+    def memoized(self) -> Servers[MessageT] | None:
         """A variant that caches steps by state; None if a cache would not be faster.
 
         Its results are wrong if the reported states omit something. It is closed with ``self``.
@@ -169,20 +170,20 @@ class Servers(ABC, Generic[M]):
 
     @abstractmethod
     def restore(
-        self, actions: Iterable[Action[EnvironmentEvent, M]], states: Sequence[NodeState]
+        self, actions: Iterable[Action[EnvironmentEvent, MessageT]], states: Sequence[NodeState]
     ) -> None:
         """Prepare for steps from ``states``, to which ``actions`` lead from the initial states."""
 
     @abstractmethod
-    def occur(self, node: NodeId, state: NodeState, event: EnvironmentEvent) -> Stepped[M]:
+    def occur(self, node: NodeId, state: NodeState, event: EnvironmentEvent) -> Stepped[MessageT]:
         """Cause an event at a server."""
 
     @abstractmethod
-    def deliver(self, state: NodeState, message: M) -> Stepped[M]:
+    def deliver(self, state: NodeState, message: MessageT) -> Stepped[MessageT]:
         """Deliver a message to its receiver."""
 
     @abstractmethod
-    def arrival(self, message: M) -> ObservedEvent:
+    def arrival(self, message: MessageT) -> ObservedEvent:
         """The arrival of a message, as the rules see it."""
 
     @abstractmethod

@@ -2,11 +2,14 @@
 
 This module decides which *moves* (events and deliveries) to try leaving out, from large pieces to
 single moves. `MoveRemoval` replays each attempt, which succeeds if the same violation remains.
-Features are turned off too, and `AgeReduction` lowers the starting term and index.
+Features are turned off too, and `AgeReduction` lowers the run's *age*, its starting term and index.
 
 The result is *1-minimal*: without any one move the violation is gone, whether the later moves are
-replayed literally or adapted to the gap. A *burst*, a block of moves that repeats many times,
-counts as one move, and its number of repetitions is bisected.
+replayed literally or adapted to the gap (a delivery then takes the most similar message). A
+*burst*, a block of moves that repeats many times, counts as one move, and its number of repetitions
+is bisected.
+
+A run may end with a fault-free (*healing*) phase. A *stall* is a lack of progress in that phase.
 """
 
 from __future__ import annotations
@@ -18,28 +21,30 @@ from typing import Generic
 
 from model_check.drive.age_reduction import AgeReduction
 from model_check.drive.bursts import Burst, units
-from model_check.drive.failures import HANG
+from model_check.drive.failures import HANG_COST
 from model_check.drive.move_removal import MoveRemoval, moves_before_healing
 from model_check.drive.run import Run
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import ExternalFailure
 from model_check.kernel.shortening import Shortening, shorten
 from raft_ref import ElectionTimeout
 
-LONG = 60
-"""The length above which a run with bursts, or on an adapter's process, is costly to replay."""
-FOR_ELECTIONS = 3_000
-"""The steps after which the removal of whole elections from a costly run pauses. The number of
-attempts is quadratic in that of the elections."""
+COSTLY_LENGTH = 60
+"""The length above which a run with bursts, or on servers in another process, is costly to
+replay."""
+ELECTION_REMOVAL_BUDGET = 3_000
+"""The number of replayed moves without success after which `_remove_elections` gives up on a costly
+run. Its attempts grow quadratically with the number of elections."""
 MOST_HANGS = 30
-"""The time that failing servers may waste before shortening is given up, in step timeouts."""
-LARGE, FOR_LARGE = 150, 10_000
-"""The number of moves in bursts above which a run is large, and the budget of steps for shortening
-it while it stays large."""
+"""Shortening is given up once crashed or hung servers have cost as much time as this many hangs."""
+LARGE_RUN_MOVES = 150
+"""The number of moves in bursts above which a run is large."""
+LARGE_RUN_BUDGET = 10_000
+"""The number of replayed moves after which shortening is given up if the run is still large."""
 
 
-def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
+def shortened(run: Run[MessageT], deadline: Deadline | None = None) -> Run[MessageT]:
     """``run`` with as few moves and features, and as low a starting term and index, as possible.
 
     At the deadline, or on an interrupt, the shortest run so far is returned. If the violation is a
@@ -49,12 +54,12 @@ def shortened(run: Run[M], deadline: Deadline | None = None) -> Run[M]:
     return shortened_within(run, deadline or Deadline())[0]
 
 
-def shortened_within(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool]:
+def shortened_within(run: Run[MessageT], deadline: Deadline) -> tuple[Run[MessageT], bool]:
     """`shortened`, and whether it was completed."""
-    younger = AgeReduction[M](deadline.check)
+    younger = AgeReduction[MessageT](deadline.check)
     try:
-        run, is_minimal = _with_fewest_moves(younger.as_new(run) or run, deadline)
-        while not deadline.ended and (other := younger.youngest(run)):
+        run, is_minimal = _with_fewest_moves(younger.in_new_cluster(run) or run, deadline)
+        while not deadline.ended and (other := younger.at_lowest_age(run)):
             run, is_minimal = _with_fewest_moves(other, deadline) if is_minimal else (other, False)
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)
@@ -62,18 +67,21 @@ def shortened_within(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool]:
     return run, is_minimal
 
 
-def _with_fewest_moves(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool]:
+def _with_fewest_moves(run: Run[MessageT], deadline: Deadline) -> tuple[Run[MessageT], bool]:
     """The shortest run at the same age, and whether it is minimal. Cached steps are tried first."""
     if (cached := _shortened_with_cache(run, deadline)) is None:
         return _Shortener(run, deadline).result(_Shortener.coarse_to_fine)
     shortest, is_minimal = cached
     if not is_minimal:
         return cached
-    # If fingerprints omit something, the cache may have rejected a removal that is possible.
+    # The cache confuses states that differ only in what a server does not report, so it may have
+    # rejected a removal that is possible.
     return _Shortener(shortest, deadline).result(_Shortener.single_moves)
 
 
-def _shortened_with_cache(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool] | None:
+def _shortened_with_cache(
+    run: Run[MessageT], deadline: Deadline
+) -> tuple[Run[MessageT], bool] | None:
     """Shorten ``run`` on servers that cache steps by the fingerprint of a state. None if there is
     no such cache, or if the real servers do not reproduce the result."""
     try:
@@ -83,15 +91,17 @@ def _shortened_with_cache(run: Run[M], deadline: Deadline) -> tuple[Run[M], bool
         start.servers = memoized
         shortener = _Shortener(start, deadline, trusts_fingerprints=True)
         shortest, is_minimal = shortener.result(_Shortener.coarse_to_fine)
-    except ExternalFailure:  # if the adapter is at fault, that shows again
+    except ExternalFailure:  # a lasting failure recurs, and is reported, without the cache
         return None
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)
         return None
     if shortest is start:
         return None
-    with deadline.finishing():
-        repeated = MoveRemoval[M](lambda: None, trusts_fingerprints=False).on(run.servers, shortest)
+    with deadline.finishing():  # the result is confirmed even if the time is up
+        repeated = MoveRemoval[MessageT](lambda: None, trusts_fingerprints=False).replayed_on(
+            run.servers, shortest
+        )
     return None if repeated is None else (repeated, is_minimal)
 
 
@@ -99,27 +109,27 @@ class _TooCostly(Exception):
     """Shortening has used up its budget of steps."""
 
 
-class _Shortener(Generic[M]):
+class _Shortener(Generic[MessageT]):
     """Tries removals on one run. Each ``_remove`` method returns whether the run became shorter."""
 
-    _shortening: Shortening[Run[M]]
+    _shortening: Shortening[Run[MessageT]]
 
     def __init__(
-        self, run: Run[M], deadline: Deadline, *, trusts_fingerprints: bool = False
+        self, run: Run[MessageT], deadline: Deadline, *, trusts_fingerprints: bool = False
     ) -> None:
-        self._first: Run[M] = run
+        self._first: Run[MessageT] = run
         self._deadline = deadline
-        self._most_waste = run.servers.waste + MOST_HANGS * HANG
-        self._removal: MoveRemoval[M] = MoveRemoval(
+        self._most_waste = run.servers.waste + MOST_HANGS * HANG_COST
+        self._removal: MoveRemoval[MessageT] = MoveRemoval(
             self._before_move, trusts_fingerprints=trusts_fingerprints
         )
 
-    def result(self, order: Callable[[_Shortener[M]], None]) -> tuple[Run[M], bool]:
+    def result(self, order: Callable[[_Shortener[MessageT]], None]) -> tuple[Run[MessageT], bool]:
         """The run after the removals of ``order``, and whether all were tried."""
 
-        def begin(shortening: Shortening[Run[M]]) -> None:
+        def begin(shortening: Shortening[Run[MessageT]]) -> None:
             self._shortening = shortening
-            shortening.accept(self._removal.on(self._run.servers, self._run))
+            shortening.accept(self._removal.replayed_on(self._run.servers, self._run))
             order(self)
 
         without, deadline = self._removal.without, self._deadline
@@ -135,8 +145,9 @@ class _Shortener(Generic[M]):
         self._remove_repetitions()
         self._remove_irrelevant_moves()
         if self._is_large:
-            # Few attempts are left. Fixed members are tried first, since an allowed deviation
-            # may apply only with them. The moves after a burst are the cheapest to remove.
+            # The budget allows few attempts. Turning a feature off comes first: without membership
+            # changes, the violation may prove to be a harmless deviation from the paper. Then come
+            # the moves after a burst, which are the cheapest to remove.
             shortening.accept(removal.with_a_feature_less(self._run))
             self._remove_pieces(1)
             self._remove_repetitions()
@@ -146,10 +157,11 @@ class _Shortener(Generic[M]):
             self._remove_pieces(size)
             self._remove_irrelevant_moves()
             size = min(size, len(self._units)) // 2
+        # The first three removals all run in each pass; the others only if those have failed.
         while (
             self._remove_servers() | self._remove_elections() | self._remove_pieces(1)
             or shortening.accept(removal.with_a_feature_less(self._run))
-            or shortening.accept(removal.with_a_server_more(self._run))
+            or shortening.accept(removal.with_a_server_revived(self._run))
             or self._remove_repetitions()
             or self._remove_pieces(2)
             or self._remove_pieces(1, is_literal=True)
@@ -162,7 +174,7 @@ class _Shortener(Generic[M]):
             self.coarse_to_fine()
 
     @property
-    def _run(self) -> Run[M]:
+    def _run(self) -> Run[MessageT]:
         return self._shortening.shortest
 
     @property
@@ -176,16 +188,16 @@ class _Shortener(Generic[M]):
 
     @property
     def _is_large(self) -> bool:
-        return sum(len(burst.places) for burst in self._bursts) > LARGE
+        return sum(len(burst.positions) for burst in self._bursts) > LARGE_RUN_MOVES
 
     @property
     def _is_costly(self) -> bool:
-        is_slow = bool(self._bursts) or not self._run.servers.is_transparent
-        return is_slow and self._shortening.length > LONG
+        is_slow = bool(self._bursts) or not self._run.servers.is_white_box
+        return is_slow and self._shortening.length > COSTLY_LENGTH
 
     def _before_move(self) -> None:
         self._deadline.check()
-        is_spent = self._removal.steps > FOR_LARGE and self._is_large
+        is_spent = self._removal.steps > LARGE_RUN_BUDGET and self._is_large
         if is_spent or self._first.servers.waste >= self._most_waste:
             raise _TooCostly
 
@@ -208,7 +220,7 @@ class _Shortener(Generic[M]):
         an election rarely leaves a run that makes sense."""
         before, removal = self._shortening.length, self._removal
         while True:
-            until = removal.steps + FOR_ELECTIONS if self._is_costly else inf
+            until = removal.steps + ELECTION_REMOVAL_BUDGET if self._is_costly else inf
             pieces = _between_timeouts(self._run, self._units)
             if not any(self._leave_out(piece) for piece in pieces if removal.steps < until):
                 return self._shortening.length < before
@@ -220,7 +232,9 @@ class _Shortener(Generic[M]):
         start = len(parts) - 1 - size
         while start > -size:
             piece = parts[max(start, 0) : start + size]
-            if self._leave_out(range(piece[0].start, piece[-1].places.stop), is_literal=is_literal):
+            if self._leave_out(
+                range(piece[0].start, piece[-1].positions.stop), is_literal=is_literal
+            ):
                 parts = self._units
             start = min(start, len(parts) - 1) - (size if size > 2 else 1)
         return self._shortening.length < before
@@ -244,7 +258,7 @@ class _Shortener(Generic[M]):
         if self._shortening.length < before:
             return True
         columns = (
-            burst.places[offset :: burst.period]
+            burst.positions[offset :: burst.period]
             for burst in self._bursts
             for offset in range(burst.period)
         )
@@ -259,19 +273,19 @@ class _Shortener(Generic[M]):
         return self._shortening.length < before
 
 
-def _length(run: Run[M]) -> int:
+def _length(run: Run[MessageT]) -> int:
     """The number of moves of a run; a final fault-free phase counts as one move."""
     return len(run.moves) if run.stall is None else run.stall.begins + 1
 
 
-def _between_timeouts(run: Run[M], parts: list[Burst]) -> Iterator[range]:
+def _between_timeouts(run: Run[MessageT], parts: list[Burst]) -> Iterator[range]:
     """The positions from one election timeout to a later one, the longest piece first."""
     moves = moves_before_healing(run)
     starts = (part.start for part in parts if 0 < part.start < len(moves))
     cuts = [0, *(position for position in starts if moves[position].event == ElectionTimeout())]
     for distance in range(len(cuts) - 1, 0, -1):
         for start, end in zip(cuts, cuts[distance:], strict=False):
-            # The timers that prepare the later election stay, if they are needed.
+            # The events just before the later timeout stay, since its election may need them.
             timers = takewhile(
                 lambda position: moves[position].event is not None, range(end - 1, start, -1)
             )

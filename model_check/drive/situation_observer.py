@@ -71,24 +71,24 @@ class SituationObserver(RunObserver):
                 known[sent] = self.of_event(run, node, sent.arrival)
             return known[sent]
         assert event is not None
-        situation, own = self.of_event(run, node, event)
+        situation, server_details = self.of_event(run, node, event)
         if situation.role != "leader":
-            return situation, own
+            return situation, server_details
         if node not in self._follower_details:
             found = details.of_followers(node, run.states, run.checker.rules.evidence(node))
             self._follower_details[node] = numbered(found)
-        return situation, own + self._follower_details[node]
+        return situation, server_details + self._follower_details[node]
 
     def of_event(self, run: Run[Any], node: NodeId, event: ObservedEvent) -> Detailed:
         """The situation and details of ``event`` at a server."""
         state, evidence = run.states[node - 1], run.checker.rules.evidence(node)
         if node not in self._details:
-            own = [*details.of_server(node, state, evidence, self._led_with.get(node))]
+            server_details = [*details.of_server(node, state, evidence, self._led_with.get(node))]
             if (age := run.servers.setup.age) is not None:
-                own += crossings(age, state)
-            if not run.servers.is_transparent:
-                own += details.of_backlogs(state, run.servers.backlog(state))
-            self._details[node] = details.members_in(state.log), numbered(own)
+                server_details += crossings(age, state)
+            if not run.servers.is_white_box:
+                server_details += details.of_backlogs(state, run.servers.backlog(state))
+            self._details[node] = details.members_in(state.log), numbered(server_details)
         members, of_server = self._details[node]
         of_event = details.of_event(state, evidence, members, event)
         return situation_of(self.state_classes[node - 1], state, event), of_server + of_event

@@ -12,7 +12,7 @@ from enum import Enum, auto
 from typing import Any
 
 from model_check.drive.run import Run, RunMove, SentMessage, delivery_of
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from raft_ref import NodeId
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
@@ -42,13 +42,13 @@ def any_message(sent: SentMessage[Any]) -> bool:
 
 
 def stabilize(
-    run: Run[M],
+    run: Run[MessageT],
     among: Collection[NodeId],
     *,
     limit: int,
     until: Callable[[], bool] = never,
-    only: Callable[[SentMessage[M]], bool] = any_message,
-    take: Callable[[RunMove[M]], object] | None = None,
+    only: Callable[[SentMessage[MessageT]], bool] = any_message,
+    take: Callable[[RunMove[MessageT]], object] | None = None,
 ) -> Stabilized:
     """Complete writes, apply entries and deliver messages among these servers until none is left.
 
@@ -58,12 +58,12 @@ def stabilize(
 
 
 def take_moves(
-    run: Run[M],
-    moves: Iterable[RunMove[M]],
+    run: Run[MessageT],
+    moves: Iterable[RunMove[MessageT]],
     *,
     limit: int,
     until: Callable[[], bool] = never,
-    take: Callable[[RunMove[M]], object] | None = None,
+    take: Callable[[RunMove[MessageT]], object] | None = None,
 ) -> Stabilized:
     """Take at most ``limit`` moves, ``until`` a goal is reached or the run violates something.
 
@@ -82,11 +82,11 @@ def take_moves(
 
 
 def stabilizing(
-    run: Run[M],
+    run: Run[MessageT],
     among: Collection[NodeId],
-    only: Callable[[SentMessage[M]], bool] = any_message,
-    only_work: Callable[[RunMove[M]], bool] | None = None,
-) -> Iterator[RunMove[M]]:
+    only: Callable[[SentMessage[MessageT]], bool] = any_message,
+    only_work: Callable[[RunMove[MessageT]], bool] | None = None,
+) -> Iterator[RunMove[MessageT]]:
     """Yield the moves of `stabilize` without taking them. Take each before asking for the next.
 
     Disks and apply threads finish first, in the order of ``among``; then the oldest message
@@ -100,8 +100,10 @@ def stabilizing(
 
 
 def background_work(
-    run: Run[M], among: Iterable[NodeId], only: Callable[[RunMove[M]], bool] | None = None
-) -> Iterator[RunMove[M]]:
+    run: Run[MessageT],
+    among: Iterable[NodeId],
+    only: Callable[[RunMove[MessageT]], bool] | None = None,
+) -> Iterator[RunMove[MessageT]]:
     """The moves in which the disks and apply threads of these servers finish their work, except for
     the moves that ``only`` rejects."""
     for node in among:
@@ -110,8 +112,10 @@ def background_work(
 
 
 def deliveries(
-    run: Run[M], among: Collection[NodeId], only: Callable[[SentMessage[M]], bool] = any_message
-) -> Iterator[RunMove[M]]:
+    run: Run[MessageT],
+    among: Collection[NodeId],
+    only: Callable[[SentMessage[MessageT]], bool] = any_message,
+) -> Iterator[RunMove[MessageT]]:
     """The deliveries among these servers, the oldest message first, and then of the answers.
 
     ``only`` is asked once about each message. On a link that keeps the order, a rejected message

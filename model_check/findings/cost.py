@@ -24,24 +24,24 @@ COST_KINDS: tuple[CostKind, ...] = get_args(CostKind)
 FailOn: TypeAlias = Literal["safety", "failure", "progress", "any"]
 """The mildest kind of consequence that makes a command fail."""
 
-ANSWERS = "ClientAnswers"
+CLIENT_ANSWERS = "ClientAnswers"
 """The only property of safety that the rules do not imply."""
 
 _OUT_OF_ORDER = "applies entries twice, out of order or not at all"
-DAMAGE: Mapping[str, str] = {
+DATA_DAMAGE: Mapping[str, str] = {
     "LeaderCompleteness": "loses a committed entry",
     "StateMachineSafety": "applies different entries at one index",
     "LinearizableReads": "answers a read with stale or uncommitted data",
     "StateMachineOrder": _OUT_OF_ORDER,
     "APPLY-ORDER": _OUT_OF_ORDER,
     "SNAPSHOT-APPLIED": _OUT_OF_ORDER,
-    ANSWERS: "tells a client the wrong outcome of its write",
+    CLIENT_ANSWERS: "tells a client the wrong outcome of its write",
 }
 """The violations that clients see in their data. Nothing worse is looked for. The two rules stand
 for `StateMachineOrder` where lastApplied cannot be observed."""
 
-SAFETY: Mapping[str, str] = {
-    **DAMAGE,
+SAFETY_VIOLATIONS: Mapping[str, str] = {
+    **DATA_DAMAGE,
     "ElectionSafety": "elects two leaders in one term",
     "LogMatching": "lets logs differ below an entry that they share",
     "LeaderAppendOnly": "lets a leader overwrite its own entries",
@@ -54,15 +54,21 @@ SAFETY: Mapping[str, str] = {
 }
 """The consequence of each violation of safety, by the name of the property or rule."""
 
-HARM = "ElectionSafety", "LeaderCompleteness", "StateMachineSafety"
+CASCADING_VIOLATIONS = "ElectionSafety", "LeaderCompleteness", "StateMachineSafety"
 """The properties after whose violation correct servers break rules and fail, too. So later findings
 in such a run are not reported as separate bugs."""
 
-SPOILS_ANSWERS = *HARM, "LogMatching", "LeaderAppendOnly", "CommitStability", "MonotonicTerm"
+SPOILS_ANSWERS = (
+    *CASCADING_VIOLATIONS,
+    "LogMatching",
+    "LeaderAppendOnly",
+    "CommitStability",
+    "MonotonicTerm",
+)
 """The properties after whose violation correct servers give clients wrong answers, too."""
 
 CONSEQUENCES: Mapping[str, str] = {
-    **SAFETY,
+    **SAFETY_VIOLATIONS,
     TOTALITY: "crashes a server",
     PROGRESS: "can stop progress",
 }
@@ -141,7 +147,7 @@ class Cost:
     def __str__(self) -> str:
         """All consequences, and how far a worse one was looked for."""
         found = [*dict.fromkeys(map(self._words, self.violated))]
-        is_final = bool(found) and self.violated[0] in DAMAGE
+        is_final = bool(found) and self.violated[0] in DATA_DAMAGE
         is_searched = self.steps or self.stopped_by or not found
         if is_searched and not is_final:
             found.append(self._search())

@@ -8,7 +8,7 @@ this monitor about each violation, and continues the run if the baseline accepts
 from __future__ import annotations
 
 from model_check.findings.conditions import AFTER, RunConditions, of_step
-from model_check.findings.cost import ANSWERS
+from model_check.findings.cost import CLIENT_ANSWERS
 from model_check.findings.crashes import failure_key
 from model_check.findings.signature import Baseline, Signature, covering, without_numbers
 from model_check.findings.stall import PROGRESS, Stall
@@ -26,7 +26,11 @@ _ONLY_FOR = {"read": "LinearizableReads", "client": "ClientRedirection"}
 def protects(rule: Rule, name: str) -> bool:
     """Return whether breaking ``rule`` can explain a violation of the property ``name``. For
     example, a broken rule on reads can explain a stale read, but not two leaders."""
-    return name != ANSWERS and not rule.serves_liveness and _ONLY_FOR.get(rule.group, name) == name
+    return (
+        name != CLIENT_ANSWERS
+        and not rule.serves_liveness
+        and _ONLY_FOR.get(rule.group, name) == name
+    )
 
 
 class BaselineMonitor:

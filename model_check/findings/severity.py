@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Literal, TypeAlias
 
-from model_check.findings.cost import SAFETY, risks_no_data
+from model_check.findings.cost import SAFETY_VIOLATIONS, risks_no_data
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 
@@ -27,7 +27,7 @@ def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity
     >>> [severity_of([name]) for name in ("ElectionSafety", "VOTE-ONCE", "PREVOTE-QUORUM")]
     ['SAFETY BUG', 'BROKEN RULE', 'minor']
     """
-    if any(name in SAFETY for name in names):
+    if any(name in SAFETY_VIOLATIONS for name in names):
         return "SAFETY BUG"
     if TOTALITY in names:
         return "CRASH"

@@ -193,7 +193,7 @@ def without_numbers(text: str) -> str:
 class RunSignatures(NamedTuple):
     """The signatures in the run of a finding."""
 
-    own: tuple[Signature, ...] = ()
+    of_finding: tuple[Signature, ...] = ()
     """The signatures of the finding itself. It is known if a baseline covers all of them."""
     breaches: tuple[tuple[RuleViolation, Signature], ...] = ()
     """Every breach of a rule in the run, with its signature."""

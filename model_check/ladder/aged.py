@@ -20,7 +20,7 @@ from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.guided.extent import extent_of, greatest
 from model_check.drive.guided.large import Stratum
 from model_check.drive.run import Run, RunMove
-from model_check.drive.servers import M, Scale, Servers
+from model_check.drive.servers import MessageT, Scale, Servers
 from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import Bounds
@@ -34,13 +34,13 @@ BOUNDARIES = 2**32, 2**16
 """The values at which integers may overflow. The first at which the servers can start is used."""
 
 
-class OldClusterSearch(ContinuingSearch[M]):
+class OldClusterSearch(ContinuingSearch[MessageT]):
     """Follows the recorded runs that fit the number of ``servers`` and these ``features``. The base
     class collects the violations."""
 
     def __init__(
         self,
-        servers: Servers[M],
+        servers: Servers[MessageT],
         seed: str,
         before_each: Callable[[], None],
         features: frozenset[str],
@@ -51,7 +51,7 @@ class OldClusterSearch(ContinuingSearch[M]):
         guides = ((guide_for(run), run_bounds) for run, run_bounds in bounds.items())
         self._guides = [(guide, run_bounds) for guide, run_bounds in guides if guide.shape == shape]
 
-    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[M]]:
+    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[MessageT]]:
         for gap, (guide, bounds) in product(GAPS, self._guides):
             if (
                 self.coverage.steps >= steps
@@ -60,7 +60,7 @@ class OldClusterSearch(ContinuingSearch[M]):
                 return
             yield self._follow(guide, servers)
 
-    def _servers_near_boundary(self, bounds: Bounds, gap: int) -> Servers[M] | None:
+    def _servers_near_boundary(self, bounds: Bounds, gap: int) -> Servers[MessageT] | None:
         """Return servers with the features of ``bounds`` that start ``gap`` below a boundary; None
         if they cannot. A high index needs an initial snapshot, so snapshots are turned on."""
         on = features_in(bounds) | {"snapshots"}
@@ -73,7 +73,7 @@ class OldClusterSearch(ContinuingSearch[M]):
                 return old
         return None
 
-    def _follow(self, guide: Guide, servers: Servers[M]) -> Run[M]:
+    def _follow(self, guide: Guide, servers: Servers[MessageT]) -> Run[MessageT]:
         """Return the run that follows ``guide``, and add it to the coverage."""
         run, coverage = self._begin(servers).resume(), self.coverage
         driver = GoalDriver(run, partial(self._take, run))
@@ -86,7 +86,7 @@ class OldClusterSearch(ContinuingSearch[M]):
         coverage.extent = greatest([coverage.extent, extent_of(run, 0)])
         return run
 
-    def _take(self, run: Run[M], move: RunMove[M]) -> None:
+    def _take(self, run: Run[MessageT], move: RunMove[MessageT]) -> None:
         self._before_each()
         run.take(move)
         self.coverage.steps += 1

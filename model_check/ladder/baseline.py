@@ -23,11 +23,11 @@ from spec.rules import RULES_BY_ID
 def entries_of_ladder(result: PlanResult[Finding], deadline: Deadline) -> list[NewEntry]:
     """Return the new entries for the findings of the fixed plan of searches, and for their
     *variants*: other runs that reach the same violations under different conditions."""
-    faults = *result.findings, *other_variants(result, deadline)
+    findings = *result.findings, *other_variants(result, deadline)
     found = [
-        _entry(signature, fault.finding, fault.cost)
-        for fault in faults
-        for signature in fault.signatures.own
+        _entry(signature, finding.counterexample, finding.cost)
+        for finding in findings
+        for signature in finding.signatures.of_finding
     ]
     searches = [
         rung_result.coverage.variants.signatures
@@ -43,7 +43,7 @@ def entries_of_runs(result: ForeignResult) -> list[NewEntry]:
     found = [
         _entry(signature, finding)
         for finding in result.findings
-        for signature in signatures_of(finding, checker).own
+        for signature in signatures_of(finding, checker).of_finding
     ]
     return _new_entries(found, (), result.setup.baseline)
 

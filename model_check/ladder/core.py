@@ -3,7 +3,7 @@
 The core is the reference, a *mutant* (the reference with a function replaced, from the catalogue of
 bugs or by the user), or the user's own. `CoreSubject` makes it the system under test of the fixed
 plan of searches. Each search, or *rung*, takes guided random runs or explores all states within
-small bounds. A violation that it finds is a `RungFault`.
+small bounds. A violation that it finds is a `RungFinding`.
 
 A *profile* lists the harmless deviations from the paper's rules that are allowed. A *fallback* is
 such a deviation that is allowed automatically once a run shows it.
@@ -27,7 +27,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
+from model_check.ladder.subject import ObservedRun, RungFinding, RungResult, Subject
 from model_check.ladder.watchdog import watchdog
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import CheckResult, Setup, check
@@ -153,7 +153,7 @@ class CoreSubject(Subject[CheckResult]):
     def run(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[CheckResult]:
-        """Run ``rung``, but withhold a fault that might prove harmless once it is shortened.
+        """Run ``rung``, but withhold a finding that might prove harmless once it is shortened.
 
         A fallback may apply only after shortening has turned off the features that a random run
         does not need. If there was no time for that, the rung counts as incomplete instead.
@@ -161,21 +161,22 @@ class CoreSubject(Subject[CheckResult]):
         result = super().run(rung, ignored, deadline, goes_on=goes_on)
         if not rung.steps:
             return result
-        for fault in result.faults:
-            if not fault.is_shortened and self._may_be_allowed_with_fewer_features(fault):
-                why = f"no time to find out whether a departure from {fault.names[0]} is harmless"
-                others = tuple(other for other in result.faults if other is not fault)
-                result = replace(result, faults=others, incomplete=why)
+        for finding in result.findings:
+            if not finding.is_shortened and self._may_be_allowed_with_fewer_features(finding):
+                why = f"no time to find out whether a departure from {finding.names[0]} is harmless"
+                others = tuple(other for other in result.findings if other is not finding)
+                result = replace(result, findings=others, incomplete=why)
         return result
 
-    def _may_be_allowed_with_fewer_features(self, fault: RungFault[CheckResult]) -> bool:
-        """Whether only the features of its run keep a fallback profile from allowing ``fault``."""
-        features = fault.finding.setup.bounds.features
+    def _may_be_allowed_with_fewer_features(self, finding: RungFinding[CheckResult]) -> bool:
+        """Whether only the features of its run keep a fallback profile from allowing
+        ``finding``."""
+        features = finding.counterexample.setup.bounds.features
         return any(
-            profile.weakened.issuperset(fault.names)
+            profile.weakened.issuperset(finding.names)
             and {*profile.departures} <= {*self.fallbacks}
             and not profile.covers(features)
-            and is_cleared(fault.finding, replace(profile, membership=None))
+            and is_cleared(finding.counterexample, replace(profile, membership=None))
             for profile in PROFILES.values()
         )
 
@@ -221,29 +222,31 @@ class CoreSubject(Subject[CheckResult]):
         found, violation = result.exploration, result.exploration.violation
         return RungResult(
             rung=rung,
-            faults=()
+            findings=()
             if violation is None
-            else (RungFault((violation.property,), found.depth, result, deadline.ended is None),),
+            else (RungFinding((violation.property,), found.depth, result, deadline.ended is None),),
             incomplete=found.stopped_by and f"stopped by {found.stopped_by}",
             size=found.states,
             reached=found.reached,
             source=result,
         )
 
-    def obeys(self, finding: CheckResult, profile: Profile) -> bool:
-        """Whether ``profile`` applies to the core's features and allows the run of ``finding``."""
-        return profile.covers(self._intended_features) and is_cleared(finding, profile)
+    def obeys(self, counterexample: CheckResult, profile: Profile) -> bool:
+        """Whether ``profile`` applies to the core's features and allows the run of
+        ``counterexample``."""
+        return profile.covers(self._intended_features) and is_cleared(counterexample, profile)
 
-    def observed(self, finding: CheckResult) -> ObservedRun:
-        """Return the run of ``finding`` with its steps, and the rule checker for its features."""
-        run, checker = finding.counterexample, finding.setup.bounds.checker
+    def observed(self, counterexample: CheckResult) -> ObservedRun:
+        """Return the run of ``counterexample`` with its steps, and the rule checker for its
+        features."""
+        run, checker = counterexample.counterexample, counterexample.setup.bounds.checker
         assert run is not None
         return ObservedRun(run, [*core_steps(run.moments)], replace(checker, profile=self.profile))
 
-    def servers_like(self, finding: CheckResult, shape: ClusterShape) -> CoreServers:
-        """Return a cluster of the size ``shape`` with the settings of ``finding``: its features,
-        initial term and index, and limits on messages."""
-        original, features = finding.setup.bounds, features_in(finding.setup.bounds)
+    def servers_like(self, counterexample: CheckResult, shape: ClusterShape) -> CoreServers:
+        """Return a cluster of the size ``shape`` with the settings of ``counterexample``: its
+        features, initial term and index, and limits on messages."""
+        original, features = counterexample.setup.bounds, features_in(counterexample.setup.bounds)
         sizes = Bounds(
             max_entries=original.max_entries, window=original.window, max_size=original.max_size
         )
@@ -252,32 +255,35 @@ class CoreSubject(Subject[CheckResult]):
         bounds = replace(bounds, servers=shape.servers, voters=shape.voters if has_spares else None)
         swarm = Swarm(features=features, required=features)
         return CoreServers(
-            replace(self._setup_for(bounds, frozenset()), age=finding.setup.age), swarm
+            replace(self._setup_for(bounds, frozenset()), age=counterexample.setup.age), swarm
         )
 
-    def confirmed(self, run: Run[Message]) -> RungFault[CheckResult]:
-        """Return the fault of ``run``, after the model checker has replayed it."""
+    def confirmed(self, run: Run[Message]) -> RungFinding[CheckResult]:
+        """Return the finding of ``run``, after the model checker has replayed it."""
         return _confirmed(run)
 
-    def shortest(self, fault: RungFault[CheckResult], deadline: Deadline) -> RungFault[CheckResult]:
-        """Search the same bounds breadth-first, without reductions, for this fault alone."""
-        if fault.finding.exploration.is_shortest:
-            return fault
-        setup = fault.finding.setup
+    def shortest(
+        self, finding: RungFinding[CheckResult], deadline: Deadline
+    ) -> RungFinding[CheckResult]:
+        """Search the same bounds breadth-first, without reductions, for this finding alone."""
+        if finding.counterexample.exploration.is_shortest:
+            return finding
+        setup = finding.counterexample.setup
         names = frozenset(PROPERTY_NAMES).union(rule.id for rule in setup.bounds.checker.rules)
         result = check(
-            replace(setup, ignored=names.difference(fault.names)),
+            replace(setup, ignored=names.difference(finding.names)),
             Budget(max_states=SHORTEST_WITHIN, deadline=deadline),
             Means(workers=1),
         )
         found = result.exploration
-        if found.violation is None or found.violation.property not in fault.names:
-            return fault
-        return RungFault(fault.names, found.depth, result)
+        if found.violation is None or found.violation.property not in finding.names:
+            return finding
+        return RungFinding(finding.names, found.depth, result)
 
 
-def _confirmed(run: Run[Message]) -> RungFault[CheckResult]:
-    """Replay ``run`` in the model checker, and return its fault with the smallest bounds that fit.
+def _confirmed(run: Run[Message]) -> RungFinding[CheckResult]:
+    """Replay ``run`` in the model checker, and return its finding with the smallest bounds that
+    fit.
 
     Raises:
         ContractError: if the violation does not recur.
@@ -316,4 +322,4 @@ def _confirmed(run: Run[Message]) -> RungFault[CheckResult]:
         notes=["a guided random run found this"],
     )
     result = CheckResult(replace(setup, bounds=bounds), "reference", found, replayed)
-    return RungFault((name,), found.depth, result)
+    return RungFinding((name,), found.depth, result)

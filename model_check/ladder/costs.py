@@ -1,8 +1,8 @@
 """Searches for the worst consequence of each bug that a check has found.
 
-The searches of the fixed plan (the *rungs*) mostly find *breaches*: steps in which one server
-breaks a rule. A user wants to know how many bugs there are, and whether each can lose data. So
-`with_costs` takes these steps on the system under test (the *subject*):
+A check first runs a fixed list of searches (the *rungs*). They mostly find *breaches*: steps in
+which one server breaks a rule. A user wants to know how many bugs there are, and whether each can
+lose data. So `with_costs` takes these steps on the system under test (the *subject*):
 
 - It blames each finding on rules, and groups the findings into *causes*, or presumed bugs.
 - For each cause, it runs a `ConsequenceSearch` for a run that violates a safety property. The
@@ -10,6 +10,11 @@ breaks a rule. A user wants to know how many bugs there are, and whether each ca
 - It searches once more with all causes together that did no damage alone.
 - It gives each finding the `Cost` of its cause: the consequences found, such as "loses a committed
   entry".
+
+A cause is *open* while a worse consequence may still be found. Its *names* are the ids of its
+rules, numbered if two causes break the same rule. *Routine* rules are broken even in a fault-free
+run, so no search can avoid them. Idle workers run the coming searches ahead of time
+(*speculation*), so that a search which finds nothing need not be repeated here.
 """
 
 from __future__ import annotations
@@ -22,8 +27,8 @@ from typing import Any, Generic
 from model_check.drive.consequences.cause_names import violated_by
 from model_check.drive.consequences.causes import (
     all_causes,
+    are_liveness_rules,
     routine_rules,
-    serve_liveness,
     single_causes,
 )
 from model_check.drive.consequences.guides import ClusterShape
@@ -31,7 +36,7 @@ from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.failures import has_hung, is_failure
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened_within
-from model_check.findings.cost import CONSEQUENCES, DAMAGE, SURVIVED, Cost, FailOn, rank
+from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, SURVIVED, Cost, FailOn, rank
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
@@ -39,7 +44,7 @@ from model_check.ladder.execution import Workers
 from model_check.ladder.grouping import FindingGroups, PresumedCause
 from model_check.ladder.rungs import Depth
 from model_check.ladder.searches import PlannedSearch, SpeculativeSearches
-from model_check.ladder.subject import F, RungFault, Subject
+from model_check.ladder.subject import CounterexampleT, RungFinding, Subject
 from model_check.ladder.verdict import PlanResult
 from raft_ref.files.text import printable
 from spec.rules import RULES_BY_ID
@@ -53,55 +58,55 @@ LIVENESS_DIVISOR = 5
 SHORTENING_STEPS = 3_000
 """The steps charged to a search for shortening a run that turns out to have another cause."""
 TWO_LEADERS = "ElectionSafety"
-"""The only lesser violation on the way to `DAMAGE` that is reported, too."""
-LOSS, DIVERGENCE = "LeaderCompleteness", "StateMachineSafety"
+"""The only lesser violation on the way to `DATA_DAMAGE` that is reported, too."""
+LOST_COMMIT, DIVERGENCE = "LeaderCompleteness", "StateMachineSafety"
 DIVERGENCE_DIVISOR = 5
 """The divisor of the steps for which a search goes on after two leaders of one term have committed
 different entries. That happens soon, and a lost commit would be the worse finding."""
 
 
 def with_costs(
-    result: PlanResult[F],
+    result: PlanResult[CounterexampleT],
     deadline: Deadline,
     *,
     fail_on: FailOn = "any",
     on_search: Callable[[str], None] = lambda _: None,
     withheld: frozenset[str] = frozenset(),
     workers: Workers | None = None,
-) -> PlanResult[F]:
+) -> PlanResult[CounterexampleT]:
     """Return ``result`` with `PlanResult.costed` filled in, as far as the deadline allows.
 
     ``on_search`` gets the names of each cause before its search. The recorded runs of the
     ``withheld`` catalogued bugs guide no search. ``workers`` only make it faster.
     """
-    if not result.faults:
+    if not result.rung_findings:
         return result
-    costs = _ConsequenceAnalysis(result, deadline, workers, withheld)
+    analysis = _ConsequenceAnalysis(result, deadline, workers, withheld)
     try:
         with enforced(deadline), deadline.phase("looking for consequences"):
-            costs.search_all(on_search)
+            analysis.search_all(on_search)
     except KeyboardInterrupt as interrupt:
-        costs.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
+        analysis.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
     except ExternalFailure as failed:
-        costs.stopped_by = _adapter_failure_text(failed)
-    return replace(result, costed=costs.findings(fail_on))
+        analysis.stopped_by = _adapter_failure_text(failed)
+    return replace(result, costed=analysis.findings(fail_on))
 
 
 def _adapter_failure_text(failed: ExternalFailure) -> str:
     return f"the adapter has failed: {printable(str(failed))}"
 
 
-class _ConsequenceAnalysis(Generic[F]):
+class _ConsequenceAnalysis(Generic[CounterexampleT]):
     """Runs the searches for consequences, and records how far each cause was searched."""
 
     def __init__(
         self,
-        result: PlanResult[F],
+        result: PlanResult[CounterexampleT],
         deadline: Deadline,
         workers: Workers | None,
         withheld: frozenset[str],
     ) -> None:
-        self._subject: Subject[F] = result.subject
+        self._subject: Subject[CounterexampleT] = result.subject
         self._most_steps = STEPS[result.depth]
         self._deadline, self._withheld = deadline, withheld
         self._groups = FindingGroups(result)
@@ -113,9 +118,10 @@ class _ConsequenceAnalysis(Generic[F]):
         self._failed: dict[str, str] = {}
         """By the name of a cause, the adapter failure that ended its search."""
         self.stopped_by: str | None = None
-        self._hides_commits = result.unjudged.keys() >= {LOSS, DIVERGENCE}
+        self._hides_commits = result.unjudged.keys() >= {LOST_COMMIT, DIVERGENCE}
+        """Whether the subject shows too little of its state to check for damaged commits."""
 
-    def _is_searched(self, cause: PresumedCause[F]) -> bool:
+    def _is_searched(self, cause: PresumedCause[CounterexampleT]) -> bool:
         """Whether every part of ``cause`` has had its search. A new finding may have merged a cause
         that was searched with a cause that still waits."""
         names = {*cause.names}
@@ -124,7 +130,7 @@ class _ConsequenceAnalysis(Generic[F]):
         }
         return self._done >= (of_rungs or names)
 
-    def findings(self, fail_on: FailOn) -> tuple[RungFault[F], ...]:
+    def findings(self, fail_on: FailOn) -> tuple[RungFinding[CounterexampleT], ...]:
         """All findings with their costs: the worst cause first, and its worst finding first."""
         ranked = [
             self._groups.ranked(cause)
@@ -135,33 +141,41 @@ class _ConsequenceAnalysis(Generic[F]):
             ((self._cost(cause), cause) for cause in ranked), key=lambda pair: pair[0].order
         )
         return tuple(
-            replace(finding.fault, cost=replace(cost, cause=number, fail_on=fail_on))
+            replace(finding.reported, cost=replace(cost, cause=number, fail_on=fail_on))
             for number, (cost, cause) in enumerate(costs, start=1)
             for finding in cause.findings
         )
 
-    def _cost(self, cause: PresumedCause[F]) -> Cost:
+    def _cost(self, cause: PresumedCause[CounterexampleT]) -> Cost:
         """Return the consequences of a ranked cause, and why worse ones may have been missed."""
         names, findings, worst = cause.names, cause.findings, cause.findings[0]
         needs = [
-            signature.needs for finding in findings for signature in finding.fault.signatures.own
+            signature.needs
+            for finding in findings
+            for signature in finding.reported.signatures.of_finding
         ]
-        failures = [*filter(is_failure, (finding.fault.labels[0] for finding in findings))]
+        failures = [*filter(is_failure, (finding.reported.labels[0] for finding in findings))]
         survived = [label.startswith(f"{TOTALITY}: {SURVIVED}") for label in failures]
         return Cost(
             rules=tuple(name for name in cause.violated if name in RULES_BY_ID),
             violated=tuple(
                 dict.fromkeys(finding.name for finding in findings if finding.name in CONSEQUENCES)
             ),
-            steps=sum(steps for own, steps in self._steps_by_search if own.intersection(names)),
+            steps=sum(
+                steps
+                for searched_names, steps in self._steps_by_search
+                if searched_names.intersection(names)
+            ),
             stopped_by=self._why_incomplete(cause) if cause.is_open else None,
             needs=tuple(sorted(frozenset.intersection(*needs))) if needs else (),
-            tolerated=self._subject.tolerated_in(worst.fault) if worst.name in CONSEQUENCES else (),
+            tolerated=self._subject.tolerated_in(worst.reported)
+            if worst.name in CONSEQUENCES
+            else (),
             hangs=any(map(has_hung, failures)),
             survives=bool(survived) and all(survived),
         )
 
-    def _why_incomplete(self, cause: PresumedCause[F]) -> str | None:
+    def _why_incomplete(self, cause: PresumedCause[CounterexampleT]) -> str | None:
         """Return why the search may have missed a worse consequence of ``cause``, or None."""
         for name in cause.names:
             if name in self._failed:
@@ -174,39 +188,44 @@ class _ConsequenceAnalysis(Generic[F]):
 
     def search_all(self, on_search: Callable[[str], None]) -> None:
         """Search each open cause alone, and then together those that are still open."""
-        breaking = [finding for finding in self._groups.findings if finding.breaches]
-        is_needed = breaking and (
+        with_breaches = [finding for finding in self._groups.findings if finding.breaches]
+        needs_routine_rules = with_breaches and (
             len(self._groups.findings) > 1 or self._groups.open_causes(single_causes)
         )
-        three = ClusterShape(3, 3)
-        if is_needed and (servers := self._subject.servers_like(breaking[0].fault.finding, three)):
+        three_voters = ClusterShape(3, 3)
+        if needs_routine_rules and (
+            servers := self._subject.servers_like(
+                with_breaches[0].reported.counterexample, three_voters
+            )
+        ):
             with closing(servers):
                 self._groups.routine = routine_rules(servers, self._deadline.check)
-        count = sum(
-            not serve_liveness(cause.violated) for cause in self._groups.open_causes(single_causes)
+        full_searches = sum(
+            not are_liveness_rules(cause.violated)
+            for cause in self._groups.open_causes(single_causes)
         )
-        self._most_steps = self._most_steps * MOST_SEARCHES // max(MOST_SEARCHES, count)
-        while left := [
+        self._most_steps = self._most_steps * MOST_SEARCHES // max(MOST_SEARCHES, full_searches)
+        while unsearched := [
             cause
             for cause in self._groups.open_causes(single_causes)
             if not self._is_searched(cause)
         ]:
             self._speculation.expect(
-                [*map(self._plan_search, [*left[1:], *self._groups.combined_cause()])]
+                [*map(self._plan_search, [*unsearched[1:], *self._groups.combined_cause()])]
             )
-            on_search(", ".join(left[0].violated))
-            self._search(left[0])
-            self._done.update(left[0].names)
+            on_search(", ".join(unsearched[0].violated))
+            self._search(unsearched[0])
+            self._done.update(unsearched[0].names)
         self._speculation.expect([])
-        for group in self._groups.combined_cause():
-            on_search(", ".join(group.violated))
-            self._search(group)
+        for cause in self._groups.combined_cause():
+            on_search(", ".join(cause.violated))
+            self._search(cause)
 
-    def _plan_search(self, group: PresumedCause[F]) -> PlannedSearch[F]:
+    def _plan_search(self, cause: PresumedCause[CounterexampleT]) -> PlannedSearch[CounterexampleT]:
         """Return the search for one cause: the rules that it may break, and what it must avoid."""
-        findings, rivals = group.findings, self._groups.cause_names.rivals(group.names)
+        findings, rivals = cause.findings, self._groups.cause_names.rivals(cause.names)
         # A rival is another cause that breaks the same rule. This cause may share its other rules.
-        own = frozenset(group.violated).union(rival.violates for rival in rivals)
+        bug_rules = frozenset(cause.violated).union(rival.violates for rival in rivals)
         all_blamed = {
             *violated_by(
                 name
@@ -214,20 +233,21 @@ class _ConsequenceAnalysis(Generic[F]):
                 for name in self._groups.blame(finding).blamed_on
             )
         }
-        # The rules of other causes are allowed only as far as its plainest run needs them.
-        others = (
-            {breach.rule.id for breach in finding.breaches} - own - self._groups.routine
+        # The rules of other causes are allowed only if this cause seems to need them: they are
+        # taken from its finding that breaks the fewest.
+        other_rules = (
+            {breach.rule.id for breach in finding.breaches} - bug_rules - self._groups.routine
             for finding in findings
         )
-        allowed = self._groups.routine | min(others, key=len)
+        allowed = self._groups.routine | min(other_rules, key=len)
         shortest = min(findings, key=lambda finding: len(finding.guide.steps))
         worst_rank = min(rank(finding.name) for finding in findings)
-        unavoidable = [signature for _, signature in shortest.fault.signatures.breaches]
+        unavoidable = [signature for _, signature in shortest.reported.signatures.breaches]
         avoided = (*self._subject.baseline, *rivals)
-        has_damage = any(finding.name in DAMAGE for finding in self._groups.findings)
+        has_damage = any(finding.name in DATA_DAMAGE for finding in self._groups.findings)
         return PlannedSearch(
-            own=own,
-            forbidden=frozenset(RULES_BY_ID.keys() & all_blamed - own - allowed),
+            bug_rules=bug_rules,
+            forbidden=frozenset(RULES_BY_ID.keys() & all_blamed - bug_rules - allowed),
             unwanted=frozenset(name for name in CONSEQUENCES if rank(name) >= worst_rank),
             takes_any_damage=not avoided and not has_damage,
             avoided=tuple(
@@ -236,64 +256,73 @@ class _ConsequenceAnalysis(Generic[F]):
                 if signature.violates not in self._groups.routine
                 and not any(map(signature.covers, unavoidable))
             ),
-            steps=self._most_steps // (LIVENESS_DIVISOR if serve_liveness(own) else 1),
+            steps=self._most_steps // (LIVENESS_DIVISOR if are_liveness_rules(bug_rules) else 1),
             withheld=self._withheld,
             guides=tuple(finding.guide for finding in findings),
             shape=shortest.guide.shape,
-            finding=shortest.fault.finding,
+            counterexample=shortest.reported.counterexample,
         )
 
-    def _search(self, group: PresumedCause[F]) -> None:
+    def _search(self, cause: PresumedCause[CounterexampleT]) -> None:
         """Run the search for one cause, unless a worker has already run it and found nothing."""
-        planned, own = self._plan_search(group), frozenset(group.names)
+        planned, searched_names = self._plan_search(cause), frozenset(cause.names)
         if (steps := self._speculation.steps_if_fruitless(planned)) is not None:
-            self._steps_by_search.append((own, steps))
+            self._steps_by_search.append((searched_names, steps))
             return
         with planned.started(self._subject, self._before_move) as search:
             try:
-                self._take_runs(search, own, planned.steps)
+                self._add_worst_findings(search, searched_names, planned.steps)
             except ExternalFailure as failed:
-                self._failed |= dict.fromkeys(own, _adapter_failure_text(failed))
+                self._failed |= dict.fromkeys(searched_names, _adapter_failure_text(failed))
             finally:
-                self._steps_by_search.append((own, search.steps))
+                self._steps_by_search.append((searched_names, search.steps))
 
     def _before_move(self) -> None:
         self._deadline.check()
         self._speculation.keep_busy()
 
-    def _take_runs(self, search: ConsequenceSearch[Any], own: frozenset[str], steps: int) -> None:
+    def _add_worst_findings(
+        self, search: ConsequenceSearch[Any], searched_names: frozenset[str], steps: int
+    ) -> None:
         """Add the worst violation that ``search`` finds. Shortening costs more than searching, so
-        less severe violations wait until the end, when they may no longer be needed."""
+        less severe violations wait until the end, when they may no longer be needed.
+
+        For example, a search finds two leaders, then mismatched logs, then a lost commit. The lost
+        commit is added and ends the search. Of the two waiting runs, only `TWO_LEADERS` is added.
+        """
         waiting: dict[str, Run[Any]] = {}
-        is_shown = False
+        has_consequence = False
         try:
             for run in search.violating_runs(steps):
                 name = run.violated or ""
                 if name == DIVERGENCE and TWO_LEADERS in waiting:
                     search.end_within(steps // DIVERGENCE_DIVISOR)
-                elif name in DAMAGE:
-                    if is_shown := self._add_finding(run, own):
+                elif name in DATA_DAMAGE:
+                    if has_consequence := self._add_finding(run, searched_names):
                         break
+                    # The damage belongs to another bug, so the search goes on.
                     search.charged_steps += SHORTENING_STEPS
-                    search.avoided += (*self._groups.cause_names.rivals(own),)
+                    search.avoided += (*self._groups.cause_names.rivals(searched_names),)
                     continue
                 waiting[name] = run
                 search.unwanted.add(name)
         except KeyboardInterrupt as interrupt:
-            self._deadline.interrupted(interrupt)  # what waits is confirmed, but not shortened
+            self._deadline.interrupted(
+                interrupt
+            )  # the waiting runs are confirmed, but not shortened
             raise
         finally:
             for name in sorted(waiting, key=rank):
-                if name == TWO_LEADERS or not is_shown:
-                    is_shown |= self._add_finding(waiting[name], own)
+                if name == TWO_LEADERS or not has_consequence:
+                    has_consequence |= self._add_finding(waiting[name], searched_names)
 
-    def _add_finding(self, run: Run[Any], own: frozenset[str]) -> bool:
+    def _add_finding(self, run: Run[Any], searched_names: frozenset[str]) -> bool:
         """Shorten and confirm ``run``, and add its finding unless it is a known bug. Return whether
-        it was added and is blamed on no other cause than those named ``own``."""
+        it was added and is blamed on no other cause than ``searched_names``."""
         shortest, is_minimal = shortened_within(run, self._deadline)
         with self._deadline.finishing():
-            fault = replace(self._subject.confirmed(shortest), is_shortened=is_minimal)
-        if self._subject.accepting_entries(fault := self._subject.with_signatures(fault)):
+            finding = replace(self._subject.confirmed(shortest), is_shortened=is_minimal)
+        if self._subject.accepting_entries(finding := self._subject.with_signatures(finding)):
             return False
-        used = self._groups.add(fault)
-        return all(not own.isdisjoint(cause.names) for cause in used)
+        involved = self._groups.add(finding)
+        return all(not searched_names.isdisjoint(cause.names) for cause in involved)

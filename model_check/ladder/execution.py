@@ -1,7 +1,7 @@
 """Runs the fixed plan of searches on a system under test, in this process or on workers.
 
 Each search is a *rung*, the system under test is the *subject*, and a violation that a rung finds
-is a *fault*. Results are taken in the order of the plan, whichever worker finishes first. So the
+is a *finding*. Results are taken in the order of the plan, whichever worker finishes first. So the
 verdict depends neither on the number of workers nor on their speed.
 
 The larger exhaustive searches need a compiled engine, which is built while the first rungs run.
@@ -31,7 +31,7 @@ from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interr
 from model_check.ladder.claims import FindingClaims
 from model_check.ladder.reference import missed_situations
 from model_check.ladder.rungs import Depth, Rung
-from model_check.ladder.subject import F, RungResult, Subject
+from model_check.ladder.subject import CounterexampleT, RungResult, Subject
 from model_check.ladder.verdict import PlanResult
 
 POLL = 0.2
@@ -40,7 +40,7 @@ RUNGS_AFTER_HARMLESS = 3
 """With ``stop_at_first``, the number of random searches to complete, counted from a finding that
 risks no data. A worse bug may first show in such a harmless way."""
 CONSEQUENCE_SHARE = 0.3
-"""The last share of the time budget, which is reserved for finding the consequences of faults if
+"""The last share of the time budget, which is reserved for finding the consequences of findings if
 the remaining rungs would not fit."""
 
 
@@ -55,15 +55,15 @@ class Workers:
 
 
 def run_plan(
-    subject: Subject[F],
+    subject: Subject[CounterexampleT],
     rungs: Sequence[Rung],
     deadline: Deadline,
     *,
     depth: Depth = "standard",
     stop_at_first: bool = False,
     workers: Workers | None = None,
-    on_rung: Callable[[PlanResult[F]], None] = lambda _: None,
-) -> PlanResult[F]:
+    on_rung: Callable[[PlanResult[CounterexampleT]], None] = lambda _: None,
+) -> PlanResult[CounterexampleT]:
     """Run ``rungs`` until all are done, the deadline passes or an interrupt comes, and return the
     results so far. ``on_rung`` is called after each rung."""
     count = workers.count if workers else 1
@@ -82,7 +82,7 @@ def run_plan(
             queue.compiler = compiler
             while len(so_far.results) < len(rungs):
                 profile, result = subject.profile, queue.next_result(_labels_found(so_far))
-                if not subject.profile.extends(profile) and not so_far.faults:
+                if not subject.profile.extends(profile) and not so_far.rung_findings:
                     # This rung has enabled an allowed deviation from the rules. Earlier rungs
                     # have not checked its side conditions, so they run again.
                     others = [rung for rung in rungs if rung != result.rung]
@@ -96,25 +96,30 @@ def run_plan(
                     budget = f"the budget of {deadline.seconds:g} seconds"
                     reason = StopReason("time", f"{budget}, less the time for consequences")
                     return replace(so_far, stopped_by=reason)
-        if not so_far.faults and not so_far.left:
+        if not so_far.rung_findings and not so_far.unfinished_rungs:
             with enforced(deadline), suppress(OutOfTime):  # the verdict does not depend on it
                 so_far = replace(so_far, missed_situations=missed_situations(so_far, deadline))
     except KeyboardInterrupt as interrupt:
         for result in queue.results_at_hand(f"stopped by {deadline.interrupted(interrupt)}"):
             so_far = _with_result(so_far, result)
-    return replace(so_far, stopped_by=deadline.ended if so_far.left else None)
+    return replace(so_far, stopped_by=deadline.ended if so_far.unfinished_rungs else None)
 
 
-def _may_stop_early(so_far: PlanResult[F]) -> bool:
-    """Whether a fault may risk data, or enough rungs have followed a harmless fault."""
-    since = itertools.dropwhile(lambda result: not result.faults, so_far.results)
+def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
+    """Whether a finding may risk data, or enough rungs have followed a harmless finding."""
+    since = itertools.dropwhile(lambda result: not result.findings, so_far.results)
     is_searched = sum(bool(result.rung.steps) for result in since) >= RUNGS_AFTER_HARMLESS
-    return is_searched or not all(fault.is_safe for fault in so_far.faults)
+    return is_searched or not all(finding.is_safe for finding in so_far.rung_findings)
 
 
-def _must_leave_time(so_far: PlanResult[F], deadline: Deadline) -> bool:
-    """Whether the remaining rungs would use up the time for finding the faults' consequences."""
-    if deadline.left is None or deadline.seconds is None or deadline.ended or not so_far.faults:
+def _must_leave_time(so_far: PlanResult[CounterexampleT], deadline: Deadline) -> bool:
+    """Whether the remaining rungs would use up the time for finding the findings' consequences."""
+    if (
+        deadline.left is None
+        or deadline.seconds is None
+        or deadline.ended
+        or not so_far.rung_findings
+    ):
         return False
     is_unfinished = len(so_far.results) < len(so_far.planned)
     return is_unfinished and deadline.left < min(
@@ -122,23 +127,25 @@ def _must_leave_time(so_far: PlanResult[F], deadline: Deadline) -> bool:
     )
 
 
-def _labels_found(so_far: PlanResult[F]) -> frozenset[str]:
-    return frozenset(name for fault in so_far.faults for name in fault.labels)
+def _labels_found(so_far: PlanResult[CounterexampleT]) -> frozenset[str]:
+    return frozenset(name for finding in so_far.rung_findings for name in finding.labels)
 
 
-def _with_result(so_far: PlanResult[F], result: RungResult[F]) -> PlanResult[F]:
-    """Return ``so_far`` with ``result`` appended, minus the faults that earlier rungs have
+def _with_result(
+    so_far: PlanResult[CounterexampleT], result: RungResult[CounterexampleT]
+) -> PlanResult[CounterexampleT]:
+    """Return ``so_far`` with ``result`` appended, minus the findings that earlier rungs have
     found."""
-    new = (fault for fault in result.faults if fault.is_new(_labels_found(so_far)))
-    return replace(so_far, results=(*so_far.results, replace(result, faults=tuple(new))))
+    new = (finding for finding in result.findings if finding.is_new(_labels_found(so_far)))
+    return replace(so_far, results=(*so_far.results, replace(result, findings=tuple(new))))
 
 
-class _Queue(Generic[F]):
+class _Queue(Generic[CounterexampleT]):
     """The rungs that are still to be run, and those that workers have begun."""
 
     def __init__(
         self,
-        subject: Subject[F],
+        subject: Subject[CounterexampleT],
         deadline: Deadline,
         workers: Workers | None,
         claims: Path,
@@ -157,7 +164,7 @@ class _Queue(Generic[F]):
         """Replace the contents of the queue with ``rungs``."""
         self._waiting, self._begun = deque(rungs), deque()
 
-    def next_result(self, known: frozenset[str]) -> RungResult[F]:
+    def next_result(self, known: frozenset[str]) -> RungResult[CounterexampleT]:
         """Return the result of the next rung, which need not find the ``known`` violations again.
 
         A worker's rung is repeated in this process if its result cannot be pickled, or if it left a
@@ -189,23 +196,25 @@ class _Queue(Generic[F]):
         self._begun.popleft()
         return result
 
-    def results_at_hand(self, why: str) -> Iterator[RungResult[F]]:
+    def results_at_hand(self, why: str) -> Iterator[RungResult[CounterexampleT]]:
         """Yield the results of the rungs that were begun, without waiting. Unfinished rungs are
         marked as incomplete for the reason ``why``."""
         for rung, future in self._begun:
             has_ended = future.done() and not future.cancelled() and future.exception() is None
             pickled = future.result() if has_ended else None
-            result: RungResult[F] = self._received(pickled) if pickled else RungResult(rung=rung)
+            result: RungResult[CounterexampleT] = (
+                self._received(pickled) if pickled else RungResult(rung=rung)
+            )
             yield result if pickled and not result.deferred else replace(result, incomplete=why)
 
-    def _received(self, pickled: bytes) -> RungResult[F]:
+    def _received(self, pickled: bytes) -> RungResult[CounterexampleT]:
         """Unpickle a worker's result, and merge what its copy of the subject has learnt."""
         result, subject_copy, ended = pickle.loads(pickled)  # noqa: S301 - from our worker
         if ended is not None:
             self._deadline.interrupted(OutOfTime(ended))
         return self._subject.adopted(result, subject_copy)
 
-    def _run_here(self, rung: Rung, known: frozenset[str]) -> RungResult[F]:
+    def _run_here(self, rung: Rung, known: frozenset[str]) -> RungResult[CounterexampleT]:
         stop = self._stop_at_first
         return self._subject.complete(rung, known, self._deadline, stop_at_first=stop)
 

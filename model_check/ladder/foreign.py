@@ -3,7 +3,7 @@
 The implementation is driven step by step through an *adapter* process. `ForeignSubject` makes it
 the system under test of the fixed plan of searches. Each search, or *rung*, is of one of three
 kinds: it takes guided random runs, *plays* prepared schedules, or explores all states within small
-bounds. A violation that it finds is a `RungFault`, which is confirmed on a new process.
+bounds. A violation that it finds is a `RungFinding`, which is confirmed on a new process.
 
 Two kinds of violations are not reported: the harmless deviations from the paper's rules that the
 *profile* allows, and the known bugs in the user's *baseline*. The baseline matches a violation by
@@ -30,13 +30,13 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.kernel.stop_reason import limit_of
-from model_check.ladder.foreign_results import played_result, rung_fault, rung_result
+from model_check.ladder.foreign_results import played_result, rung_finding, rung_result
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.large import smaller
 from model_check.ladder.played import PlayedSearch
-from model_check.ladder.rungs import PlayedRuns, Rung
+from model_check.ladder.rungs import Rung, SchedulesToPlay
 from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
-from model_check.ladder.subject import ObservedRun, RungFault, RungResult, Subject
+from model_check.ladder.subject import ObservedRun, RungFinding, RungResult, Subject
 from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS, WIDE_LIMITS
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
@@ -127,26 +127,31 @@ class ForeignSubject(Subject[Finding]):
     def _unobservable(self) -> tuple[str, ...]:
         return visibility(self.init.provided, self.features).invisible
 
-    def obeys(self, finding: Finding, profile: Profile) -> bool:
-        """Whether ``profile`` allows the run of ``finding``. It does not if the adapter hides a
-        field that a side condition of the profile reads."""
-        return is_cleared(finding, self.given, self.tested.hidden, profile)
+    def obeys(self, counterexample: Finding, profile: Profile) -> bool:
+        """Whether ``profile`` allows the run of ``counterexample``. It does not if the adapter
+        hides a field that a side condition of the profile reads."""
+        return is_cleared(counterexample, self.given, self.tested.hidden, profile)
 
-    def uncleared(self, fault: RungFault[Finding]) -> RungFault[Finding] | None:
-        """Allow the harmless deviations in the run of ``fault``, and return what remains, or None.
+    def uncleared(self, finding: RungFinding[Finding]) -> RungFinding[Finding] | None:
+        """Allow the harmless deviations in the run of ``finding``, and return what remains, or
+        None.
 
-        A run may violate a property long after such a deviation. The fault then stays, and names
+        A run may violate a property long after such a deviation. The finding then stays, and names
         the first broken rule that is not allowed.
         """
-        finding = fault.finding
-        while (first := first_breach(finding)) and self.clears(rung_fault(first)):
+        counterexample = finding.counterexample
+        while (first := first_breach(counterexample)) and self.clears(rung_finding(first)):
             checker = self.setup.checker(self.tested.hidden)
-            if finding.violation.property in self.profile.weakened:
+            if counterexample.violation.property in self.profile.weakened:
                 return None
-            finding = Finding(finding.run, first_rule_violation(finding.run, checker))
-        if finding is fault.finding:
-            return fault
-        return replace(fault, names=rung_fault(finding).names, finding=finding)
+            counterexample = Finding(
+                counterexample.run, first_rule_violation(counterexample.run, checker)
+            )
+        if counterexample is finding.counterexample:
+            return finding
+        return replace(
+            finding, names=rung_finding(counterexample).names, counterexample=counterexample
+        )
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
@@ -158,10 +163,10 @@ class ForeignSubject(Subject[Finding]):
             return self._search(rung, ignored, deadline, goes_on=goes_on)
         except AdapterFailed as failed:
             self.failure = self.failure or failed
-        # The runs before the adapter's fault may have had findings.
+        # The runs before the adapter's failure may have had findings.
         if goes_on and not rung.is_exploration:
             first = self.search(rung, ignored, deadline)
-            if first.faults:
+            if first.findings:
                 return first
         return RungResult(rung=rung, incomplete="the adapter has failed")
 
@@ -181,30 +186,31 @@ class ForeignSubject(Subject[Finding]):
             return self._play(rung, rung.plan, setup, deadline, goes_on=goes_on)
         return self._explore(rung, setup, deadline)
 
-    def observed(self, finding: Finding) -> ObservedRun:
-        """Return the run of ``finding`` with its steps, and a checker of the observable rules."""
-        steps = [*monitored_steps(finding.run)]
-        return ObservedRun(finding.run, steps, self.setup.checker(self.tested.hidden))
+    def observed(self, counterexample: Finding) -> ObservedRun:
+        """Return the run of ``counterexample`` with its steps, and a checker of the observable
+        rules."""
+        steps = [*monitored_steps(counterexample.run)]
+        return ObservedRun(counterexample.run, steps, self.setup.checker(self.tested.hidden))
 
-    def with_signatures(self, fault: RungFault[Finding]) -> RungFault[Finding]:
-        """Return ``fault`` with its signatures. The broken rule that it names as its explanation
+    def with_signatures(self, finding: RungFinding[Finding]) -> RungFinding[Finding]:
+        """Return ``finding`` with its signatures. The broken rule that it names as its explanation
         becomes the first that the baseline does not accept."""
-        signatures = signatures_of(fault.finding, self.setup.checker(self.tested.hidden))
-        if self.baseline and fault.finding.breach is not None:
+        signatures = signatures_of(finding.counterexample, self.setup.checker(self.tested.hidden))
+        if self.baseline and finding.counterexample.breach is not None:
             new = (
                 breach
                 for breach, signature in signatures.breaches
                 if not covering(self.baseline, signature)
             )
-            finding = replace(fault.finding, breach=next(new, None))
-            fault = rung_fault(finding, is_shortened=fault.is_shortened)
-        return replace(fault, signatures=signatures)
+            counterexample = replace(finding.counterexample, breach=next(new, None))
+            finding = rung_finding(counterexample, is_shortened=finding.is_shortened)
+        return replace(finding, signatures=signatures)
 
-    def fault_of(
+    def finding_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
-    ) -> RungFault[Finding] | None:
+    ) -> RungFinding[Finding] | None:
         """Replay, shorten and confirm ``variant``, another run to a reported violation. Return its
-        fault, or None if it does not recur, is ``known``, or is an allowed deviation."""
+        finding, or None if it does not recur, is ``known``, or is an allowed deviation."""
         setup = self._setup_like(shape_of(variant.initial), variant.initial)
         setup = replace(setup, baseline=(*self.baseline, *known))
         try:
@@ -212,29 +218,31 @@ class ForeignSubject(Subject[Finding]):
                 if (run := variant.taken_on(servers)) is None:
                     return None
                 shortest, is_minimal = shortened_within(run, deadline)
-            fault = self.with_signatures(
-                rung_fault(confirmed(setup, shortest), is_shortened=is_minimal)
+            finding = self.with_signatures(
+                rung_finding(confirmed(setup, shortest), is_shortened=is_minimal)
             )
         except AdapterFailed as failed:
             self.failure = self.failure or failed
             return None
-        is_known = all(covering(setup.baseline, signature) for signature in fault.signatures.own)
-        return None if is_known or self.clears(fault) else fault
+        is_known = all(
+            covering(setup.baseline, signature) for signature in finding.signatures.of_finding
+        )
+        return None if is_known or self.clears(finding) else finding
 
-    def servers_like(self, finding: Finding, shape: ClusterShape) -> AdapterServers | None:
-        """Start a cluster of the size ``shape`` at the initial term and index of ``finding``.
-        Return None if the adapter does not support that size."""
+    def servers_like(self, counterexample: Finding, shape: ClusterShape) -> AdapterServers | None:
+        """Start a cluster of the size ``shape`` at the initial term and index of
+        ``counterexample``. Return None if the adapter does not support that size."""
         try:
-            return AdapterServers(self._setup_like(shape, finding.run.initial))
+            return AdapterServers(self._setup_like(shape, counterexample.run.initial))
         except AdapterFailed:
-            if shape.servers == len(finding.run.initial):
+            if shape.servers == len(counterexample.run.initial):
                 raise
             return None
 
-    def confirmed(self, run: Run[ForeignMessage]) -> RungFault[Finding]:
-        """Return the fault of ``run``, after repeating it on new processes."""
+    def confirmed(self, run: Run[ForeignMessage]) -> RungFinding[Finding]:
+        """Return the finding of ``run``, after repeating it on new processes."""
         initial = run.servers.initial
-        return rung_fault(confirmed(self._setup_like(shape_of(initial), initial), run))
+        return rung_finding(confirmed(self._setup_like(shape_of(initial), initial), run))
 
     def _setup_like(self, shape: ClusterShape, like: Sequence[NodeState]) -> ForeignSetup:
         """Return a setup with the initial term, index and size limits of the states ``like``.
@@ -289,11 +297,11 @@ class ForeignSubject(Subject[Finding]):
             remark = f"{usual.adapter.servers} servers, since the adapter does not start otherwise"
             servers = AdapterServers(setup := usual, shortcuts=shortcuts)
 
-        def fault_of(run: Run[ForeignMessage]) -> RungFault[Finding]:
-            return rung_fault(confirmed(setup, run))
+        def finding_of(run: Run[ForeignMessage]) -> RungFinding[Finding]:
+            return rung_finding(confirmed(setup, run))
 
         with closing(servers):
-            result = GuidedRung(self, sized_rung, servers, fault_of, deadline).result(
+            result = GuidedRung(self, sized_rung, servers, finding_of, deadline).result(
                 goes_on=goes_on
             )
         result = replace(
@@ -307,7 +315,7 @@ class ForeignSubject(Subject[Finding]):
     def _play(
         self,
         rung: Rung,
-        runs: PlayedRuns,
+        runs: SchedulesToPlay,
         setup: ForeignSetup,
         deadline: Deadline,
         *,
@@ -324,15 +332,15 @@ class ForeignSubject(Subject[Finding]):
     def _play_past_violations(
         self, rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, shortcuts: bool
     ) -> RungResult[Finding]:
-        """Play all schedules and collect all faults. With ``shortcuts``, steps are cached."""
+        """Play all schedules and collect all findings. With ``shortcuts``, steps are cached."""
 
-        def fault_of(run: Run[ForeignMessage]) -> RungFault[Finding]:
-            return rung_fault(confirmed(setup, run))
+        def finding_of(run: Run[ForeignMessage]) -> RungFinding[Finding]:
+            return rung_finding(confirmed(setup, run))
 
         with closing(player_for(setup, CachingServers if shortcuts else AdapterServers)) as player:
             if player.initial_violation:  # a PlayedSearch checks only steps
                 return played_result(rung, run_campaign(setup, plan, deadline=deadline))
-            runs = GuidedRung(self, rung, player.servers, fault_of, deadline)
+            runs = GuidedRung(self, rung, player.servers, finding_of, deadline)
             search = PlayedSearch(player, plan, deadline, runs.before_each)
             found = runs.result_of(search, goes_on=True)
         result = played_result(rung, search.campaign())
@@ -340,7 +348,7 @@ class ForeignSubject(Subject[Finding]):
             result = replace(result, incomplete=found.incomplete, is_skipped=False)
         return replace(
             result,
-            faults=found.faults,
+            findings=found.findings,
             deferred=found.deferred,
             known=found.known,
             has_gone_on=True,

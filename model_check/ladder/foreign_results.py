@@ -2,7 +2,7 @@
 
 A check is a fixed plan of searches, called *rungs*. On an external implementation, a rung gives a
 `Campaign` (a batch of replayed schedules) or a `Conformance` (an exhaustive exploration). Both
-become a `RungResult`, and each of their findings a `RungFault`.
+become a `RungResult`, and each of their findings a `RungFinding`.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import RungFault, RungResult
+from model_check.ladder.subject import RungFinding, RungResult
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.learn.exploration import Conformance
 from model_check.oracle.play.campaign import Campaign
@@ -40,8 +40,8 @@ def rung_result(
     skipped = f"skipped: {lacking}" if lacking else None
     return RungResult(
         rung=rung,
-        faults=tuple(
-            rung_fault(finding, is_shortened=not stopped_by) for finding in checked.findings
+        findings=tuple(
+            rung_finding(finding, is_shortened=not stopped_by) for finding in checked.findings
         ),
         incomplete=f"stopped by {stopped_by}" if stopped_by else skipped,
         is_skipped=bool(lacking) and not stopped_by,
@@ -52,8 +52,9 @@ def rung_result(
     )
 
 
-def rung_fault(finding: Finding, *, is_shortened: bool = True) -> RungFault[Finding]:
-    """Return ``finding`` as a fault, named after its final violation and its first broken rule."""
+def rung_finding(finding: Finding, *, is_shortened: bool = True) -> RungFinding[Finding]:
+    """Return ``finding`` as a `RungFinding`, named after its final violation and its first broken
+    rule."""
     label, *rules = finding.labels
     names, failure = (finding.violation.property, *rules), label if finding.is_failure else None
-    return RungFault(names, len(finding.run.moments), finding, is_shortened, failure=failure)
+    return RungFinding(names, len(finding.run.moments), finding, is_shortened, failure=failure)

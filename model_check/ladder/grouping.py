@@ -1,9 +1,19 @@
 """Groups the findings of a check into *causes*, so that a report lists each presumed bug once.
 
-Findings come from the searches of the fixed plan (the *rungs*), and from later searches for their
-consequences. Each is a run of the system under test (the *subject*) that ends in a violation. This
-module finds all *breaches* in that run, the steps in which a server breaks a rule, and blames the
-finding on some of those rules. Findings that are blamed on the same rules have one cause.
+A check first runs a fixed list of searches (the *rungs*), and then searches for the consequences of
+what they found. Each *finding* is a run of the system under test (the *subject*) that ends in a
+violation: a broken *rule* (a condition on one step of one server), a violated safety property, a
+crash, or a *stall* (no progress in the run's final, fault-free phase). Grouping has four steps:
+
+1. List the run's *breaches*, the steps that break a rule. Keep as *suspects* the breaches that can
+   have affected its end.
+2. Pick the rules to blame among the suspects. A broken rule is blamed on itself and on an earlier
+   rule that explains it; a safety property on the broken safety rules; a crash or a stall on the
+   first broken rule.
+3. Turn each rule into a *cause name*. That is the rule's id, with a number if two bugs break the
+   rule. They are told apart by *signature*: the rule with its run's conditions, such as a restart.
+4. Group the findings that share a name. `single_causes` leaves out the findings that need several
+   causes, and serves to plan searches. `all_causes` assigns them, too, for the report.
 
 For example, a run in which a server votes twice, and a run in which a second vote leads to two
 leaders, are both blamed on the rule VOTE-ONCE.
@@ -13,7 +23,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from itertools import chain
 from typing import Generic
 
 from model_check.drive.consequences.cause_names import CauseNames, violated_by
@@ -21,53 +30,54 @@ from model_check.drive.consequences.causes import (
     Blame,
     SharedCause,
     all_causes,
-    blamed,
+    are_liveness_rules,
     earlier_harm,
     earlier_liveness_rules,
     effective_breaches,
-    serve_liveness,
+    rules_to_blame,
     single_causes,
 )
 from model_check.drive.consequences.guides import Guide, guide_of
 from model_check.drive.failures import is_failure
 from model_check.drive.guided.earlier_violations import EarlierViolations
-from model_check.findings.cost import DAMAGE, SAFETY, rank
+from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank
 from model_check.findings.signature import covering
 from model_check.findings.stall import PROGRESS, Stall
-from model_check.ladder.subject import F, RungFault, Subject
+from model_check.ladder.subject import CounterexampleT, RungFinding, Subject
 from model_check.ladder.verdict import PlanResult
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.rules import RULES_BY_ID
 
 
 @dataclass(frozen=True, eq=False)
-class AnalysedFinding(Generic[F]):
+class AnalysedFinding(Generic[CounterexampleT]):
     """A finding, with all breaches in its run, and that run as a guide for searches to follow."""
 
-    fault: RungFault[F]
+    reported: RungFinding[CounterexampleT]
     guide: Guide
     breaches: Sequence[RuleViolation]
     suspects: Sequence[RuleViolation]
     """The breaches that may be to blame."""
-    is_of_rung: bool
+    is_found_by_rung: bool
     """Whether a rung found it, rather than a search for consequences."""
     follows_harm: bool
     """Whether it is a breach, a crash or a stall that comes after a violated safety property."""
     is_explained_stall: bool
-    """Whether it is a stall that follows such harm, or a breach before its fault-free phase."""
+    """Whether it is a stall with an explanation in its own run: an earlier violation of safety, or
+    a suspect before the fault-free phase."""
 
     @property
     def name(self) -> str:
         """The name of what the last step violates."""
-        return self.fault.names[0]
+        return self.reported.names[0]
 
 
 @dataclass(frozen=True)
-class PresumedCause(Generic[F]):
+class PresumedCause(Generic[CounterexampleT]):
     """A presumed bug: its names, as `CauseNames` gives them, and its findings."""
 
     names: tuple[str, ...]
-    findings: list[AnalysedFinding[F]]
+    findings: list[AnalysedFinding[CounterexampleT]]
 
     @property
     def violated(self) -> tuple[str, ...]:
@@ -82,21 +92,25 @@ class PresumedCause(Generic[F]):
         return (
             bool(self.findings)
             and not is_final
-            and all(finding.name not in DAMAGE for finding in self.findings)
+            and all(finding.name not in DATA_DAMAGE for finding in self.findings)
         )
 
 
-class FindingGroups(Generic[F]):
+class FindingGroups(Generic[CounterexampleT]):
     """The findings so far. Their causes are computed on demand, since each new finding can change
     the grouping."""
 
-    def __init__(self, result: PlanResult[F]) -> None:
-        self._subject: Subject[F] = result.subject
-        self.findings = [self._analyse(fault, is_of_rung=True) for fault in result.faults]
-        self.found_by_rungs = {name for fault in result.faults for name in fault.names}
+    def __init__(self, result: PlanResult[CounterexampleT]) -> None:
+        self._subject: Subject[CounterexampleT] = result.subject
+        self.findings = [
+            self._analyse(reported, is_found_by_rung=True) for reported in result.rung_findings
+        ]
+        self.found_by_rungs = {name for reported in result.rung_findings for name in reported.names}
         """The names of the rules and properties that the rungs have found violated."""
         self.cause_names = CauseNames(
-            signature for fault in result.faults for signature in fault.signatures.own
+            signature
+            for reported in result.rung_findings
+            for signature in reported.signatures.of_finding
         )
         self.routine = frozenset[str]()
         """The rules that the subject breaks even in a fault-free run; set by the caller."""
@@ -106,77 +120,101 @@ class FindingGroups(Generic[F]):
             if rung_result.coverage
         )
 
-    def add(self, fault: RungFault[F]) -> list[PresumedCause[F]]:
+    def add(self, reported: RungFinding[CounterexampleT]) -> list[PresumedCause[CounterexampleT]]:
         """Add a finding of a search for consequences, and return the causes that it involves."""
-        for signature in fault.signatures.own:
+        for signature in reported.signatures.of_finding:
             self.cause_names.add(signature)
-        self.findings.append(finding := self._analyse(fault, is_of_rung=False))
+        self.findings.append(finding := self._analyse(reported, is_found_by_rung=False))
         return [
             cause
             for cause in self.causes(single_causes)
             if {*cause.names} & {*self.blame(finding).blamed_on}
         ]
 
-    def _analyse(self, fault: RungFault[F], *, is_of_rung: bool) -> AnalysedFinding[F]:
-        """Find the breaches in the run of ``fault``, except those of bugs listed as known."""
-        run, steps, checker = self._subject.observed(fault.finding)
+    def _analyse(
+        self, reported: RungFinding[CounterexampleT], *, is_found_by_rung: bool
+    ) -> AnalysedFinding[CounterexampleT]:
+        """Find the breaches in the run of ``reported``, except those of bugs listed as known."""
+        run, steps, checker = self._subject.observed(reported.counterexample)
         baseline = self._subject.baseline
-        known = [
+        of_known_bugs = [
             breach
-            for breach, signature in fault.signatures.breaches
+            for breach, signature in reported.signatures.breaches
             if covering(baseline, signature)
         ]
         breaches = [
-            breach for breach in rule_violations(run.initial, steps, checker) if breach not in known
+            breach
+            for breach in rule_violations(run.initial, steps, checker)
+            if breach not in of_known_bugs
         ]
-        is_harm = fault.names[0] in SAFETY and fault.names[0] not in RULES_BY_ID
-        is_late = not is_harm and earlier_harm(run.initial, steps, checker) is not None
+        violates_property = (
+            reported.names[0] in SAFETY_VIOLATIONS and reported.names[0] not in RULES_BY_ID
+        )
+        follows_harm = (
+            not violates_property and earlier_harm(run.initial, steps, checker) is not None
+        )
+        # A vote that is sent before it is on disk, say, has an effect only if the voter restarts.
         effective = effective_breaches(breaches, steps)
         suspects = [
-            breach for breach in breaches if breach in effective or breach.rule.id == fault.names[0]
+            breach
+            for breach in breaches
+            if breach in effective or breach.rule.id == reported.names[0]
         ]
-        if is_harm and serve_liveness(breach.rule.id for breach in suspects):
-            suspects = breaches
+        if violates_property and are_liveness_rules(breach.rule.id for breach in suspects):
+            suspects = breaches  # liveness rules alone cannot explain a violation of safety
         is_explained = isinstance(stall := run.violation, Stall) and (
-            is_late or any(breach.action <= stall.begins for breach in suspects)
+            follows_harm or any(breach.action <= stall.begins for breach in suspects)
         )
         guide = guide_of(run, steps)
-        return AnalysedFinding(fault, guide, breaches, suspects, is_of_rung, is_late, is_explained)
-
-    def blame(self, finding: AnalysedFinding[F]) -> Blame:
-        """Return the names of the causes that ``finding`` is blamed on."""
-        label, routine = finding.fault.labels[0], self.routine
-        # Other stalls may only seem to need no breach, since a fault-free phase checks no rule.
-        elsewhere = (
-            () if finding.is_explained_stall else self._earlier_violations.sets.get(label, ())
+        return AnalysedFinding(
+            reported, guide, breaches, suspects, is_found_by_rung, follows_harm, is_explained
         )
-        # Another rule in the run may be a harmless deviation that no rung has met.
-        known = [breach for breach in finding.suspects if breach.rule.id in self.found_by_rungs]
-        rules = blamed(
+
+    def blame(self, finding: AnalysedFinding[CounterexampleT]) -> Blame:
+        """Return the names of the causes that ``finding`` is blamed on. If no rule explains it, its
+        cause is named by its *label*: the name of its violation, with the kind of a crash."""
+        signatures = finding.reported.signatures
+        in_order = (*(signature for _, signature in signatures.breaches), *signatures.of_finding)
+        # If a rule is broken several times, the breach nearest to the violation names the cause.
+        latest = {signature.violates: signature for signature in in_order}
+        names: list[str] = []
+        for rule in self._rules_to_blame(finding) or [finding.reported.labels[0]]:
+            names += self.cause_names.of(latest[rule]) if rule in latest else [rule]
+        return Blame(finding.name, tuple(dict.fromkeys(names)))
+
+    def _rules_to_blame(self, finding: AnalysedFinding[CounterexampleT]) -> tuple[str, ...]:
+        """Return the rules that explain ``finding``, preferring rules that a rung has reported.
+
+        For example, a run with two leaders breaks VOTE-ONCE and VOTE-SELF. If the rungs reported
+        only VOTE-ONCE, it alone is blamed: the other breach may be a harmless deviation.
+        """
+        # If another run reaches the same violation without a breach, that clears the suspects. But
+        # a stall may only seem to have no breach, since a fault-free phase checks no rule.
+        broken_in_other_runs: Sequence[frozenset[str]] = ()
+        if not finding.is_explained_stall:
+            broken_in_other_runs = self._earlier_violations.sets.get(finding.reported.labels[0], ())
+        preferred = [breach for breach in finding.suspects if breach.rule.id in self.found_by_rungs]
+        rules = rules_to_blame(
             finding.name,
-            known or finding.suspects,
-            routine,
-            elsewhere,
+            preferred or finding.suspects,
+            self.routine,
+            broken_in_other_runs,
             after_harm=finding.follows_harm,
         )
-        if not rules and finding.name in SAFETY:  # the rungs have met only rules of liveness
-            early = (
-                rule
-                for rule in earlier_liveness_rules(finding.breaches, routine)
-                if rule in self.found_by_rungs
-            )
-            rules = (*early, *blamed(finding.name, finding.breaches, routine))
-        own, breaches = finding.fault.signatures
-        signatures = (*(signature for _, signature in breaches), *own)
-        last = {signature.violates: signature for signature in signatures}
-        named = (
-            self.cause_names.of(last[rule]) if rule in last else [rule] for rule in rules or [label]
+        if rules or finding.name not in SAFETY_VIOLATIONS:
+            return rules
+        # Safety is violated, but no preferred suspect explains it, so all breaches count.
+        # A reported liveness rule is blamed, too, if it may be an early sign of the same bug.
+        early_signs = (
+            rule
+            for rule in earlier_liveness_rules(finding.breaches, self.routine)
+            if rule in self.found_by_rungs
         )
-        return Blame(finding.name, tuple(dict.fromkeys(chain(*named))))
+        return *early_signs, *rules_to_blame(finding.name, finding.breaches, self.routine)
 
     def causes(
         self, group: Callable[[Sequence[Blame]], list[SharedCause]]
-    ) -> list[PresumedCause[F]]:
+    ) -> list[PresumedCause[CounterexampleT]]:
         """Return the causes into which the function ``group`` sorts the current findings."""
         found = group([*map(self.blame, self.findings)])
         return [
@@ -186,29 +224,33 @@ class FindingGroups(Generic[F]):
 
     def open_causes(
         self, group: Callable[[Sequence[Blame]], list[SharedCause]]
-    ) -> list[PresumedCause[F]]:
+    ) -> list[PresumedCause[CounterexampleT]]:
         """Return the `causes` for which a search may still find a worse consequence."""
         return [cause for cause in self.causes(group) if cause.is_open]
 
-    def combined_cause(self) -> list[PresumedCause[F]]:
+    def combined_cause(self) -> list[PresumedCause[CounterexampleT]]:
         """Return a list of one cause that merges all open causes that may affect safety; an empty
-        list if there are fewer than two of them."""
+        list if there are fewer than two of them. Bugs that do no damage alone may do so
+        together."""
         unsafe = [
-            cause for cause in self.open_causes(all_causes) if not serve_liveness(cause.violated)
+            cause
+            for cause in self.open_causes(all_causes)
+            if not are_liveness_rules(cause.violated)
         ]
         names = tuple(name for cause in unsafe for name in cause.names)
         findings = [finding for cause in unsafe for finding in cause.findings]
         return [PresumedCause(names, findings)] if len(unsafe) > 1 else []
 
-    def ranked(self, cause: PresumedCause[F]) -> PresumedCause[F]:
+    def ranked(self, cause: PresumedCause[CounterexampleT]) -> PresumedCause[CounterexampleT]:
         """Return ``cause`` with its worst finding first; in a tie, a finding that needs no other
-        cause. A search's finding is dropped if an earlier finding violates the same property."""
+        cause. A finding that no rung made is dropped if it repeats an earlier finding's
+        violation."""
 
-        def order(finding: AnalysedFinding[F]) -> tuple[int, bool]:
+        def order(finding: AnalysedFinding[CounterexampleT]) -> tuple[int, bool]:
             return rank(finding.name), not {*cause.names}.issuperset(self.blame(finding).blamed_on)
 
-        findings: list[AnalysedFinding[F]] = []
+        findings: list[AnalysedFinding[CounterexampleT]] = []
         for finding in sorted(cause.findings, key=order):
-            if finding.is_of_rung or all(kept.name != finding.name for kept in findings):
+            if finding.is_found_by_rung or all(kept.name != finding.name for kept in findings):
                 findings.append(finding)
         return PresumedCause(cause.names, findings)

@@ -2,7 +2,7 @@
 
 The search is one *rung* of the fixed plan that checks a system under test, the *subject*. For each
 *label* (the name of a violation), the search keeps its simplest run as the *witness*. Each witness
-is then shortened, and confirmed by an independent replay, which gives a `RungFault`.
+is then shortened, and confirmed by an independent replay, which gives a `RungFinding`.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from model_check.drive.failures import TOO_MANY, is_known
 from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.guided.search import GuidedSearch, SearchCoverage
 from model_check.drive.run import Run
-from model_check.drive.servers import M, Servers
+from model_check.drive.servers import MessageT, Servers
 from model_check.drive.shorten import shortened_within
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
 from model_check.ladder.aged import OldClusterSearch
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import F, RungFault, RungResult, Subject
+from model_check.ladder.subject import CounterexampleT, RungFinding, RungResult, Subject
 from spec.rules import RULES_BY_ID
 
 RESERVED_SECONDS, RESERVED_SHARE = 5.0, 0.1
@@ -33,30 +33,30 @@ SHORTEN_AT_ONCE_SHARE = 0.6
 that, it waits for the end of the search, since a simpler witness may turn up."""
 
 
-class GuidedRung(Generic[F, M]):
+class GuidedRung(Generic[CounterexampleT, MessageT]):
     """The guided runs of ``rung`` on ``servers``. ``confirmed`` repeats a run with a violation by
     independent means."""
 
     def __init__(
         self,
-        subject: Subject[F],
+        subject: Subject[CounterexampleT],
         rung: Rung,
-        servers: Servers[M],
-        confirmed: Callable[[Run[M]], RungFault[F]],
+        servers: Servers[MessageT],
+        confirmed: Callable[[Run[MessageT]], RungFinding[CounterexampleT]],
         deadline: Deadline,
     ) -> None:
         self._subject, self._rung, self._deadline = subject, rung, deadline
-        self._servers: Servers[M] = servers
-        self._confirmed: Callable[[Run[M]], RungFault[F]] = confirmed
+        self._servers: Servers[MessageT] = servers
+        self._confirmed: Callable[[Run[MessageT]], RungFinding[CounterexampleT]] = confirmed
         self._seed = f"{subject.seed} {rung.name}"
         reserve = min(RESERVED_SECONDS, RESERVED_SHARE * (deadline.seconds or 0))
         self.before_each = partial(deadline.check, reserve)
-        self._faults: dict[str, RungFault[F]] = {}
+        self._findings: dict[str, RungFinding[CounterexampleT]] = {}
         self._deferred: set[str] = set()
         """The labels that are left to an earlier rung, which runs in parallel and claims them."""
 
-    def result(self, *, goes_on: bool) -> RungResult[F]:
-        """Run the search, and return all faults if it ``goes_on``, or else the first fault."""
+    def result(self, *, goes_on: bool) -> RungResult[CounterexampleT]:
+        """Run the search, and return all findings if it ``goes_on``, or else the first finding."""
         given = self._servers, self._seed, self.before_each
         if self._rung.is_aged:
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
@@ -64,7 +64,7 @@ class GuidedRung(Generic[F, M]):
             return self.result_of(ContinuingSearch(*given), goes_on=goes_on)
         return self._result_of_first_violation()
 
-    def _result_of_first_violation(self) -> RungResult[F]:
+    def _result_of_first_violation(self) -> RungResult[CounterexampleT]:
         search = GuidedSearch(self._servers, self._seed, self.before_each, heals=True)
         try:
             run = search.violating_run(self._rung.steps, self._rung.strata)
@@ -74,11 +74,13 @@ class GuidedRung(Generic[F, M]):
             )
         if run is not None and is_known(run.label, self._servers.setup.ignored):
             return self._result(search.coverage, "a server failed on a step")
-        self._add_faults([run] if run else [])
+        self._add_findings([run] if run else [])
         return self._result(search.coverage, None)
 
-    def result_of(self, search: ContinuingSearch[M], *, goes_on: bool) -> RungResult[F]:
-        """Run ``search`` and return its faults. The result is empty if the search enables an
+    def result_of(
+        self, search: ContinuingSearch[MessageT], *, goes_on: bool
+    ) -> RungResult[CounterexampleT]:
+        """Run ``search`` and return its findings. The result is empty if the search enables an
         allowed deviation; the subject then repeats the rung under the new rules."""
         try:
             if self._search_until_deviation(search, goes_on=goes_on):
@@ -88,10 +90,10 @@ class GuidedRung(Generic[F, M]):
             why = self._deadline.interrupted(interrupt)
         self._add_witnesses(search)
         result = self._result(search.coverage, why and f"stopped by {why}")
-        return replace(result, has_gone_on=goes_on or not result.faults)
+        return replace(result, has_gone_on=goes_on or not result.findings)
 
     @without_garbage_collection()
-    def _search_until_deviation(self, search: ContinuingSearch[M], *, goes_on: bool) -> bool:
+    def _search_until_deviation(self, search: ContinuingSearch[MessageT], *, goes_on: bool) -> bool:
         """Take the runs of ``search``. Stop and return True if a violation proves to be a harmless
         deviation that the subject allows from now on, since that changes the rules for all runs."""
         subject, deadline = self._subject, self._deadline
@@ -99,8 +101,8 @@ class GuidedRung(Generic[F, M]):
             for run in (search.witnesses[label] for label in labels if subject.may_clear(label)):
                 # A deviation may be allowed only without some features. On a Python core,
                 # shortening turns off the features that the run does not need.
-                fault = self._fault(run, shortens=subject.kind == "core")
-                if subject.takes_fallback(fault):
+                finding = self._finding_of(run, shortens=subject.kind == "core")
+                if subject.takes_fallback(finding):
                     return True
             if labels and not goes_on:
                 break
@@ -110,34 +112,39 @@ class GuidedRung(Generic[F, M]):
                 self._add_witnesses(search)
         return False
 
-    def _add_witnesses(self, search: ContinuingSearch[M]) -> None:
-        """Add a fault for each witness. Broken rules come first, since the fault of a violated
-        property also names a rule in its run, and would make that rule's fault a duplicate."""
-        self._add_faults(
+    def _add_witnesses(self, search: ContinuingSearch[MessageT]) -> None:
+        """Add a finding for each witness. Broken rules come first, since the finding of a violated
+        property also names a rule in its run, and would make that rule's finding a duplicate."""
+        self._add_findings(
             sorted(search.witnesses.values(), key=lambda run: run.label not in RULES_BY_ID)
         )
 
-    def _add_faults(self, runs: Iterable[Run[M]]) -> None:
-        """Add a fault for each run with a new label, unless an earlier rung will report it."""
+    def _add_findings(self, runs: Iterable[Run[MessageT]]) -> None:
+        """Add a finding for each run with a new label, unless an earlier rung will report it."""
         claims = self._subject.claims
         for run in runs:
-            if run.label in self._faults:
+            if run.label in self._findings:
                 continue
             if claims and claims.is_taken(run.label):
                 self._deferred.add(run.label)
             else:
-                self._faults[run.label] = self._fault(run)
+                self._findings[run.label] = self._finding_of(run)
 
-    def _fault(self, run: Run[M], *, shortens: bool = True) -> RungFault[F]:
-        """Return the shortened and confirmed fault of ``run``. Confirming ignores the deadline."""
+    def _finding_of(
+        self, run: Run[MessageT], *, shortens: bool = True
+    ) -> RungFinding[CounterexampleT]:
+        """Return the shortened and confirmed finding of ``run``. Confirming ignores the
+        deadline."""
         shortest, is_minimal = shortened_within(run, self._deadline) if shortens else (run, False)
         with self._deadline.finishing():
             return replace(self._confirmed(shortest), is_shortened=is_minimal)
 
-    def _result(self, coverage: SearchCoverage, incomplete: str | None) -> RungResult[F]:
+    def _result(
+        self, coverage: SearchCoverage, incomplete: str | None
+    ) -> RungResult[CounterexampleT]:
         return RungResult(
             rung=self._rung,
-            faults=(*self._faults.values(),),
+            findings=(*self._findings.values(),),
             incomplete=incomplete,
             size=coverage.steps,
             reached=coverage.milestones,

@@ -1,9 +1,9 @@
 """Writes the result of a check as JUnit XML, which CI systems display.
 
-Each search of the fixed plan (each *rung*) is a test case. It fails if the consequence (`Cost`) of
-one of its findings is severe enough for ``--fail-on``, and is skipped if it was not completed.
-Further test cases list the user's known bugs (the *baseline*) and, if nothing fails, give the
-verdict: an error if the check is inconclusive.
+A check runs a fixed list of searches (*rungs*), and each is a test case. It fails if the
+consequence (`Cost`) of one of its findings is unknown or severe enough for ``--fail-on``, and is
+skipped if it was not completed. Further test cases list the user's known bugs (the *baseline*) and,
+if nothing fails, give the verdict: an error if the check is inconclusive.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
 from model_check.findings.cost import Cost
-from model_check.ladder.subject import F, RungFault
+from model_check.ladder.subject import CounterexampleT, RungFinding
 from model_check.ladder.text import notes_on_profile
 from model_check.ladder.verdict import PlanResult
 from model_check.present.text.baseline import baseline_rows
@@ -24,7 +24,9 @@ _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
 def as_junit(
-    result: PlanResult[F], describe: Callable[[F, Cost | None], str], error: str | None = None
+    result: PlanResult[CounterexampleT],
+    describe: Callable[[CounterexampleT, Cost | None], str],
+    error: str | None = None,
 ) -> str:
     """Return the XML for ``result``. ``describe`` gives the text of a finding, and ``error`` is a
     failure of the adapter that drives the implementation."""
@@ -38,10 +40,10 @@ def as_junit(
 
     for rung_result in result.results:
         element = case(rung_result.rung.name, rung_result.seconds)
-        if rung_result.faults:
-            faults = _with_consequences(result, rung_result.faults)
-            text = "\n".join(describe(fault.finding, fault.cost) for fault in faults)
-            if any(fault.cost is None or fault.cost.fails for fault in faults):
+        if rung_result.findings:
+            findings = _with_consequences(result, rung_result.findings)
+            text = "\n".join(describe(finding.counterexample, finding.cost) for finding in findings)
+            if any(finding.cost is None or finding.cost.fails for finding in findings):
                 _add_outcome(element, "failure", text)
             else:
                 SubElement(element, "system-out").text = text
@@ -49,10 +51,12 @@ def as_junit(
             _add_outcome(element, "skipped", rung_result.incomplete)
     for rung in result.planned[len(result.results) :]:
         _add_outcome(case(rung.name), "skipped", "not begun")
-    known = baseline_rows(result.subject.baseline, result.known, is_complete=not result.left)
+    known = baseline_rows(
+        result.subject.baseline, result.known, is_complete=not result.unfinished_rungs
+    )
     if rows := [*as_rows(known)]:
         SubElement(case("baseline"), "system-out").text = "\n".join(rows)
-    if not result.faults or result.is_tolerated:
+    if not result.rung_findings or result.is_tolerated:
         verdict = case("verdict")
         if (reason := error or result.why_worse_may_be_missed) is not None:
             _add_outcome(verdict, "error", reason)
@@ -62,18 +66,24 @@ def as_junit(
     return _serialized(suite)
 
 
-def _with_consequences(result: PlanResult[F], faults: Sequence[RungFault[F]]) -> list[RungFault[F]]:
-    """Return the runs that show the consequences of ``faults``, and then ``faults`` with costs."""
-    own = [
+def _with_consequences(
+    result: PlanResult[CounterexampleT], findings: Sequence[RungFinding[CounterexampleT]]
+) -> list[RungFinding[CounterexampleT]]:
+    """Return the later findings that show the consequences of a rung's ``findings``, followed by
+    ``findings`` themselves, now with their `Cost` filled in. Findings of one bug have equal
+    costs."""
+    with_costs = [
         reported
         for reported in result.findings
-        if any(reported.finding is fault.finding for fault in faults)
+        if any(reported.counterexample is finding.counterexample for finding in findings)
     ]
-    costs = [fault.cost for fault in own]
-    more = [
-        fault for fault in result.findings if fault.cost in costs and not result.is_of_rung(fault)
+    costs = [finding.cost for finding in with_costs]
+    consequences = [
+        finding
+        for finding in result.findings
+        if finding.cost in costs and not result.is_found_by_rung(finding)
     ]
-    return [*more, *own]
+    return [*consequences, *with_costs]
 
 
 def error_as_junit(error: str) -> str:
@@ -82,8 +92,8 @@ def error_as_junit(error: str) -> str:
 
 
 def causes_as_junit(causes: Sequence[str], error: str | None) -> str:
-    """Return the XML for a check without rungs: a failure for each bug described in ``causes``, or
-    else a single test case for the verdict."""
+    """Return the XML for a check that has no list of searches: a failure for each bug described in
+    ``causes``, or else a single test case for the verdict."""
     suite = Element("testsuite", name="raft-ref")
     for number, text in enumerate(causes, start=1):
         case = SubElement(suite, "testcase", classname="raft-ref", name=f"cause {number}")

@@ -49,15 +49,20 @@ def measure_cell(kind: SubjectKind, rung: Rung, mutant: str | None) -> MatrixCel
     """
     with _subject(kind, rung, mutant) as subject:
         started, deadline = _processor_time(), Deadline(SECONDS_PER_CELL)
-        faults = subject.run(rung, frozenset(), deadline).faults
+        findings = subject.run(rung, frozenset(), deadline).findings
         seconds = round(_processor_time() - started, 2)
     if deadline.ended == INTERRUPT:
         raise KeyboardInterrupt
-    if not faults:
+    if not findings:
         return MatrixCell(rung.name, mutant, (), 0, seconds)
-    first = faults[0]
+    first = findings[0]
     return MatrixCell(
-        rung.name, mutant, first.names, first.actions, seconds, _last_situation(first.finding)
+        rung.name,
+        mutant,
+        first.names,
+        first.actions,
+        seconds,
+        _last_situation(first.counterexample),
     )
 
 

@@ -13,7 +13,7 @@ import json
 from collections.abc import Collection, Iterator
 
 from model_check.ladder.foreign import ForeignSubject
-from model_check.ladder.subject import F, Subject
+from model_check.ladder.subject import CounterexampleT, Subject
 from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.foreign.finding import Finding
@@ -28,9 +28,9 @@ from model_check.present.text.summary import (
 from model_check.present.text.wording import plain
 
 
-def plan_notes(result: PlanResult[F]) -> Iterator[Note]:
+def plan_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
     """Yield the notes that apply to both ``check`` and ``conform``."""
-    if unshortened := [fault.names[0] for fault in result.findings if not fault.is_shortened]:
+    if unshortened := [finding.names[0] for finding in result.findings if not finding.is_shortened]:
         yield _unshortened_note(unshortened)
     if result.is_tolerated:
         text = f"no finding is bad enough for --fail-on {result.costs[0].fail_on}"
@@ -55,7 +55,7 @@ def _unshortened_note(violated: list[str]) -> Note:
     )
 
 
-def profile_notes(result: PlanResult[F]) -> Iterator[Note]:
+def profile_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
     """Yield the allowed deviations, the harmful runs that use any, and which were not asked for."""
     harmful = harmful_rules(result.costs)
     for cost in result.costs:
@@ -65,7 +65,7 @@ def profile_notes(result: PlanResult[F]) -> Iterator[Note]:
                 f"run that {cost.consequence} (cause {cost.cause})"
             )
             yield HarmfulDeviationNote(text, "warning", rule=rule, cause=cost.cause)
-    for rule in dict.fromkeys(fault.names[-1] for fault in result.subject.tolerated):
+    for rule in dict.fromkeys(finding.names[-1] for finding in result.subject.tolerated):
         if rule not in harmful:
             yield Note(
                 f"a run breaks {rule} in a way that is known to be safe; "
@@ -76,7 +76,9 @@ def profile_notes(result: PlanResult[F]) -> Iterator[Note]:
     yield from notes_on_uncombined(result.subject, harmful)
 
 
-def notes_on_uncombined(subject: Subject[F], harmful: Collection[str] = ()) -> Iterator[Note]:
+def notes_on_uncombined(
+    subject: Subject[CounterexampleT], harmful: Collection[str] = ()
+) -> Iterator[Note]:
     """Yield a note for each finding that is a deviation known to be safe alone, and is reported
     only because it was never explored together with the deviations already allowed."""
     for rule, alone in subject.uncombined:
@@ -98,7 +100,7 @@ def implementation_notes(result: PlanResult[Finding], subject: ForeignSubject) -
     for warning in subject.tested.endless_fingerprints:
         brief = "a fingerprint keeps changing, so an exploration may never end"
         yield Note(str(warning), "warning", caveat=("warning", warning.problem, brief))
-    if not result.faults and INITIAL_SNAPSHOT not in subject.init.provided:
+    if not result.rung_findings and INITIAL_SNAPSHOT not in subject.init.provided:
         lack = f"high terms or indexes: the adapter lacks {INITIAL_SNAPSHOT}"
         yield Note(f"no run had {lack}", caveat=("limits", f"no {lack}", f"no {INITIAL_SNAPSHOT}"))
     yield from plan_notes(result)

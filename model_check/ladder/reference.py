@@ -10,7 +10,7 @@ from __future__ import annotations
 from model_check.drive.core import CoreServers, Swarm
 from model_check.drive.guided.search import GuidedSearch
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.subject import F
+from model_check.ladder.subject import CounterexampleT
 from model_check.ladder.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -24,7 +24,9 @@ MIN_OCCURRENCES = 3
 chance."""
 
 
-def missed_situations(result: PlanResult[F], deadline: Deadline) -> tuple[Situation, ...]:
+def missed_situations(
+    result: PlanResult[CounterexampleT], deadline: Deadline
+) -> tuple[Situation, ...]:
     """Return the situations that the reference often reaches with the subject's features, and the
     subject has not reached; the most frequent first.
 

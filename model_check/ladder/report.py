@@ -6,6 +6,8 @@ implementation. Findings are grouped into *causes*, or presumed bugs, and the `C
 the consequences that were found for it.
 
 The docstrings of the classes and their fields become the descriptions in the JSON schemas.
+
+A *healing phase* is the fault-free end of a run, in which the cluster must recover.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ from model_check.findings.cost import Cost, CostKind
 from model_check.kernel.explore import Exploration, Verdict
 from model_check.ladder.detection import Detection
 from model_check.ladder.rungs import Depth
-from model_check.ladder.subject import F, RungResult
+from model_check.ladder.subject import CounterexampleT, RungResult
 from model_check.ladder.text import CORE_VERDICTS, milestone_names, notes_on_ladder
 from model_check.ladder.verdict import PlanResult
 from model_check.libraries.catalogue import choice_of
@@ -58,8 +60,8 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
 from model_check.raft.setup import NetworkName
 
-_P = TypeVar("_P", CheckReport, FindingPart)
-_C = TypeVar("_C", bound="CausePart")
+_FindingPartT = TypeVar("_FindingPartT", CheckReport, FindingPart)
+_CausePartT = TypeVar("_CausePartT", bound="CausePart")
 
 
 class RungPart(ReportPart, frozen=True, kw_only=True):
@@ -294,15 +296,15 @@ def _played_part(result: PlanResult[Finding], servers: int) -> PlayedPart:
     )
 
 
-def _common_fields(result: PlanResult[F]) -> dict[str, object]:
+def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
     return {
         "plan": PlanPart(
             depth=result.depth,
             seed=result.subject.seed,
             features=sorted(result.subject.features),
-            left=[rung.name for rung in result.left],
+            left=[rung.name for rung in result.unfinished_rungs],
             seconds_left=round(max(result.seconds_left, 0), 1),
-            fitting_depth=result.fitting_depth if result.left else None,
+            fitting_depth=result.fitting_depth if result.unfinished_rungs else None,
         ),
         "coverage": CoveragePart(
             steps=result.steps,
@@ -319,36 +321,46 @@ def _common_fields(result: PlanResult[F]) -> dict[str, object]:
         "rungs": [_rung_part(rung_result) for rung_result in result.results],
         "not_begun": [rung.name for rung in result.planned[len(result.results) :]],
         "stopped_by": result.stopped_by,
-        "reason": None if result.faults else result.inconclusive_reason,
+        "reason": None if result.rung_findings else result.inconclusive_reason,
     }
 
 
 def _finding_parts(
-    result: PlanResult[F], part_of: Callable[[F], _P], *, of_rungs: bool
-) -> list[_P]:
+    result: PlanResult[CounterexampleT],
+    part_of: Callable[[CounterexampleT], _FindingPartT],
+    *,
+    of_rungs: bool,
+) -> list[_FindingPartT]:
     """The findings ``of_rungs``, or else those of the searches for consequences."""
     parts = []
-    for fault in result.findings:
-        if result.is_of_rung(fault) == of_rungs:
-            cost = {"cause": fault.cost.cause, "consequence": str(fault.cost)} if fault.cost else {}
-            parts.append(msgspec.structs.replace(part_of(fault.finding), **cost))
+    for finding in result.findings:
+        if result.is_found_by_rung(finding) == of_rungs:
+            cost = (
+                {"cause": finding.cost.cause, "consequence": str(finding.cost)}
+                if finding.cost
+                else {}
+            )
+            parts.append(msgspec.structs.replace(part_of(finding.counterexample), **cost))
     return parts
 
 
 def _cause_part(
-    kind: type[_C], result: PlanResult[F], cost: Cost, part_of: Callable[[F], _P]
-) -> _C:
-    of_rungs = enumerate(filter(result.is_of_rung, result.findings))
+    kind: type[_CausePartT],
+    result: PlanResult[CounterexampleT],
+    cost: Cost,
+    part_of: Callable[[CounterexampleT], _FindingPartT],
+) -> _CausePartT:
+    of_rungs = enumerate(filter(result.is_found_by_rung, result.findings))
     runs = _finding_parts(result, part_of, of_rungs=False)
     return part_from(
         kind,
         cost,
-        findings=[position for position, fault in of_rungs if fault.cost == cost],
+        findings=[position for position, finding in of_rungs if finding.cost == cost],
         runs=[run for run in runs if run.cause == cost.cause],
     )
 
 
-def _rung_part(result: RungResult[F]) -> RungPart:
+def _rung_part(result: RungResult[CounterexampleT]) -> RungPart:
     rung = result.rung
     bounds = msgspec.convert(Setup(bounds=rung.bounds).described_bounds(), BoundsPart)
     return RungPart(

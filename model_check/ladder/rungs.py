@@ -31,7 +31,7 @@ DEPTHS: tuple[Depth, ...] = get_args(Depth)
 
 
 @dataclass(frozen=True, kw_only=True)
-class PlayedRuns:
+class SchedulesToPlay:
     """The schedules that a rung plays on an external implementation."""
 
     kinds: tuple[ScheduleKind, ...]
@@ -49,7 +49,7 @@ class Rung:
     """The bugs that it aims at, in words for the user."""
     stage: Stage
     bounds: Bounds
-    plan: PlayedRuns | None = None
+    plan: SchedulesToPlay | None = None
     """The runs to play, with the servers of ``bounds``."""
     steps: int = 0
     """The steps of guided runs to take, with the servers and initial voters of ``bounds``."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from itertools import cycle
 
-from model_check.ladder.rungs import Depth, PlayedRuns, Rung, SubjectKind
+from model_check.ladder.rungs import Depth, Rung, SchedulesToPlay, SubjectKind
 from model_check.raft.bounds import Bounds
 
 PLAYS = (
@@ -19,45 +19,49 @@ PLAYS = (
         "logs that diverge over several terms",
         "play",
         Bounds(),
-        PlayedRuns(kinds=("partitions",), walks=200),
+        SchedulesToPlay(kinds=("partitions",), walks=200),
     ),
     Rung(
         "partitions-of-five",
         "majorities that hardly overlap",
         "play",
         Bounds(servers=5),
-        PlayedRuns(kinds=("partitions",), walks=100),
+        SchedulesToPlay(kinds=("partitions",), walks=100),
     ),
     Rung(
-        "known-runs", "the bugs of the catalogue", "play", Bounds(), PlayedRuns(kinds=("mutants",))
+        "known-runs",
+        "the bugs of the catalogue",
+        "play",
+        Bounds(),
+        SchedulesToPlay(kinds=("mutants",)),
     ),
     Rung(
         "known-runs-of-five",
         "known bugs that need five servers",
         "play",
         Bounds(servers=5),
-        PlayedRuns(kinds=("mutants",)),
+        SchedulesToPlay(kinds=("mutants",)),
     ),
     Rung(
         "known-changes-of-four",
         "the bug of 2015, and others that need four voters",
         "play",
         Bounds(servers=4, membership="single"),
-        PlayedRuns(kinds=("mutants",)),
+        SchedulesToPlay(kinds=("mutants",)),
     ),
     Rung(
         "walks",
         "rare orders of events",
         "play",
         Bounds(),
-        PlayedRuns(kinds=("random",), walks=100),
+        SchedulesToPlay(kinds=("random",), walks=100),
     ),
     Rung(
         "more-walks",
         "anything in many random runs",
         "play",
         Bounds(),
-        PlayedRuns(kinds=("cover", "random", "partitions"), walks=5000, seed=1),
+        SchedulesToPlay(kinds=("cover", "random", "partitions"), walks=5000, seed=1),
     ),
 )
 """The rungs that play recorded or generated schedules on an external implementation."""

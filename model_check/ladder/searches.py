@@ -25,22 +25,22 @@ from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.ladder.execution import POLL, Workers
-from model_check.ladder.subject import F, Subject
+from model_check.ladder.subject import CounterexampleT, Subject
 
 
 @dataclass(frozen=True)
-class PlannedSearch(Generic[F]):
+class PlannedSearch(Generic[CounterexampleT]):
     """All parameters of a `ConsequenceSearch`. Equal parameters give the same runs on one system
     under test (the *subject*), so they are the key of a worker's result."""
 
-    own: frozenset[str]
+    bug_rules: frozenset[str]
     """The rules that the bug breaks."""
     forbidden: frozenset[str]
     """The rules of other bugs, which the runs must not break."""
     unwanted: frozenset[str]
     """The violations that are no worse than the bug's known consequences."""
     takes_any_damage: bool
-    """Whether damage to data is reported even if its run breaks no `own` rule."""
+    """Whether damage to data is reported even if its run breaks no `bug_rules` rule."""
     avoided: Baseline
     """The signatures of other bugs, at which a run ends."""
     steps: int
@@ -49,12 +49,12 @@ class PlannedSearch(Generic[F]):
     guides: tuple[Guide, ...]
     """The runs of the bug's findings, which the search follows first."""
     shape: ClusterShape
-    finding: F = field(hash=False)
-    """The finding whose settings the servers get."""
+    counterexample: CounterexampleT = field(hash=False)
+    """The counterexample whose settings the servers get."""
 
     @contextmanager
     def started(
-        self, subject: Subject[F], before_each: Callable[[], None]
+        self, subject: Subject[CounterexampleT], before_each: Callable[[], None]
     ) -> Iterator[ConsequenceSearch[Any]]:
         """Give the search, with servers that start on demand and are closed afterwards.
         ``before_each`` is called before each move."""
@@ -63,7 +63,7 @@ class PlannedSearch(Generic[F]):
 
             def servers_of(shape: ClusterShape) -> Servers[Any] | None:
                 if shape not in started:
-                    servers = subject.servers_like(self.finding, shape)
+                    servers = subject.servers_like(self.counterexample, shape)
                     started[shape] = servers and stack.enter_context(closing(servers))
                 return started[shape]
 
@@ -72,10 +72,10 @@ class PlannedSearch(Generic[F]):
             search: ConsequenceSearch[Any] = ConsequenceSearch(
                 servers_of,
                 self.guides,
-                known_guides(self.own, features, self.withheld),
-                own=self.own,
+                known_guides(self.bug_rules, features, self.withheld),
+                bug_rules=self.bug_rules,
                 forbidden=self.forbidden,
-                seed=f"{subject.seed} {' '.join(sorted(self.own))}",
+                seed=f"{subject.seed} {' '.join(sorted(self.bug_rules))}",
                 before_each=before_each,
             )
             search.takes_any_damage, search.unwanted = self.takes_any_damage, {*self.unwanted}
@@ -83,15 +83,17 @@ class PlannedSearch(Generic[F]):
             yield search
 
 
-class SpeculativeSearches(Generic[F]):
+class SpeculativeSearches(Generic[CounterexampleT]):
     """Runs upcoming searches on the ``workers``, if there are any."""
 
-    def __init__(self, subject: Subject[F], workers: Workers | None, deadline: Deadline) -> None:
+    def __init__(
+        self, subject: Subject[CounterexampleT], workers: Workers | None, deadline: Deadline
+    ) -> None:
         self._subject, self._workers, self._deadline = subject, workers, deadline
-        self._waiting: list[PlannedSearch[F]] = []
-        self._begun: dict[PlannedSearch[F], Future[int | None]] = {}
+        self._waiting: list[PlannedSearch[CounterexampleT]] = []
+        self._begun: dict[PlannedSearch[CounterexampleT], Future[int | None]] = {}
 
-    def expect(self, searches: Sequence[PlannedSearch[F]]) -> None:
+    def expect(self, searches: Sequence[PlannedSearch[CounterexampleT]]) -> None:
         """Set the upcoming searches. Workers begin at the last, and this process at the first."""
         self._waiting = [search for search in searches if search not in self._begun]
 
@@ -112,7 +114,7 @@ class SpeculativeSearches(Generic[F]):
             except (BrokenExecutor, pickle.PicklingError, AttributeError, TypeError):
                 self._workers = None  # lost, or the values have classes of a user's file
 
-    def steps_if_fruitless(self, search: PlannedSearch[F]) -> int | None:
+    def steps_if_fruitless(self, search: PlannedSearch[CounterexampleT]) -> int | None:
         """Wait for the worker that runs ``search``, and return its steps if it found nothing. None
         means that this process must run the search."""
         if (future := self._begun.get(search)) is None:

@@ -41,7 +41,7 @@ def with_shortcuts(search: Callable[..., RungResult[Finding]]) -> RungResult[Fin
     except AdapterFailed as failed:
         first_failure = failed
     exact = search(shortcuts=False)
-    if exact.faults or exact.incomplete or not exact.size:
+    if exact.findings or exact.incomplete or not exact.size:
         return exact
     try:
         again = search(shortcuts=True)
@@ -49,6 +49,6 @@ def with_shortcuts(search: Callable[..., RungResult[Finding]]) -> RungResult[Fin
         if failed.request == first_failure.request:
             return exact
     else:
-        if again.faults or again.incomplete or not again.size:
+        if again.findings or again.incomplete or not again.size:
             return again
     raise first_failure

@@ -1,13 +1,13 @@
 """The interface between the fixed plan of searches and the system under test, the *subject*.
 
 Each search of the plan is a *rung*. `Subject.complete` runs a rung and returns a `RungResult`, with
-a `RungFault` for each violation. Subclasses supply the search itself, for Raft as a Python step
+a `RungFinding` for each violation. Subclasses supply the search itself, for Raft as a Python step
 function (a *core*) or for an external implementation. This module repeats searches so that one
-fault hides no other, and filters out two kinds of faults:
+finding hides no other, and filters out two kinds of findings:
 
 - Harmless deviations from the paper's rules. The *profile* is the set of deviations that are
   allowed now. The *fallbacks* are deviations that are added to it automatically when a run shows
-  them, which *clears* the fault.
+  them, which *clears* the finding.
 - Known bugs, which the user lists in a *baseline*. They are matched by *signature*: the name of the
   violation, with the conditions of its run.
 """
@@ -28,7 +28,7 @@ from model_check.drive.guided.variants import VariantRun
 from model_check.drive.run import Run
 from model_check.drive.servers import Servers
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE
-from model_check.findings.cost import ANSWERS, SPOILS_ANSWERS, Cost, risks_no_data
+from model_check.findings.cost import CLIENT_ANSWERS, SPOILS_ANSWERS, Cost, risks_no_data
 from model_check.findings.signature import Baseline, RunSignatures, Signature, covering
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
@@ -48,19 +48,19 @@ from spec.monitor.run import MonitoredStep, rule_violations
 if TYPE_CHECKING:
     from model_check.oracle.play.campaign import Campaign
 
-F = TypeVar("F")
-"""The type of a finding with its run, which depends on the kind of subject."""
+CounterexampleT = TypeVar("CounterexampleT")
+"""The type of a violating run with its settings, which depends on the kind of subject."""
 
 
 @dataclass(frozen=True)
-class RungFault(Generic[F]):
+class RungFinding(Generic[CounterexampleT]):
     """A violated property, a broken rule, or a failed step."""
 
     names: tuple[str, ...]
     """The name of what the last action violates; then the rule broken first, if that differs."""
     actions: int
     """The length of the run."""
-    finding: F
+    counterexample: CounterexampleT
     is_shortened: bool = True
     cost: Cost | None = None
     """The consequences of the bug behind it, which are searched for after the last rung."""
@@ -93,17 +93,17 @@ class ObservedRun(NamedTuple):
 
 
 @dataclass(frozen=True, kw_only=True)
-class RungResult(Generic[F]):
+class RungResult(Generic[CounterexampleT]):
     """The result of one rung."""
 
     rung: Rung
-    faults: tuple[RungFault[F], ...] = ()
+    findings: tuple[RungFinding[CounterexampleT], ...] = ()
     incomplete: str | None = None
     """Why the rung does not count as completed."""
     is_skipped: bool = False
     """Whether it does not apply to the subject. No amount of time would complete it."""
     has_gone_on: bool = False
-    """Whether the search went on after its faults, so that they hide no others."""
+    """Whether the search went on after its findings, so that they hide no others."""
     inconclusive_reason: str | None = None
     """A potential violation that there was no time to confirm or refute."""
     remark: str | None = None
@@ -131,8 +131,8 @@ class RungResult(Generic[F]):
 
     @property
     def violated(self) -> list[str]:
-        """The names of its faults."""
-        return [*dict.fromkeys(name for fault in self.faults for name in fault.names)]
+        """The names of its findings."""
+        return [*dict.fromkeys(name for finding in self.findings for name in finding.names)]
 
     @property
     def is_done(self) -> bool:
@@ -140,7 +140,7 @@ class RungResult(Generic[F]):
         return self.incomplete is None or self.is_skipped
 
 
-class Subject(ABC, Generic[F]):
+class Subject(ABC, Generic[CounterexampleT]):
     """A system under test. Workers get copies of it, which `learn_from` merges back."""
 
     kind: SubjectKind
@@ -153,8 +153,8 @@ class Subject(ABC, Generic[F]):
     baseline: Baseline = ()
     claims: FindingClaims | None = None
     """The violations that parallel rungs are about to report; set only in a worker's copy."""
-    tolerated: tuple[RungFault[F], ...] = ()
-    """The faults that caused fallbacks to be added to `profile`."""
+    tolerated: tuple[RungFinding[CounterexampleT], ...] = ()
+    """The findings that caused fallbacks to be added to `profile`."""
     uncombined: tuple[tuple[str, Profile], ...] = ()
     """The violations that a profile would allow alone, but that are not known to be safe together
     with the fallbacks in force; each with that profile."""
@@ -164,52 +164,60 @@ class Subject(ABC, Generic[F]):
     @abstractmethod
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
-    ) -> RungResult[F]:
+    ) -> RungResult[CounterexampleT]:
         """Run ``rung`` once, without reporting the ``ignored`` labels.
 
-        The search ends at the first fault. If it ``goes_on`` and its kind allows that, it runs to
+        The search ends at the first finding. If it ``goes_on`` and its kind allows that, it runs to
         its end, or until a fallback is added.
         """
 
     @abstractmethod
-    def obeys(self, finding: F, profile: Profile) -> bool:
-        """Whether ``profile`` fits the subject, and tolerates what ``finding`` violates."""
+    def obeys(self, counterexample: CounterexampleT, profile: Profile) -> bool:
+        """Whether ``profile`` fits the subject, and tolerates what ``counterexample`` violates."""
 
-    def shortest(self, fault: RungFault[F], deadline: Deadline) -> RungFault[F]:
-        """Return an exploration's ``fault`` with the shortest run that a small search finds."""
-        return fault
+    def shortest(
+        self, finding: RungFinding[CounterexampleT], deadline: Deadline
+    ) -> RungFinding[CounterexampleT]:
+        """Return an exploration's ``finding`` with the shortest run that a small search finds."""
+        return finding
 
-    def with_signatures(self, fault: RungFault[F]) -> RungFault[F]:
-        """Return ``fault`` with its signatures. The faults of a core have none."""
-        return fault
+    def with_signatures(
+        self, finding: RungFinding[CounterexampleT]
+    ) -> RungFinding[CounterexampleT]:
+        """Return ``finding`` with its signatures. The findings of a core have none."""
+        return finding
 
-    def accepting_entries(self, fault: RungFault[F]) -> frozenset[int]:
+    def accepting_entries(self, finding: RungFinding[CounterexampleT]) -> frozenset[int]:
         """Return the positions of the baseline entries that together cover all signatures of
-        ``fault``. The set is empty if the fault is new."""
-        entries = [covering(self.baseline, signature) for signature in fault.signatures.own]
+        ``finding``. The set is empty if the finding is new."""
+        entries = [
+            covering(self.baseline, signature) for signature in finding.signatures.of_finding
+        ]
         return frozenset[int]().union(*entries) if all(entries) else frozenset()
 
-    def fault_of(
+    def finding_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
-    ) -> RungFault[F] | None:
-        """Return the shortened and confirmed fault of ``variant``, another run to a reported
+    ) -> RungFinding[CounterexampleT] | None:
+        """Return the shortened and confirmed finding of ``variant``, another run to a reported
         violation; None if ``known`` covers it, or the subject has no signatures."""
         return None
 
     def learn_from(self, other: Self) -> None:
         """Take over what a copy has found out about the subject while it ran a rung."""
-        for fault in other.tolerated:
-            self.clears(fault)
+        for finding in other.tolerated:
+            self.clears(finding)
         self.uncombined = tuple(dict((*self.uncombined, *other.uncombined)).items())
 
-    def adopted(self, result: RungResult[F], other: Self) -> RungResult[F]:
-        """Merge the worker's copy ``other``, and return its ``result``. A fault that the copy has
+    def adopted(
+        self, result: RungResult[CounterexampleT], other: Self
+    ) -> RungResult[CounterexampleT]:
+        """Merge the worker's copy ``other``, and return its ``result``. A finding that the copy has
         cleared is put back if its fallback is not known to be safe with those in force here."""
         self.learn_from(other)
-        faults = (
-            self.with_signatures(fault) for fault in other.tolerated if not self.clears(fault)
+        findings = (
+            self.with_signatures(finding) for finding in other.tolerated if not self.clears(finding)
         )
-        return replace(result, faults=(*faults, *result.faults))
+        return replace(result, findings=(*findings, *result.findings))
 
     # --- what a verdict needs ------------------------------------------------------------------
 
@@ -234,7 +242,7 @@ class Subject(ABC, Generic[F]):
         return frozenset()
 
     def shortfalls(self) -> Iterator[str]:
-        """Yield any further reasons why a check without faults is inconclusive."""
+        """Yield any further reasons why a check without findings is inconclusive."""
         return iter(())
 
     def invisible(self) -> frozenset[str]:
@@ -246,73 +254,81 @@ class Subject(ABC, Generic[F]):
     # --- what a search for consequences needs ---------------------------------------------------
 
     @abstractmethod
-    def observed(self, finding: F) -> ObservedRun:
-        """The run of ``finding`` as the rules see it."""
+    def observed(self, counterexample: CounterexampleT) -> ObservedRun:
+        """The run of ``counterexample`` as the rules see it."""
 
-    def tolerated_in(self, fault: RungFault[F]) -> tuple[str, ...]:
-        """The rules that the run of ``fault`` breaks in a way that the profile allows."""
-        run, steps, checker = self.observed(fault.finding)
+    def tolerated_in(self, finding: RungFinding[CounterexampleT]) -> tuple[str, ...]:
+        """The rules that the run of ``finding`` breaks in a way that the profile allows."""
+        run, steps, checker = self.observed(finding.counterexample)
         reported = [*rule_violations(run.initial, steps, checker)]
         strict = rule_violations(run.initial, steps, replace(checker, profile=PAPER))
         names = {breach.rule.id for breach in strict if breach not in reported}
         # The rule lets a removed leader stay until its next heartbeat, which a shortened run lacks.
-        if any(LEADER_WITHOUT_VOTE in signature.needs for signature in fault.signatures.own):
+        if any(
+            LEADER_WITHOUT_VOTE in signature.needs for signature in finding.signatures.of_finding
+        ):
             names.add(removed_leader.id)
         return tuple(sorted(names & self.profile.weakened))
 
-    def servers_like(self, finding: F, shape: ClusterShape) -> Servers[Any] | None:
-        """Return a cluster of the size ``shape`` with the settings of ``finding`` and all checks;
-        None if it does not start."""
+    def servers_like(
+        self, counterexample: CounterexampleT, shape: ClusterShape
+    ) -> Servers[Any] | None:
+        """Return a cluster of the size ``shape`` with the settings of ``counterexample`` and all
+        checks; None if it does not start."""
         return None
 
     @abstractmethod
-    def confirmed(self, run: Run[Any]) -> RungFault[F]:
-        """Return the fault of a run on `servers_like`, after an independent replay."""
+    def confirmed(self, run: Run[Any]) -> RungFinding[CounterexampleT]:
+        """Return the finding of a run on `servers_like`, after an independent replay."""
 
     # --- running a rung ------------------------------------------------------------------------
 
     def run(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
-    ) -> RungResult[F]:
-        """Return the result of `search` without the faults that fallbacks clear. Those fallbacks
-        stay in force, and if no other fault is left, the search is repeated under them."""
-        ignored = ignored if ignored.isdisjoint(SPOILS_ANSWERS) else ignored | {ANSWERS}
+    ) -> RungResult[CounterexampleT]:
+        """Return the result of `search` without the findings that fallbacks clear. Those fallbacks
+        stay in force, and if no other finding is left, the search is repeated under them."""
+        ignored = ignored if ignored.isdisjoint(SPOILS_ANSWERS) else ignored | {CLIENT_ANSWERS}
         while True:
             profile, result = self.profile, self.search(rung, ignored, deadline, goes_on=goes_on)
-            faults = tuple(filter(None, map(self.uncleared, result.faults)))
+            findings = tuple(filter(None, map(self.uncleared, result.findings)))
             if self.profile == profile:
                 return result
-            if faults:
-                return replace(result, faults=faults, has_gone_on=False)
+            if findings:
+                return replace(result, findings=findings, has_gone_on=False)
 
     def may_clear(self, name: str) -> bool:
         """Whether a fallback weakens the property or rule of this name."""
         return name in Profile("", (*self.fallbacks,)).weakened
 
-    def takes_fallback(self, fault: RungFault[F]) -> bool:
-        """Add the fallbacks that ``fault`` needs, and return whether the profile has changed."""
+    def takes_fallback(self, finding: RungFinding[CounterexampleT]) -> bool:
+        """Add the fallbacks that ``finding`` needs, and return whether the profile has changed."""
         profile = self.profile
-        self.uncleared(fault)
+        self.uncleared(finding)
         return self.profile != profile
 
-    def uncleared(self, fault: RungFault[F]) -> RungFault[F] | None:
-        """Add the fallbacks that ``fault`` needs. Return None if they clear it, else the fault."""
-        return None if self.clears(fault) else fault
+    def uncleared(
+        self, finding: RungFinding[CounterexampleT]
+    ) -> RungFinding[CounterexampleT] | None:
+        """Add the fallbacks that ``finding`` needs. Return None if they clear it, else the
+        finding."""
+        return None if self.clears(finding) else finding
 
-    def clears(self, fault: RungFault[F]) -> bool:
-        """Try to switch to a profile that allows ``fault`` and all faults cleared before, and
+    def clears(self, finding: RungFinding[CounterexampleT]) -> bool:
+        """Try to switch to a profile that allows ``finding`` and all findings cleared before, and
         return whether there is such a profile. If only the combination fails, note it in
         `uncombined`."""
-        if not (self.may_clear(fault.names[0]) or fault.names[0] in self.profile.weakened):
-            return False  # or else all choices for the earlier faults would be tried
-        start, faults = self._initial_profile or self.profile, (*self.tolerated, fault)
+        if not (self.may_clear(finding.names[0]) or finding.names[0] in self.profile.weakened):
+            return False  # or else all choices for the earlier findings would be tried
+        start, findings = self._initial_profile or self.profile, (*self.tolerated, finding)
         violations = [
-            Accusation(shown.names[0], partial(self.obeys, shown.finding)) for shown in faults
+            Accusation(shown.names[0], partial(self.obeys, shown.counterexample))
+            for shown in findings
         ]
         found = clearing(start, self.fallbacks, violations)
         if found is not None and found != self.profile:
-            self._initial_profile, self.profile, self.tolerated = start, found, faults
-        name = fault.names[0]
+            self._initial_profile, self.profile, self.tolerated = start, found, findings
+        name = finding.names[0]
         is_unexplained = found is None and self.tolerated and name not in dict(self.uncombined)
         alone = clearing(start, self.fallbacks, violations[-1:]) if is_unexplained else None
         if alone is not None and alone != start:  # or else it breaks only a side condition
@@ -321,41 +337,43 @@ class Subject(ABC, Generic[F]):
 
     def complete(
         self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
-    ) -> RungResult[F]:
-        """Run ``rung``, and return all its faults that are neither ``known`` nor in the baseline.
+    ) -> RungResult[CounterexampleT]:
+        """Run ``rung``, and return all its findings that are neither ``known`` nor in the baseline.
 
-        A search that ends at a fault is `run` again with that fault ignored, so that it hides no
-        other. An interrupt or the deadline gives an incomplete result.
+        A search that ends at a finding is `run` again with that finding ignored, so that it hides
+        no other. An interrupt or the deadline gives an incomplete result.
         """
         started = time.monotonic()
-        last: RungResult[F] = RungResult(rung=rung)
-        faults: list[RungFault[F]] = []
+        last: RungResult[CounterexampleT] = RungResult(rung=rung)
+        findings: list[RungFinding[CounterexampleT]] = []
         try:
             with enforced(deadline):
                 while True:
                     last = self.run(rung, known, deadline, goes_on=not stop_at_first)
                     new = [
-                        self.with_signatures(fault) for fault in last.faults if fault.is_new(known)
+                        self.with_signatures(finding)
+                        for finding in last.findings
+                        if finding.is_new(known)
                     ]
-                    faults += new
-                    known = known.union(*(fault.labels for fault in last.faults))
-                    unsafe = (fault for fault in new if not fault.is_safe)
+                    findings += new
+                    known = known.union(*(finding.labels for finding in last.findings))
+                    unsafe = (finding for finding in new if not finding.is_safe)
                     is_found = stop_at_first and not all(map(self.accepting_entries, unsafe))
                     if is_found or last.has_gone_on or not new:
                         break
                     deadline.check()
                 if not rung.steps:
-                    faults = [self.shortest(fault, deadline) for fault in faults]
+                    findings = [self.shortest(finding, deadline) for finding in findings]
         except KeyboardInterrupt as interrupt:
             last = replace(last, incomplete=f"stopped by {deadline.interrupted(interrupt)}")
-        if last.faults and not last.has_gone_on and deadline.ended is None:
-            is_failure = last.faults[0].names[0] == TOTALITY
+        if last.findings and not last.has_gone_on and deadline.ended is None:
+            is_failure = last.findings[0].names[0] == TOTALITY
             why = "a server failed on a step" if is_failure else "stopped at the first finding"
             last = replace(last, incomplete=why)
         # Explorations cannot pass over a known finding as runs do.
         return replace(
             last,
-            faults=tuple(fault for fault in faults if not self.accepting_entries(fault)),
-            known=last.known.union(*map(self.accepting_entries, faults)),
+            findings=tuple(finding for finding in findings if not self.accepting_entries(finding)),
+            known=last.known.union(*map(self.accepting_entries, findings)),
             seconds=time.monotonic() - started,
         )

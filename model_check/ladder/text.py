@@ -2,10 +2,10 @@
 
 The plan (*ladder*) is a fixed list of searches (*rungs*): batches of guided random runs, scripted
 runs, and exhaustive explorations of small clusters. Its *subject* is either a *core*, a Raft step
-function in Python, or a *foreign* implementation behind an adapter. For both, this module words the
-progress lines, the one-screen default output and the ``--verbose`` text.
+function in Python, or a *foreign* implementation behind an adapter. For both, this module writes
+the progress lines, the one-screen default output and the ``--verbose`` text.
 
-A *fault* is a violating run that a search found. Faults with one defect form a *cause*, whose
+A *finding* is a violating run that a search found. Findings with one defect form a *cause*, whose
 `Cost` is its worst consequence. The *profile* is the set of allowed deviations (*departures*) from
 Raft's rules. *Detection* is how many bugs of the built-in catalogue the same searches find.
 """
@@ -29,7 +29,7 @@ from model_check.ladder.foreign import ForeignSubject
 from model_check.ladder.notes import implementation_notes, plan_notes, profile_notes
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
-from model_check.ladder.subject import F, RungResult
+from model_check.ladder.subject import CounterexampleT, RungResult
 from model_check.ladder.verdict import PlanResult, duration_text
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
@@ -66,7 +66,7 @@ SHOWN_SITUATIONS = 3
 """Maximum number of missed kinds of steps that the text lists. The JSON report has all."""
 
 
-def describe_rung(result: RungResult[F]) -> str:
+def describe_rung(result: RungResult[CounterexampleT]) -> str:
     """Return a line on one search: its findings, its size, and why it was not completed."""
     names = ", ".join(result.violated)
     unit = "states" if result.rung.is_exploration else "steps"
@@ -76,7 +76,7 @@ def describe_rung(result: RungResult[F]) -> str:
     )
 
 
-def describe_last_rung(so_far: PlanResult[F]) -> str:
+def describe_last_rung(so_far: PlanResult[CounterexampleT]) -> str:
     """Return the verbose progress line for the latest search, with the estimated time left."""
     last = so_far.results[-1]
     line = f"[{len(so_far.results)}/{len(so_far.planned)}] {last.rung.name}: {describe_rung(last)}"
@@ -87,7 +87,7 @@ def describe_last_rung(so_far: PlanResult[F]) -> str:
     return line
 
 
-def _reason_without_findings(result: PlanResult[F]) -> str:
+def _reason_without_findings(result: PlanResult[CounterexampleT]) -> str:
     """Return the words that follow the verdict in the headline if there are no findings."""
     if result.inconclusive_reason:
         return result.inconclusive_reason
@@ -96,20 +96,20 @@ def _reason_without_findings(result: PlanResult[F]) -> str:
     return f"no violation found in {' and '.join(filter(None, work))}"
 
 
-def _random_runs(result: PlanResult[F]) -> int:
+def _random_runs(result: PlanResult[CounterexampleT]) -> int:
     return sum(search.coverage.runs for search in result.results if search.coverage)
 
 
-def _describe_other_searches(result: PlanResult[F]) -> str:
+def _describe_other_searches(result: PlanResult[CounterexampleT]) -> str:
     """Return the number of completed searches other than guided runs, in words; empty for none."""
     number = sum(not search.rung.steps for search in result.completed)
     kind = "scripted or bounded search"
     return count(number, kind, f"{kind}es") if number else ""
 
 
-def _verbose_rows(result: PlanResult[F]) -> Iterator[tuple[str, str]]:
+def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, str]]:
     """Yield the label and text of each verbose row. Rows with an empty text are not printed."""
-    violated = (name for fault in result.findings for name in fault.names)
+    violated = (name for finding in result.findings for name in finding.names)
     yield "findings", ", ".join(dict.fromkeys(violated))
     for cost in result.costs if len(result.costs) > 1 else ():
         yield f"cause {cost.cause}", f"{_name_of_cause(result, cost)}: {cost}"
@@ -140,10 +140,10 @@ def _verbose_rows(result: PlanResult[F]) -> Iterator[tuple[str, str]]:
     yield "reached", ", ".join(milestone_names(result, reached=True))
     yield "not reached", ", ".join(milestone_names(result, reached=False))
     yield "situations", _describe_situations(result)
-    yield "detection", "" if result.faults else str(result.detection)
+    yield "detection", "" if result.rung_findings else str(result.detection)
 
 
-def _describe_sizes(result: PlanResult[F]) -> tuple[str, str]:
+def _describe_sizes(result: PlanResult[CounterexampleT]) -> tuple[str, str]:
     """Return the largest log, batch, cluster, term and index of the random runs: in full, and in
     brief."""
     most = result.extent
@@ -162,11 +162,11 @@ def _magnitude(number: int) -> str:
     return f"{number:,}" if number < 10**6 else f"{number:.1e}".replace("+0", "").replace("+", "")
 
 
-def _name_of_cause(result: PlanResult[F], cost: Cost) -> str:
+def _name_of_cause(result: PlanResult[CounterexampleT], cost: Cost) -> str:
     """Return a name for a cause: its broken rules or its crash message, followed by the conditions
     that distinguish it from other causes."""
-    worst = next(fault for fault in result.costed if fault.cost == cost)
-    violation, name = result.subject.observed(worst.finding).run.violation, worst.names[0]
+    worst = next(finding for finding in result.costed if finding.cost == cost)
+    violation, name = result.subject.observed(worst.counterexample).run.violation, worst.names[0]
     if violation is not None and name == TOTALITY:
         name = kind_of_failure(violation.explanation)
     needs = ", ".join(sorted(essential(frozenset(cost.needs))))
@@ -192,14 +192,14 @@ def _rung_names(rungs: Iterable[Rung]) -> str:
     return ", ".join(parts)
 
 
-def milestone_names(result: PlanResult[F], *, reached: bool) -> list[str]:
+def milestone_names(result: PlanResult[CounterexampleT], *, reached: bool) -> list[str]:
     """Return the milestones (events such as a commit) that some run ``reached``, or that none
     did."""
     names = (milestone.name for milestone in result.subject.milestones)
     return [name for name in names if (name in result.reached) == reached]
 
 
-def _describe_situations(result: PlanResult[F]) -> str:
+def _describe_situations(result: PlanResult[CounterexampleT]) -> str:
     """Return how many kinds of steps occurred, and which of the reference's kinds did not."""
     text, missed = f"{len(result.situations):,} reached", result.missed_situations
     if not missed:
@@ -221,8 +221,8 @@ def describe_core_finding(finding: CheckResult, cost: Cost | None = None) -> str
 def summary_of_core_ladder(result: PlanResult[CheckResult]) -> str:
     """Return the verbose text of ``check``: the verdict, the rows and the notes."""
     headline = f"{CORE_VERDICTS[result.outcome]}: {_reason_without_findings(result)}"
-    if result.faults:
-        headline = describe_core_finding(result.findings[0].finding, result.findings[0].cost)
+    if result.rung_findings:
+        headline = describe_core_finding(result.findings[0].counterexample, result.findings[0].cost)
     elif result.outcome == "passed":
         headline += describe_departures(result.subject.profile)
     rows = ("features", ", ".join(sorted(result.subject.features))), *_verbose_rows(result)
@@ -232,8 +232,8 @@ def summary_of_core_ladder(result: PlanResult[CheckResult]) -> str:
 def answer_of_core_ladder(result: PlanResult[CheckResult], name: str) -> ShortAnswer:
     """Return the default output of ``check`` for the core that is called ``name``."""
     is_pass, worst = result.outcome == "passed", dict[Cost | None, CheckResult]()
-    for fault in result.findings:
-        worst.setdefault(fault.cost, fault.finding)
+    for finding in result.findings:
+        worst.setdefault(finding.cost, finding.counterexample)
     off = sorted(ALL_FEATURES - result.subject.features) if is_pass else ()
     advice = {
         "passed": f"raft-ref prove proves safety without bounds; {_advice_after_pass(result)}",
@@ -257,7 +257,7 @@ def answer_of_core_ladder(result: PlanResult[CheckResult], name: str) -> ShortAn
     return with_core_causes(answer, [(finding, cost) for cost, finding in worst.items()])
 
 
-def _describe_effort(result: PlanResult[F]) -> str:
+def _describe_effort(result: PlanResult[CounterexampleT]) -> str:
     """Return the end of the row "checked": the amount of work that the headline does not give."""
     parts = [f"{result.steps:,} random steps" if result.steps else ""]
     if result.outcome != "passed" or result.known:
@@ -265,15 +265,15 @@ def _describe_effort(result: PlanResult[F]) -> str:
     return "".join(f", {part}" for part in parts if part)
 
 
-def _advice_after_pass(result: PlanResult[F]) -> str:
+def _advice_after_pass(result: PlanResult[CounterexampleT]) -> str:
     deeper = DEPTHS[DEPTHS.index(result.depth) + 1 :]
     return f"--depth {deeper[0]} searches longer" if deeper else "another --seed tries other runs"
 
 
-def _limit_caveats(result: PlanResult[F]) -> Iterator[Caveat]:
+def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
     """Yield the rows that weaken the verdict: how many known bugs such searches find, how large the
     runs were, and each way in which the searches fell short of the plan."""
-    if not result.faults:
+    if not result.rung_findings:
         found, missed = len(result.detection.found), len(result.detection.missed)
         share = f"{found} of {found + missed}"
         whole = f"not a proof: the same searches catch {share} known Raft bugs"
@@ -281,16 +281,16 @@ def _limit_caveats(result: PlanResult[F]) -> Iterator[Caveat]:
         if result.steps:
             sizes, brief_sizes = _describe_sizes(result)
             yield "limits", f"runs had {sizes}", sizes, brief_sizes
-    elif result.left:
+    elif result.unfinished_rungs:
         why = result.stopped_by or "a finding"
-        left = f"{len(result.left)} of {len(result.planned)}"
+        left = f"{len(result.unfinished_rungs)} of {len(result.planned)}"
         yield "limits", f"{left} searches not finished: stopped by {why}"
     reasons = (
         search.incomplete if search.is_skipped else search.remark for search in result.results
     )
     for reason, number in Counter(filter(None, reasons)).items():
         yield "limits", f"{count(number, 'search', 'searches')}: {plain(reason)}"
-    if not result.faults and (missed := len(result.missed_situations)):
+    if not result.rung_findings and (missed := len(result.missed_situations)):
         kinds = f"{count(missed, 'kind')} of step"
         never = f"{kinds} that the reference takes never occurred"
         yield "limits", never, f"{kinds} not reached"
@@ -299,26 +299,26 @@ def _limit_caveats(result: PlanResult[F]) -> Iterator[Caveat]:
         yield "not judged", f"{runs}: {plain(reason)}", f"{runs} that stalled"
 
 
-def describe_progress(so_far: PlanResult[F]) -> str:
+def describe_progress(so_far: PlanResult[CounterexampleT]) -> str:
     """Return the status line: the searches that are done, their findings, and the time left."""
-    found = f", {count(len(so_far.faults), 'finding')}" if so_far.faults else ""
-    left = f", about {duration_text(so_far.seconds_left)} left" if so_far.left else ""
+    found = f", {count(len(so_far.rung_findings), 'finding')}" if so_far.rung_findings else ""
+    left = f", about {duration_text(so_far.seconds_left)} left" if so_far.unfinished_rungs else ""
     return f"{len(so_far.results)} of {len(so_far.planned)} searches done{found}{left}"
 
 
-def notes_on_ladder(result: PlanResult[F]) -> Iterator[str]:
+def notes_on_ladder(result: PlanResult[CounterexampleT]) -> Iterator[str]:
     """Yield all notes on the plan's result, as lines."""
     return map(str, plan_notes(result))
 
 
-def notes_on_profile(result: PlanResult[F]) -> Iterator[str]:
+def notes_on_profile(result: PlanResult[CounterexampleT]) -> Iterator[str]:
     """Yield the notes on the allowed deviations, as lines."""
     return map(str, profile_notes(result))
 
 
 def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject) -> VerdictText:
     """Return the text of ``conform``, from which its default and verbose output are made."""
-    setup, findings = subject.setup, tuple(fault.finding for fault in result.findings)
+    setup, findings = subject.setup, tuple(finding.counterexample for finding in result.findings)
     rows = (
         *describe_adapter(subject.init.name, setup),
         *_verbose_rows(result),
@@ -334,7 +334,7 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
         unjudged=result.unjudged,
         remarks=tuple(implementation_notes(result, subject)),
         findings=findings,
-        costs=tuple(fault.cost for fault in result.costed),
+        costs=tuple(finding.cost for finding in result.costed),
         hidden=subject.tested.hidden,
         scope=f"--depth {result.depth}, {NETWORK_FAULTS[setup.space.network]}",
         effort=_describe_effort(result),

@@ -4,8 +4,9 @@ The searches of the fixed plan (the *rungs*) report each rule once, but two bugs
 rule. So random searches also keep *variants*: runs that break it under other conditions. A
 *signature* is the rule together with such conditions.
 
-For example, if the reported run needs a restart and a variant has none, the finding does not
-*cover* the variant. The system under test (the *subject*) then replays and shortens the variant,
+A finding *covers* a variant that has the same rule and at least the same conditions. For example,
+if the reported run needs a restart and a variant has none, the finding does not
+cover the variant. The system under test (the *subject*) then replays and shortens the variant,
 and it becomes a finding with its own *cause*, or presumed bug.
 """
 
@@ -15,24 +16,28 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
 
-from model_check.drive.consequences.causes import serve_liveness
+from model_check.drive.consequences.causes import are_liveness_rules
 from model_check.drive.guided.variants import VariantRun
 from model_check.findings.conditions import unusual
 from model_check.findings.signature import covering
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
-from model_check.ladder.subject import F, RungFault
+from model_check.ladder.subject import CounterexampleT, RungFinding
 from model_check.ladder.verdict import PlanResult
 
-MOST_CAUSES, MOST_ENTRIES = 3, 8
-"""The most variants of one rule that are shortened for a report, and for a list of known bugs."""
+MOST_CAUSES = 3
+"""The maximum number of variants of one rule that are shortened for a report."""
+MOST_ENTRIES = 8
+"""The maximum number of variants of one rule that are shortened for a list of known bugs."""
 
 
-def with_further_causes(result: PlanResult[F], deadline: Deadline) -> PlanResult[F]:
+def with_further_causes(
+    result: PlanResult[CounterexampleT], deadline: Deadline
+) -> PlanResult[CounterexampleT]:
     """Return ``result`` with a finding for each further cause. A variant that needs fewer
     conditions than an existing finding replaces that finding."""
     subject, tried = result.subject, Counter[str]()
-    if subject.kind != "adapter":  # only the findings of an adapter have signatures
+    if subject.kind != "adapter":  # only findings in an external implementation have signatures
         return result
     try:
         for position, variant in _sorted_variants(result):
@@ -40,24 +45,30 @@ def with_further_causes(result: PlanResult[F], deadline: Deadline) -> PlanResult
             if not _may_have_own_cause(variant):
                 continue
             causes = [
-                signature.of_cause for found in result.faults for signature in found.signatures.own
+                signature.of_cause
+                for found in result.rung_findings
+                for signature in found.signatures.of_finding
             ]
             if tried[name] == MOST_CAUSES or covering(causes, variant.signature):
                 continue
             tried[name] += 1
             with enforced(deadline), deadline.phase("looking for further causes"):
-                fault = subject.fault_of(variant, causes, deadline)
-            result = result if fault is None else _with_fault(result, position, fault)
+                finding = subject.finding_of(variant, causes, deadline)
+            result = result if finding is None else _with_finding(result, position, finding)
     except KeyboardInterrupt as interrupt:
         return replace(result, stopped_by=result.stopped_by or deadline.interrupted(interrupt))
     return result
 
 
-def other_variants(result: PlanResult[F], deadline: Deadline) -> Iterator[RungFault[F]]:
-    """Yield a fault for each variant that no finding or earlier variant covers. A list of known
-    bugs needs them, or the next check would report these variants as new."""
+def other_variants(
+    result: PlanResult[CounterexampleT], deadline: Deadline
+) -> Iterator[RungFinding[CounterexampleT]]:
+    """Yield a finding for each variant that no reported finding or earlier variant covers. A list
+    of known bugs needs them, or the next check would report these variants as new."""
     known = [
-        signature.at_any_step for found in result.findings for signature in found.signatures.own
+        signature.at_any_step
+        for found in result.findings
+        for signature in found.signatures.of_finding
     ]
     tried = Counter[str]()
     for _, variant in _sorted_variants(result):
@@ -65,9 +76,9 @@ def other_variants(result: PlanResult[F], deadline: Deadline) -> Iterator[RungFa
         if deadline.ended or tried[name] == MOST_ENTRIES or covering(known, variant.signature):
             continue
         tried[name] += 1
-        if (fault := result.subject.fault_of(variant, known, deadline)) is not None:
-            known += (signature.at_any_step for signature in fault.signatures.own)
-            yield fault
+        if (finding := result.subject.finding_of(variant, known, deadline)) is not None:
+            known += (signature.at_any_step for signature in finding.signatures.of_finding)
+            yield finding
 
 
 def _may_have_own_cause(variant: VariantRun) -> bool:
@@ -77,12 +88,12 @@ def _may_have_own_cause(variant: VariantRun) -> bool:
     a safety rule earlier, which probably explains it, unless the run has an unusual condition.
     """
     signature = variant.signature
-    is_unexplained = serve_liveness(variant.earlier) or bool(unusual(signature.needs))
+    is_unexplained = are_liveness_rules(variant.earlier) or bool(unusual(signature.needs))
     return is_unexplained and signature.violates != TOTALITY
 
 
-def _sorted_variants(result: PlanResult[F]) -> list[tuple[int, VariantRun]]:
-    """Return all variants, each after the position of its rung, the simplest first."""
+def _sorted_variants(result: PlanResult[CounterexampleT]) -> list[tuple[int, VariantRun]]:
+    """Return all variants, the simplest first, each paired with the position of its rung."""
     coverages = enumerate(rung_result.coverage for rung_result in result.results)
     found = [
         (position, variant)
@@ -93,19 +104,21 @@ def _sorted_variants(result: PlanResult[F]) -> list[tuple[int, VariantRun]]:
     return sorted(found, key=lambda pair: pair[1].order)
 
 
-def _with_fault(result: PlanResult[F], position: int, new: RungFault[F]) -> PlanResult[F]:
-    """Return ``result`` with ``new`` in the rung at ``position``, minus the faults that it
+def _with_finding(
+    result: PlanResult[CounterexampleT], position: int, new: RungFinding[CounterexampleT]
+) -> PlanResult[CounterexampleT]:
+    """Return ``result`` with ``new`` in the rung at ``position``, minus the findings that it
     covers."""
-    causes = [signature.of_cause for signature in new.signatures.own]
+    causes = [signature.of_cause for signature in new.signatures.of_finding]
 
-    def stays(old: RungFault[F]) -> bool:
+    def stays(old: RungFinding[CounterexampleT]) -> bool:
         return old.names != new.names or not all(
-            covering(causes, signature) for signature in old.signatures.own
+            covering(causes, signature) for signature in old.signatures.of_finding
         )
 
     results = [
-        replace(rung_result, faults=(*filter(stays, rung_result.faults),))
+        replace(rung_result, findings=(*filter(stays, rung_result.findings),))
         for rung_result in result.results
     ]
-    results[position] = replace(results[position], faults=(*results[position].faults, new))
+    results[position] = replace(results[position], findings=(*results[position].findings, new))
     return replace(result, results=tuple(results))

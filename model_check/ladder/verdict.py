@@ -1,11 +1,13 @@
 """The combined result of the fixed plan of searches, and the verdict that follows from it.
 
 Each search is a *rung*, and the system under test is the *subject*. The check has *failed* if a
-rung found a violation (a *fault*). It has *passed* only if all rungs are done, and the runs
+rung found a violation (a *finding*). It has *passed* only if all rungs are done, and the runs
 exercised the subject: a leader was elected, an entry was committed, and every event and feature had
 an effect. Otherwise it is *inconclusive*, and the result says why.
 
 A *milestone* is a notable event that shows such an effect, such as a compaction.
+
+A *healing phase* is the fault-free end of a run, in which the cluster must recover.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ from model_check.kernel.stop_reason import limit_of
 from model_check.ladder.detection import Detection, detection
 from model_check.ladder.plan import estimated_seconds, ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung
-from model_check.ladder.subject import F, RungFault, RungResult, Subject
+from model_check.ladder.subject import CounterexampleT, RungFinding, RungResult, Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.situations import Situation
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
@@ -40,42 +42,42 @@ EFFECTS: Mapping[str, str] = {
 
 
 @dataclass(frozen=True, kw_only=True)
-class PlanResult(Generic[F]):
+class PlanResult(Generic[CounterexampleT]):
     """The results of the rungs so far, with their coverage, the work left and the verdict."""
 
-    subject: Subject[F]
+    subject: Subject[CounterexampleT]
     planned: Sequence[Rung]
     depth: Depth = "standard"
     workers: int = 1
     budget: float | None = None
     """The time limit of the check, in seconds."""
-    results: tuple[RungResult[F], ...] = ()
+    results: tuple[RungResult[CounterexampleT], ...] = ()
     """The results of the rungs that were begun, in the order of ``planned``."""
     stopped_by: str | None = None
     missed_situations: Sequence[Situation] = ()
     """The classes of steps that the reference Raft often reaches, and the subject did not."""
-    costed: tuple[RungFault[F], ...] = ()
-    """The faults, and further runs that show their consequences, each with its `Cost`. Empty until
-    `model_check.ladder.costs` has searched for the consequences."""
+    costed: tuple[RungFinding[CounterexampleT], ...] = ()
+    """The rungs' findings, and further runs that show their consequences, each with its `Cost`.
+    Empty until `model_check.ladder.costs` has searched for the consequences."""
 
     @property
-    def findings(self) -> tuple[RungFault[F], ...]:
+    def findings(self) -> tuple[RungFinding[CounterexampleT], ...]:
         """All findings to report, the worst first once their consequences are known."""
-        return self.costed or self.faults
+        return self.costed or self.rung_findings
 
-    def is_of_rung(self, fault: RungFault[F]) -> bool:
-        """Whether a rung has found ``fault``, rather than a search for consequences."""
-        return any(found.finding is fault.finding for found in self.faults)
+    def is_found_by_rung(self, finding: RungFinding[CounterexampleT]) -> bool:
+        """Whether a rung has found ``finding``, rather than a search for consequences."""
+        return any(found.counterexample is finding.counterexample for found in self.rung_findings)
 
     @property
     def costs(self) -> list[Cost]:
         """The consequences of each presumed bug, the worst first."""
-        return [*dict.fromkeys(fault.cost for fault in self.costed if fault.cost)]
+        return [*dict.fromkeys(finding.cost for finding in self.costed if finding.cost)]
 
     @property
-    def faults(self) -> tuple[RungFault[F], ...]:
-        """All faults, in the order of the rungs."""
-        return tuple(fault for result in self.results for fault in result.faults)
+    def rung_findings(self) -> tuple[RungFinding[CounterexampleT], ...]:
+        """The findings of the rungs, in their order."""
+        return tuple(finding for result in self.results for finding in result.findings)
 
     @property
     def known(self) -> frozenset[int]:
@@ -83,7 +85,7 @@ class PlanResult(Generic[F]):
         return frozenset[int]().union(*(result.known for result in self.results))
 
     @property
-    def completed(self) -> tuple[RungResult[F], ...]:
+    def completed(self) -> tuple[RungResult[CounterexampleT], ...]:
         """The rungs that were run to their end."""
         return tuple(result for result in self.results if result.incomplete is None)
 
@@ -91,7 +93,7 @@ class PlanResult(Generic[F]):
     def unjudged(self) -> dict[str, tuple[str, ...]]:
         """The properties and rules that some rung could not check, with what it did not observe,
         unless they were found violated."""
-        violated = {name for fault in self.findings for name in fault.names}
+        violated = {name for finding in self.findings for name in finding.names}
         violated.update(name for cost in self.costs for name in cost.rules)
         found = (item for result in self.results for item in result.unjudged.items())
         return {name: why for name, why in found if name not in violated}
@@ -146,7 +148,7 @@ class PlanResult(Generic[F]):
     # --- what is left --------------------------------------------------------------------------
 
     @property
-    def left(self) -> tuple[Rung, ...]:
+    def unfinished_rungs(self) -> tuple[Rung, ...]:
         """The rungs that are not done."""
         begun = (result.rung for result in self.results if not result.is_done)
         return (*begun, *self.planned[len(self.results) :])
@@ -157,7 +159,7 @@ class PlanResult(Generic[F]):
         done = sum(map(self._work_in, timed))
         return work * (sum(result.seconds for result in timed) / done if done else 1) / self.workers
 
-    def _work_in(self, result: RungResult[F]) -> float:
+    def _work_in(self, result: RungResult[CounterexampleT]) -> float:
         """Return the work that a rung has done, in `estimated_seconds`."""
         if result.rung.steps:
             share = result.size / result.rung.steps
@@ -169,7 +171,7 @@ class PlanResult(Generic[F]):
     def seconds_left(self) -> float:
         """An estimate of the time that the rest of the plan takes."""
         done = sum(self._work_in(result) for result in self.results if not result.is_done)
-        return self._seconds_for(estimated_seconds(self.subject.kind, self.left) - done)
+        return self._seconds_for(estimated_seconds(self.subject.kind, self.unfinished_rungs) - done)
 
     @property
     def fitting_depth(self) -> Depth | None:
@@ -185,8 +187,8 @@ class PlanResult(Generic[F]):
 
     @property
     def inconclusive_reason(self) -> str | None:
-        """The reason why a check without faults is inconclusive; None if it would pass."""
-        if self.left or self.stopped_by:
+        """The reason why a check without findings is inconclusive; None if it would pass."""
+        if self.unfinished_rungs or self.stopped_by:
             return self._describe_unfinished()
         for result in self.results:
             if result.inconclusive_reason is not None:
@@ -198,8 +200,9 @@ class PlanResult(Generic[F]):
         reasons = (result.incomplete for result in self.results if not result.is_done)
         why = f"stopped by {self.stopped_by}" if self.stopped_by else next(reasons, "not finished")
         text = (
-            f"{why}: {len(self.left)} of the {len(self.planned)} searches of --depth {self.depth} "
-            f"are left, which would take about {duration_text(self.seconds_left)} more"
+            f"{why}: {len(self.unfinished_rungs)} of the {len(self.planned)} searches "
+            f"of --depth {self.depth} are left, "
+            f"which would take about {duration_text(self.seconds_left)} more"
         )
         if self.budget is None or limit_of(self.stopped_by) != "time":
             return text
@@ -229,7 +232,7 @@ class PlanResult(Generic[F]):
     @property
     def outcome(self) -> Literal["passed", "failed", "inconclusive"]:
         """The verdict of the check."""
-        if self.faults:
+        if self.rung_findings:
             return "failed"
         return "passed" if self.inconclusive_reason is None else "inconclusive"
 
@@ -246,8 +249,10 @@ class PlanResult(Generic[F]):
         )
 
 
-ESTIMATE_MARGIN, STARTUP_SECONDS = 1.2, 4.0
-"""The safety factor on an estimated time, and the seconds added for starting the command."""
+ESTIMATE_MARGIN = 1.2
+"""The safety factor on an estimated time."""
+STARTUP_SECONDS = 4.0
+"""The time that an estimate adds for starting the command."""
 
 
 def duration_text(seconds: float) -> str:

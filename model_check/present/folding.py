@@ -64,7 +64,7 @@ def _moves_of_burst(
 
     If several actions repeat, their first repetition is shown in full, and only the rest is folded.
     """
-    folded = burst.after(1) if burst.period > 1 or burst.repetitions == 1 else burst.places
+    folded = burst.after(1) if burst.period > 1 or burst.repetitions == 1 else burst.positions
     for index in range(burst.start, folded.start):
         yield ShownMove(range(index + 1, index + 2), moments[index])
     first_repetition = f"actions {burst.start + 1} to {folded.start}"

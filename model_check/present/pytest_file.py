@@ -234,5 +234,5 @@ def _core_names(value: object) -> set[str]:
         return {name for item in value for name in _core_names(item)}
     if not is_dataclass(value):
         return set()
-    own = {type(value).__name__} if hasattr(raft_ref, type(value).__name__) else set()
-    return own.union(*(_core_names(getattr(value, field.name)) for field in fields(value)))
+    class_names = {type(value).__name__} if hasattr(raft_ref, type(value).__name__) else set()
+    return class_names.union(*(_core_names(getattr(value, field.name)) for field in fields(value)))

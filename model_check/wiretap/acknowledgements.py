@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from model_check.wiretap.calls import (
     NO_TERM,
-    EntryPlace,
+    EntryIndexTerm,
     TappedCall,
     TappedReply,
     TappedRequest,
@@ -37,7 +37,7 @@ from model_check.wiretap.origins import WireOrigins
 class RequiredEntry(NamedTuple):
     """An entry that a server must have, and the lines that show it."""
 
-    position: EntryPlace
+    position: EntryIndexTerm
     """The entry's index and term. The term is `NO_TERM` if it is not known."""
     citations: tuple[Citation, ...]
     maybe_replaced_at: int = 0

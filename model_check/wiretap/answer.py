@@ -18,7 +18,7 @@ from pathlib import Path
 
 from msgspec import structs
 
-from model_check.findings.cost import SAFETY, rank
+from model_check.findings.cost import SAFETY_VIOLATIONS, rank
 from model_check.findings.severity import severity_of
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import (
@@ -160,8 +160,11 @@ def explore_advice(file: str) -> str:
     return advice if os.path.isfile(file) else ""
 
 
-def wire_causes(findings: Sequence[WireFinding], places: Mapping[str, str]) -> list[AnswerCause]:
-    """Return the findings of one run as causes. ``places`` has source locations, by recorded line.
+def wire_causes(
+    findings: Sequence[WireFinding], source_locations: Mapping[str, str]
+) -> list[AnswerCause]:
+    """Return the findings of one run as causes. ``source_locations`` has source locations, by
+    recorded line.
 
     The finding that is proved earliest comes first, since the others may follow from it. It also
     names the run's worst harm: for example, a double vote, and then two leaders.
@@ -169,10 +172,13 @@ def wire_causes(findings: Sequence[WireFinding], places: Mapping[str, str]) -> l
     if not findings:
         return []
     first, *later = sorted(findings, key=_proved_at)
-    cause, worst = _cause(first, places), min(findings, key=lambda finding: rank(finding.rule))
+    cause, worst = (
+        _finding_as_cause(first, source_locations),
+        min(findings, key=lambda finding: rank(finding.rule)),
+    )
     harm = risk_of([first.rule])
-    if worst is not first and worst.rule in SAFETY:
-        harm = f"the same run then {SAFETY[worst.rule]} (line {worst.line})"
+    if worst is not first and worst.rule in SAFETY_VIOLATIONS:
+        harm = f"the same run then {SAFETY_VIOLATIONS[worst.rule]} (line {worst.line})"
         cause = replace(cause, severity="SAFETY BUG")
     rows = (
         ("harm", harm),
@@ -180,7 +186,10 @@ def wire_causes(findings: Sequence[WireFinding], places: Mapping[str, str]) -> l
         ("note", "the other findings may follow from this one" if later else ""),
     )
     later.sort(key=lambda finding: rank(finding.rule))
-    return [replace(cause, rows=rows), *(_cause(finding, places) for finding in later)]
+    return [
+        replace(cause, rows=rows),
+        *(_finding_as_cause(finding, source_locations) for finding in later),
+    ]
 
 
 def _proved_at(finding: WireFinding) -> int:
@@ -189,7 +198,7 @@ def _proved_at(finding: WireFinding) -> int:
     return max([finding.line, *(record.line for record in finding.messages)])
 
 
-def _cause(finding: WireFinding, places: Mapping[str, str]) -> AnswerCause:
+def _finding_as_cause(finding: WireFinding, source_locations: Mapping[str, str]) -> AnswerCause:
     """Return a finding as a cause, with a step for each quoted record and the violating step
     marked."""
     lines = [record.line for record in finding.messages]
@@ -197,7 +206,9 @@ def _cause(finding: WireFinding, places: Mapping[str, str]) -> AnswerCause:
     steps = [
         KeyStep(
             f"line {record.line}",
-            "; ".join(filter(None, [_describe_step(record), places.get(str(record.line))])),
+            "; ".join(
+                filter(None, [_describe_step(record), source_locations.get(str(record.line))])
+            ),
             f"breaks {finding.rule}" if record.line == marked else "",
         )
         for record in finding.messages

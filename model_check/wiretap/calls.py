@@ -28,7 +28,7 @@ RESPONSES: Final = frozenset(
 """The kinds of one-way responses. `grant` and `refusal` answer a RequestVote, and `ack` and
 `rejection` an AppendEntries. A `response` shows nothing but its sender's term."""
 
-EntryPlace: TypeAlias = tuple[int, int]
+EntryIndexTerm: TypeAlias = tuple[int, int]
 """The index and the term of an entry."""
 
 

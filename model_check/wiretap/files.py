@@ -31,16 +31,16 @@ _FORMAT: RecordFormat[WireRecord] = RecordFormat(
 """How to decode a record, and how to recognise one in a JSON object or in a line of text."""
 
 
-def judge_file(path: Path, corrections: FieldCorrections | None = None) -> WireVerdict:
+def check_wire_file(path: Path, corrections: FieldCorrections | None = None) -> WireVerdict:
     """Return the verdict on the run in a file; ``malformed`` if the file is not a valid recording.
 
     Raises:
         OSError: if it cannot be read.
     """
-    return read_and_judge(path, corrections)[1]
+    return read_and_check_wire(path, corrections)[1]
 
 
-def read_and_judge(
+def read_and_check_wire(
     path: Path, corrections: FieldCorrections | None = None
 ) -> tuple[WireRecording | None, WireVerdict]:
     """Return the parsed recording in a file, or None if it is malformed, and the verdict on it.

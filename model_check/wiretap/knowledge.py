@@ -19,7 +19,13 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import dataclass, field
 
-from model_check.wiretap.calls import NO_TERM, EntryPlace, TappedCall, TappedReply, TappedRequest
+from model_check.wiretap.calls import (
+    NO_TERM,
+    EntryIndexTerm,
+    TappedCall,
+    TappedReply,
+    TappedRequest,
+)
 from model_check.wiretap.elections import MOST_OPEN_CALLS
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.late_start import LateStart
@@ -64,7 +70,7 @@ class LeaderProgress:
     """By follower, the line that states its match, and the line in which that arrives."""
     announced: tuple[int, int] = (NO_TERM, 0)
     """The highest index that it has called committed, and the line."""
-    own_copy: tuple[EntryPlace, int] | None = None
+    own_copy: tuple[EntryIndexTerm, int] | None = None
     """The last committed entry whose quorum needed the leader's own copy, and the line."""
 
 

@@ -20,7 +20,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeAlias
 
-from model_check.wiretap.calls import NO_TERM, EntryPlace, MemberChange, TappedItem, TappedRequest
+from model_check.wiretap.calls import (
+    NO_TERM,
+    EntryIndexTerm,
+    MemberChange,
+    TappedItem,
+    TappedRequest,
+)
 from model_check.wiretap.carried import CarriedIndexes
 from model_check.wiretap.checks import WireFindings
 from model_check.wiretap.recording import WireRecording
@@ -67,7 +73,7 @@ class EntryTree:
     def __init__(self, wire: WireRecording, findings: WireFindings) -> None:
         self._wire, self._origins, self._findings = wire, wire.origins, findings
         self.leaders: dict[int, ShownLog] = {}
-        self.changes: dict[EntryPlace, tuple[MemberChange, int]] = {}
+        self.changes: dict[EntryIndexTerm, tuple[MemberChange, int]] = {}
         """The entries that change the members, each with its first line."""
         self.carried: dict[int, CarriedIndexes] = defaultdict(CarriedIndexes)
         """The indexes of the entries that requests have carried, by the term of the entries."""
@@ -99,7 +105,7 @@ class EntryTree:
             request.is_after_crash and (request.term, request.life) in self._inconsistent_leaders
         )
 
-    def last_shown(self, leader_term: int) -> EntryPlace | None:
+    def last_shown(self, leader_term: int) -> EntryIndexTerm | None:
         """Return the index and term of the last entry that a leader has shown, if any."""
         log = self.leaders.get(leader_term)
         return (log.runs[log.last_term].high, log.last_term) if log and log.runs else None
@@ -127,7 +133,7 @@ class EntryTree:
                 return term, line
         return None
 
-    def shared(self, position: EntryPlace, leader_term: int) -> EntryPlace | None:
+    def shared(self, position: EntryIndexTerm, leader_term: int) -> EntryIndexTerm | None:
         """Return the last entry that the log ending at ``position`` is known to share with a
         leader's.
 
@@ -265,8 +271,10 @@ class EntryTree:
             if command != entry.command:
                 self._report_two_commands(request, (index, term), earlier)
 
-    def _report_two_commands(self, request: TappedRequest, place: EntryPlace, earlier: int) -> None:
-        index, term = place
+    def _report_two_commands(
+        self, request: TappedRequest, index_term: EntryIndexTerm, earlier: int
+    ) -> None:
+        index, term = index_term
         if self._precedes_failures(request):
             raise NotUnderstood(
                 f"it has another command at index {index} than line {earlier}, before "

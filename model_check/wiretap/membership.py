@@ -17,7 +17,7 @@ from copy import copy
 from functools import lru_cache
 from typing import NamedTuple
 
-from model_check.wiretap.calls import NO_TERM, EntryPlace, MemberChange, TappedRequest
+from model_check.wiretap.calls import NO_TERM, EntryIndexTerm, MemberChange, TappedRequest
 from model_check.wiretap.checks import WireFindings, WithheldTopic
 from model_check.wiretap.format import ClusterRecord, ServerLabel
 from model_check.wiretap.logs import EntryTree
@@ -38,7 +38,7 @@ class Configuration(NamedTuple):
 class _ShownChange(NamedTuple):
     """A membership change in an entry or a snapshot, and the line that shows it."""
 
-    place: EntryPlace
+    index_term: EntryIndexTerm
     change: MemberChange
     line: int
 
@@ -51,8 +51,8 @@ class Membership:
         self._cluster = cluster = wire.roster.cluster or ClusterRecord()
         self._names = {str(server): server for server in wire.servers} | wire.roster.ids
         """The servers, by each name or id under which an entry may refer to them."""
-        entries = [_ShownChange(place, *shown) for place, shown in tree.changes.items()]
-        entries = sorted(filter(self._is_after_start, entries), key=lambda entry: entry.place)
+        entries = [_ShownChange(index_term, *shown) for index_term, shown in tree.changes.items()]
+        entries = sorted(filter(self._is_after_start, entries), key=lambda entry: entry.index_term)
         has_steps = any(entry.change.voters is None for entry in entries)
         is_etcd = has_steps or wire.messages.is_one_way
         self._is_on_apply = cluster.changes == "on_apply" if cluster.changes else is_etcd
@@ -66,7 +66,7 @@ class Membership:
         self.least_share = HALF if self._may_have_unsent_change else self.share
         """The smallest share to accept if the leader may hold an unsent membership change."""
         self._changes = sorted(
-            [*entries, *self._changes_in_snapshots()], key=lambda shown: shown.place
+            [*entries, *self._changes_in_snapshots()], key=lambda shown: shown.index_term
         )
         self._first = Voters(frozenset(cluster.voters or self._first_voters(entries)))
         self._configurations = lru_cache(64)(self._configurations_of)
@@ -205,15 +205,15 @@ class Membership:
     def _is_after_start(self, shown: _ShownChange) -> bool:
         """Return whether a change was made after the recording began. Older changes are still sent
         to new members, but the first voters already include them."""
-        (index, term), wire = shown.place, self._wire
+        (index, term), wire = shown.index_term, self._wire
         return index > wire.start_index and not (
             wire.begins_late and term < wire.origin_evidence.first_term
         )
 
     def _changes_in_snapshots(self) -> Iterator[_ShownChange]:
-        for place, (change, line) in self._wire.messages.snapshots.items():
+        for index_term, (change, line) in self._wire.messages.snapshots.items():
             is_readable = not self._names.keys().isdisjoint(change.voters or ())
-            shown = _ShownChange(place, change, line)
+            shown = _ShownChange(index_term, change, line)
             if self._may_change and is_readable and self._is_after_start(shown):
                 yield shown
 
@@ -272,11 +272,11 @@ class Membership:
     def _configurations_of(self, term: int) -> list[Configuration]:
         """Return the configurations in the log of the leader of ``term``, oldest first."""
         found = [Configuration(NO_TERM, NO_TERM, self._first)]
-        for place, change, _ in self._changes:
-            if self._is_in_log(place, term):
+        for index_term, change, _ in self._changes:
+            if self._is_in_log(index_term, term):
                 voters = self._changed(found[-1].voters, change)
                 if voters != found[-1].voters:
-                    found.append(Configuration(*place, voters))
+                    found.append(Configuration(*index_term, voters))
         return found
 
     def _changed(self, old: Voters, change: MemberChange) -> Voters:
@@ -293,11 +293,11 @@ class Membership:
         outgoing = old.incoming if change.enters_joint else old.outgoing
         return Voters(frozenset(voters), frozenset() if change.leaves_joint else outgoing)
 
-    def _is_in_log(self, place: EntryPlace, leader_term: int) -> bool:
+    def _is_in_log(self, index_term: EntryIndexTerm, leader_term: int) -> bool:
         """Return whether a leader has an entry. If its requests do not show that index, its
         RequestVote says which earlier leader's log it continues. Without either, assume that it has
         the entry."""
-        index, term = place
+        index, term = index_term
         while term < leader_term:
             if found := self._tree.term_at(leader_term, index):
                 return found[0] == term

@@ -17,7 +17,7 @@ from model_check.oracle.wire.parts import MOST
 from model_check.wiretap.calls import (
     LEADER_REQUESTS,
     NO_TERM,
-    EntryPlace,
+    EntryIndexTerm,
     MemberChange,
     TappedCall,
     TappedReply,
@@ -52,7 +52,7 @@ class MessageReader:
         """By server and term, the first RequestVote."""
         self.transfers: set[tuple[ServerLabel, int]] = set()
         """The candidate and term of each election that is marked as a leadership transfer."""
-        self.snapshots: dict[EntryPlace, tuple[MemberChange, int]] = {}
+        self.snapshots: dict[EntryIndexTerm, tuple[MemberChange, int]] = {}
         """The configuration and the line of snapshots, by their last entry. A snapshot with the
         same term and configuration as the one before is left out."""
         self._last_snapshot: tuple[int, MemberChange] | None = None
@@ -152,7 +152,7 @@ class MessageReader:
         sender: ServerLabel,
         kind: str,
         term: int = NO_TERM,
-        named: EntryPlace = (NO_TERM, NO_TERM),
+        named: EntryIndexTerm = (NO_TERM, NO_TERM),
         commit: int | None = None,
         entries: list[Any] | None = None,
     ) -> TappedRequest:

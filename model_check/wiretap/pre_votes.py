@@ -5,9 +5,12 @@ For example, one of three servers asks for pre-votes for term 5, receives two re
 sends RequestVote for term 5: PREVOTE-QUORUM. A leadership transfer is exempt, and so is a server
 that has not asked for pre-votes in its present *life*, that is, since its last start.
 
-A pre-vote has the term that its sender proposes, or in some implementations its present term. Both
-are allowed for until the recording shows that terms are proposed, as they are in the *one-way*
-messages of etcd. ``late_start`` is set if grants may predate the recording.
+A server in term 4 asks for pre-votes with term 5, or in some implementations with term 4. The check
+accepts both until a quorum of grants shows the first convention. Recordings in etcd's format, with
+*one-way* messages in place of calls and replies, are known to use the first.
+
+A *line* is a position in the recording. ``late_start`` is set if the recording may have begun after
+the servers did. Grants may then be missing, so that a lack of them is only inconclusive.
 """
 
 from __future__ import annotations
@@ -31,11 +34,12 @@ class _PreVoteRound:
     """The first request in the latest life in which the server asked."""
     grants: set[ServerLabel] = field(default_factory=set)
     refusals: dict[ServerLabel, int] = field(default_factory=dict)
+    """By voter, the line in which its refusal arrived."""
 
 
 class PreVoteChecks:
     """Collects pre-votes, and checks each election against them. ``transfers`` has the candidate
-    and term of each election that is marked as a leadership transfer."""
+    and term of each election whose RequestVote has the flag of a leadership transfer."""
 
     def __init__(
         self,
@@ -55,8 +59,7 @@ class PreVoteChecks:
         """By candidate and voter, the line of the last grant in any term."""
         self._last_terms: dict[ServerLabel, int] = {}
         self._unused_transfers: dict[ServerLabel, int] = defaultdict(int)
-        """By server, the number of TimeoutNow that it has received and that explain no election
-        yet."""
+        """By server, the number of TimeoutNow messages that it has received and not yet used."""
         self.proposes_terms = is_one_way
         """Whether pre-votes are known to have the next term."""
 
@@ -68,7 +71,7 @@ class PreVoteChecks:
             pre_vote_round.request = request
 
     def granted(self, candidate: ServerLabel, term: int, voter: ServerLabel, line: int) -> None:
-        """Record that a reply which may be a grant has reached the candidate."""
+        """Record that a grant, or a reply that is no clear refusal, has reached the candidate."""
         self._rounds[candidate][term].grants.add(voter)
         self._last_grants[candidate][voter] = line
 
@@ -85,9 +88,9 @@ class PreVoteChecks:
         """Record a TimeoutNow, which allows its receiver one election without pre-votes."""
         self._unused_transfers[server] += 1
 
-    def campaign(self, request: TappedRequest, shown: int) -> None:
-        """Check a server's first RequestVote in a term. ``shown`` is its highest term before that
-        message."""
+    def campaign(self, request: TappedRequest, highest_term: int) -> None:
+        """Check a server's first RequestVote in a term. ``highest_term`` is its highest term before
+        that message."""
         server, term = request.sender, request.term
         by_term = self._rounds.get(server, {})
         possible_terms = (term,) if self.proposes_terms else (term, term - 1)
@@ -100,6 +103,7 @@ class PreVoteChecks:
         if not asked or (server, term) in self._transfers:
             return
         if term in by_term and self._members.elects({server, *by_term[term].grants}, request, term):
+            # Grants for the election's own term show the convention.
             self.proposes_terms |= bool(by_term[term].grants)
             return
         # Some servers count a grant that answers an earlier request.
@@ -110,7 +114,7 @@ class PreVoteChecks:
         refusals = {voter: line for round_ in rounds for voter, line in round_.refusals.items()}
         voters = self._members.of_candidate(request, term).everyone
         if self._late_start and not self._late_start.was_seen_below(server, term - 1):
-            votes |= voters - refusals.keys()
+            votes |= voters - refusals.keys()  # they may have granted before the recording began
 
         def is_quorum(members: Membership) -> bool:
             return any(members.elects(votes, sent, term) for sent in (request, *asked))
@@ -118,7 +122,7 @@ class PreVoteChecks:
         if is_quorum(self._members):
             return
         if self._members.inconclusive_reason_in(request.index_term, is_quorum):
-            return
+            return  # the recording leaves the voters in doubt
         if self._unused_transfers[server]:
             self._unused_transfers[server] -= 1
             return
@@ -126,7 +130,7 @@ class PreVoteChecks:
         if (
             late_start
             and not late_start.was_seen_below(server, term)
-            and (late_start.was_running or shown >= term)
+            and (late_start.was_running or highest_term >= term)
         ):
             late_start.withhold(request.line, f"the pre-votes for term {term}")
             return

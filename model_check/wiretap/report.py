@@ -15,7 +15,7 @@ from msgspec import field
 
 from model_check.present.json.report import Count, Report, ReportPart
 
-WireWord: TypeAlias = Literal["violates", "malformed", "inconclusive", "conforms"]
+WireVerdictName: TypeAlias = Literal["violates", "malformed", "inconclusive", "conforms"]
 """The possible verdicts, from the worst to the best."""
 
 
@@ -85,7 +85,7 @@ class WireVerdict(ReportPart, frozen=True, kw_only=True):
     """The verdict on one run."""
 
     file: str = ""
-    verdict: WireWord
+    verdict: WireVerdictName
     findings: Sequence[WireFinding] = ()
     """The violations, ordered by line. Later ones may follow from the first."""
     reasons: Sequence[str] = ()
@@ -111,12 +111,12 @@ class WireReport(Report, frozen=True, kw_only=True):
     """The verdicts of `raft-ref wire`."""
 
     command: Literal["wire"] = "wire"
-    verdict: WireWord
+    verdict: WireVerdictName
     """The worst verdict of all runs."""
     wires: Sequence[WireVerdict]
 
 
 def wire_report(wires: Sequence[WireVerdict]) -> WireReport:
     """Return the report on one or more runs."""
-    worst = min((wire.verdict for wire in wires), key=get_args(WireWord).index)
+    worst = min((wire.verdict for wire in wires), key=get_args(WireVerdictName).index)
     return WireReport(verdict=worst, wires=wires)

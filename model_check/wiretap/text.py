@@ -143,8 +143,8 @@ def quoted_lines(record: QuotedRecord) -> Iterator[str]:
         yield as_line(f"{'':13}{quoted_fields(record)}")
 
 
-def finding_lines(finding: WireFinding, places: Mapping[str, str]) -> Iterator[str]:
-    """Yield a finding with its evidence. ``places`` has source locations, by line of the
+def finding_lines(finding: WireFinding, locations: Mapping[str, str]) -> Iterator[str]:
+    """Yield a finding with its evidence. ``locations`` has source locations, by line of the
     recording."""
     yield ""
     yield as_line(f"{finding.rule}, line {finding.line}: {abridged(finding.summary)}")
@@ -154,5 +154,5 @@ def finding_lines(finding: WireFinding, places: Mapping[str, str]) -> Iterator[s
         yield from textwrap.wrap(other, 100, initial_indent="  ", subsequent_indent="  ")
     for record in finding.messages:
         yield from (f"  {line}" for line in quoted_lines(record))
-        if place := places.get(str(record.line)):
-            yield as_line(f"{'':15}{place}")
+        if location := locations.get(str(record.line)):
+            yield as_line(f"{'':15}{location}")

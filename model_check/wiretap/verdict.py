@@ -26,7 +26,7 @@ from model_check.wiretap.report import (
     ValueReading,
     WireFinding,
     WireVerdict,
-    WireWord,
+    WireVerdictName,
 )
 from raft_ref.files.text import listed, shortened
 
@@ -83,7 +83,7 @@ def check_recording(wire: WireRecording) -> WireVerdict:
     if checks.late_start and not problems:
         notes.insert(0, checks.late_start.note(has_origins=_has_origins(wire)))
     hidden_change = checks.findings.withheld.get("hidden-change")
-    otherwise: WireWord = "inconclusive" if problems or withheld else "conforms"
+    otherwise: WireVerdictName = "inconclusive" if problems or withheld else "conforms"
     return WireVerdict(
         verdict="violates" if violations else otherwise,
         findings=[_finding(wire, violation) for violation in violations],

@@ -22,8 +22,8 @@ from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.runs.stored import recorded_runs
 from model_check.wiretap.answer import wire_causes
-from model_check.wiretap.files import read_and_judge
-from model_check.wiretap.maelstrom.runs import judge_nodes
+from model_check.wiretap.files import read_and_check_wire
+from model_check.wiretap.maelstrom.runs import check_nodes
 from spec import formats
 from tests.ladder.test_baseline import KNOWN
 from tests.ladder.test_ladder import TOY as TOY_FILE
@@ -153,7 +153,7 @@ def test_wire(answer, tmp_path, copies):
 def test_the_finding_with_the_earliest_evidence_is_the_cause(tmp_path):
     path = tmp_path / "run.ndjson"
     path.write_text(formats.page("wire_format").split("```json\n")[1].split("```")[0])
-    cause = read_and_judge(path, None)[1].findings[0]
+    cause = read_and_check_wire(path, None)[1].findings[0]
     evidence = [structs.replace(cause.messages[0], line=99)]
     effect = structs.replace(cause, line=1, summary="an effect", messages=evidence)
     assert wire_causes([effect, cause], {})[0].title == cause.summary
@@ -163,7 +163,7 @@ def test_the_finding_with_the_earliest_evidence_is_the_cause(tmp_path):
 def test_maelstrom(answer, monkeypatch, tmp_path, bug, code):
     start = virtual_start(bug=bug)
     monkeypatch.setattr(
-        maelstrom, "judge_nodes", lambda plan, *rest: judge_nodes(replace(plan, start=start), *rest)
+        maelstrom, "check_nodes", lambda plan, *rest: check_nodes(replace(plan, start=start), *rest)
     )
     text = answer(code, "maelstrom --runs 1 --time-limit 2s --rate 20 --keep", tmp_path, "--", "n")
     assert "\n  not reached " in text

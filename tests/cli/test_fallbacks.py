@@ -11,7 +11,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.ladder.notes import notes_on_uncombined
-from model_check.ladder.subject import RungFault, RungResult
+from model_check.ladder.subject import RungFinding, RungResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
@@ -108,14 +108,14 @@ def test_a_schedule_on_a_control(
 
 
 def test_a_ladder_combines_what_its_workers_have_cleared() -> None:
-    acks = RungFault(("ACK-CONFIRMED",), 3, ACKS)
-    stays = RungFault(("REMOVED-LEADER",), 3, "removed-leader-stays")
-    empty = RungFault(("FOLLOWER-SPLICE-CONFLICT",), 3, "empty-request-truncates")
+    acks = RungFinding(("ACK-CONFIRMED",), 3, ACKS)
+    stays = RungFinding(("REMOVED-LEADER",), 3, "removed-leader-stays")
+    empty = RungFinding(("FOLLOWER-SPLICE-CONFLICT",), 3, "empty-request-truncates")
     subject, faults = Prepared(), []
     for fault in (acks, stays, empty):
         copy = Prepared()
         assert copy.clears(fault)
-        faults += subject.adopted(RungResult(rung=PLAIN[0]), copy).faults
+        faults += subject.adopted(RungResult(rung=PLAIN[0]), copy).findings
     assert (subject.profile.name, faults) == (f"{ACKS}+removed-leader-stays", [empty])
     (note,) = map(str, notes_on_uncombined(subject))
     assert note.startswith(

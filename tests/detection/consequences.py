@@ -19,7 +19,7 @@ from unittest.mock import patch
 import click
 import msgspec
 
-from model_check.findings.cost import DAMAGE, SAFETY
+from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS
@@ -97,7 +97,7 @@ def first_finding(bug: str) -> PlanResult:
 
 def measured(bug: str) -> ConsequenceLine:
     found = first_finding(bug)
-    names = found.faults[0].names if found.faults else ()
+    names = found.rung_findings[0].names if found.rung_findings else ()
 
     def search(depth: Depth, *withheld: str) -> tuple[tuple[str, ...], int]:
         if is_shown(bug, names):
@@ -111,7 +111,7 @@ def measured(bug: str) -> ConsequenceLine:
 
 def is_shown(bug: str, violated: Sequence[str]) -> bool:
     """An auxiliary property counts only for a bug that violates no other in the catalogue."""
-    counted = SAFETY if MUTANTS[bug].is_auxiliary else {*PRIMARY, *DAMAGE}
+    counted = SAFETY_VIOLATIONS if MUTANTS[bug].is_auxiliary else {*PRIMARY, *DATA_DAMAGE}
     return any(each in counted for each in violated)
 
 

@@ -79,7 +79,7 @@ def judged(trial: Trial) -> tuple[int, list[str]]:
         subject.run(replace(shape, name=f"batch-{number}", steps=steps), ignored, Deadline())
         for number, (shape, steps) in enumerate(zip(shapes, STEPS, strict=True))
     ]
-    names = {name for each in results for fault in each.faults for name in fault.names}
+    names = {name for each in results for fault in each.findings for name in fault.names}
     return sum(each.size for each in results), sorted(names)
 
 

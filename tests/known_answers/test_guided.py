@@ -176,6 +176,6 @@ def test_a_search_for_consequences(mutant, known, actions):
         return core((), features, servers=shape.servers, voters=shape.voters, mutant=mutant)
 
     own = frozenset({bug.breaks})
-    searching = ConsequenceSearch(servers_of, guides, [], own=own, forbidden=set(), seed="0")
+    searching = ConsequenceSearch(servers_of, guides, [], bug_rules=own, forbidden=set(), seed="0")
     found = [(each.violated, len(each.moves)) for each in searching.violating_runs(900)]
     known(f"found: {digest(found)}", f"actions: {digest(map(describe_action, actions))}")

@@ -13,11 +13,11 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.drive.consequences.causes import blamed, earlier_liveness_rules, grouped
+from model_check.drive.consequences.causes import earlier_liveness_rules, grouped, rules_to_blame
 from model_check.drive.consequences.guides import known_guides
 from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.core import CoreServers, Swarm
-from model_check.findings.cost import CONSEQUENCES, DAMAGE, Cost
+from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, Cost
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.ladder import costs
@@ -26,7 +26,7 @@ from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS
 from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.rungs import DEPTHS
-from model_check.ladder.subject import RungFault, RungResult
+from model_check.ladder.subject import RungFinding, RungResult
 from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.foreign.result import ReplayResult
@@ -65,7 +65,7 @@ def violated_by(rule, features=(), *, network="replayable", steps=3000, cut=None
         lambda shape: servers if shape == guide.shape else None,
         [replace(guide, steps=guide.steps[:cut])],
         [],
-        own=frozenset({rule}),
+        bug_rules=frozenset({rule}),
         forbidden=frozenset(),
         seed="0",
     )
@@ -113,7 +113,7 @@ def test_a_run_that_breaks_a_rule_of_liveness_is_healed_until_it_stalls():
         lambda _: servers,
         [replace(guide, steps=guide_steps)],
         [],
-        own=frozenset({"TRANSFER-TARGET"}),
+        bug_rules=frozenset({"TRANSFER-TARGET"}),
         forbidden=frozenset(),
         seed="0",
     )
@@ -135,11 +135,11 @@ def breaches(*broken):
 def test_a_rule_that_every_run_breaks_is_blamed_only_if_no_other_is():
     routine = {"VOTE-SELF"}
     both = breaches((1, 1, "VOTE-SELF"), (4, 1, "COMMIT-QUORUM"))
-    assert blamed("LeaderCompleteness", both, routine) == ("COMMIT-QUORUM",)
-    assert blamed("COMMIT-QUORUM", both, routine) == ("COMMIT-QUORUM",)
-    assert blamed("ElectionSafety", both[:1], routine) == ("VOTE-SELF",)
-    assert blamed("Totality", both[:1], routine) == ()
-    assert blamed("Progress", both, ()) == ("VOTE-SELF",)
+    assert rules_to_blame("LeaderCompleteness", both, routine) == ("COMMIT-QUORUM",)
+    assert rules_to_blame("COMMIT-QUORUM", both, routine) == ("COMMIT-QUORUM",)
+    assert rules_to_blame("ElectionSafety", both[:1], routine) == ("VOTE-SELF",)
+    assert rules_to_blame("Totality", both[:1], routine) == ()
+    assert rules_to_blame("Progress", both, ()) == ("VOTE-SELF",)
 
 
 def test_a_rule_of_liveness_is_blamed_for_damage_only_if_its_server_goes_on_to_do_it():
@@ -154,7 +154,7 @@ def test_a_rule_of_liveness_is_blamed_for_damage_only_if_its_server_goes_on_to_d
 
 def test_rules_have_one_cause_if_one_server_breaks_them_in_one_run():
     run = breaches((1, 2, "RESTART-LOG"), (2, 1, "RESTART-VOTE"), (5, 1, "VOTE-ONCE"))
-    assert blamed("VOTE-ONCE", run, ()) == ("RESTART-VOTE", "VOTE-ONCE")
+    assert rules_to_blame("VOTE-ONCE", run, ()) == ("RESTART-VOTE", "VOTE-ONCE")
     assert grouped(["ab", "c", "d", "bd", "e"]) == [[0, 2, 3], [1], [4]]
 
 
@@ -206,9 +206,10 @@ def test_workers_take_over_the_fruitless_searches_and_change_no_cost(steps, monk
     monkeypatch.syspath_prepend(tmp_path)
     rung = replace(rung_named("core", "random-1"), steps=400)
     found, pool = run_plan(CoreSubject(core="two_faults:step"), [rung], Deadline()), AtOnce()
-    of_rules = (each for each in found.faults if each.names[0].isupper())  # these need a search
+    # The findings of rules need a search.
+    of_rules = (each for each in found.rung_findings if each.names[0].isupper())
     last = sorted(of_rules, key=lambda each: "TERM-ADOPT" in each.names)
-    found = replace(found, results=(replace(found.results[0], faults=tuple(last)),))
+    found = replace(found, results=(replace(found.results[0], findings=tuple(last)),))
     alone = with_costs(found, Deadline()).costs
     assert with_costs(found, Deadline(), workers=Workers(pool, 2)).costs == alone
     assert [each.kind for each in alone] == ["safety", "none"]
@@ -289,7 +290,7 @@ def test_nothing_is_called_harmless_if_commits_cannot_be_observed(steps):
 def test_rungs_leave_a_part_of_the_budget_to_the_consequences():
     clock = iter([0, 0])
     deadline = Deadline(0.01, clock=lambda: next(clock, 0.008))
-    subject = Prepared({"faults": (RungFault(("VOTE-ONCE",), 1, None),)}, {}, {})
+    subject = Prepared({"findings": (RungFinding(("VOTE-ONCE",), 1, None),)}, {}, {})
     result = run_plan(subject, [replace(each, steps=10**6) for each in PLAIN], deadline)
     assert (len(result.results), deadline.ended) == (1, None)
     assert "the time for consequences" in result.stopped_by
@@ -301,15 +302,15 @@ def test_a_rule_that_is_violated_is_not_called_unjudged():
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
         played = player.take([Occur(1, ElectionTimeout())])
     result = ReplayResult.of(setup, player.reader, played.run, played.breach, unjudged)
-    fault = RungFault(("VOTE-SELF",), 1, played.finding)
-    rung = RungResult(rung=PLAIN[0], faults=(fault,), unjudged=unjudged)
+    fault = RungFinding(("VOTE-SELF",), 1, played.finding)
+    rung = RungResult(rung=PLAIN[0], findings=(fault,), unjudged=unjudged)
     for each in (result, PlanResult(subject=Prepared(), planned=PLAIN, results=(rung,))):
         assert each.unjudged.keys() & unjudged == {"VOTE-ONCE"}
 
 
 def test_every_property_has_a_consequence():
     assert CONSEQUENCES.keys() - RULES_BY_ID.keys() == STATEMENTS.keys()
-    assert DAMAGE.keys() - STATEMENTS.keys() <= RULES_BY_ID.keys()
+    assert DATA_DAMAGE.keys() - STATEMENTS.keys() <= RULES_BY_ID.keys()
 
 
 def test_nine_of_ten_known_bugs_are_recorded_with_their_consequence():

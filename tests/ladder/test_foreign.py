@@ -25,7 +25,7 @@ from tests.support.paths import PEERS
 def test_shortcuts_that_lead_elsewhere_change_no_result(options, monkeypatch):
     def result():
         found = subject.search(rung, frozenset(), Deadline())
-        return found.incomplete, found.size, [each.names for each in found.faults]
+        return found.incomplete, found.size, [each.names for each in found.findings]
 
     monkeypatch.setattr(Adapter, "start", in_process.start)
     command = sys.executable, str(PEERS / "toy/adapter.py")

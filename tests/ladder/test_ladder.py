@@ -29,7 +29,7 @@ from model_check.ladder.features import ALL_FEATURES, features_in, pairs
 from model_check.ladder.measure import measure_matrix
 from model_check.ladder.plan import RUNGS, ladder
 from model_check.ladder.rungs import DEPTHS, Rung, SubjectKind
-from model_check.ladder.subject import RungFault, RungResult, Subject
+from model_check.ladder.subject import RungFinding, RungResult, Subject
 from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.bounds import Bounds
@@ -85,7 +85,7 @@ def climbed(*results: dict[str, Any] | BaseException) -> PlanResult[str]:
 
 
 def test_the_first_finding_is_no_safe_one_if_a_worse_one_is_near() -> None:
-    safe, worse = ({"faults": (RungFault((name,), 4, ""),)} for name in ("REJOIN", "VOTE-ONCE"))
+    safe, worse = ({"findings": (RungFinding((name,), 4, ""),)} for name in ("REJOIN", "VOTE-ONCE"))
     rungs = [rung_named("core", f"random-{number}") for number in range(1, 6)]
     for results, expected in (
         ([safe, worse], (1, 2)),
@@ -93,14 +93,14 @@ def test_the_first_finding_is_no_safe_one_if_a_worse_one_is_near() -> None:
         ([safe], (3, 1)),
     ):
         found = run_plan(Prepared(*results), rungs, Deadline(), stop_at_first=True)
-        assert (len(found.results), len(found.faults)) == expected
+        assert (len(found.results), len(found.rung_findings)) == expected
 
 
 def test_a_plan_that_is_not_completed_is_inconclusive_and_says_what_is_left() -> None:
     assert climbed().outcome == "passed"
     result = climbed({}, OutOfTime("the budget"))
     assert [each.incomplete for each in result.results] == [None, "stopped by the budget"]
-    assert (result.outcome, result.left) == ("inconclusive", PLAIN[1:])
+    assert (result.outcome, result.unfinished_rungs) == ("inconclusive", PLAIN[1:])
     assert (
         "2 of the 3 searches of --depth standard are left, which would take about"
         in result.inconclusive_reason
@@ -180,7 +180,7 @@ def test_workers_give_the_same_result_as_one_process(mutant, outcome) -> None:
         subject = CoreSubject(mutant=mutant)
         found = run_plan(subject, rungs, Deadline(), stop_at_first=True, workers=workers)
         return (
-            bool(found.faults),
+            bool(found.rung_findings),
             subject.profile.name,
             found.situations,
             found.reached,
@@ -213,8 +213,8 @@ def test_a_feature_that_is_left_out_is_in_no_rung() -> None:
 def test_an_interrupt_ends_the_ladder_and_keeps_its_findings() -> None:
     result = climbed({}, KeyboardInterrupt())
     assert (len(result.results), result.outcome) == (2, "inconclusive")
-    fault = RungFault(("VOTE-ONCE",), 4, "")
-    assert climbed({"faults": (fault,)}, KeyboardInterrupt()).faults == (fault,)
+    fault = RungFinding(("VOTE-ONCE",), 4, "")
+    assert climbed({"findings": (fault,)}, KeyboardInterrupt()).rung_findings == (fault,)
 
 
 @pytest.mark.parametrize(
@@ -231,28 +231,28 @@ def test_finding_nothing_must_mean_something(fields: dict[str, Any]) -> None:
 
 def test_with_a_fallback_the_earlier_rungs_are_run_again() -> None:
     harmless, promise = (
-        RungFault(("VOTE-SELF",), 3, each) for each in ("candidate-that-does-not-ask", "")
+        RungFinding(("VOTE-SELF",), 3, each) for each in ("candidate-that-does-not-ask", "")
     )
-    result = climbed({}, {"faults": (harmless,)}, {}, {"faults": (promise,)})
+    result = climbed({}, {"findings": (harmless,)}, {}, {"findings": (promise,)})
     assert [each.rung for each in result.results] == [PLAIN[1], PLAIN[0], PLAIN[2]]
-    assert (result.subject.tolerated, result.faults) == ((harmless,), (promise,))
+    assert (result.subject.tolerated, result.rung_findings) == ((harmless,), (promise,))
 
 
 def test_a_fallback_hides_no_property_and_is_not_combined() -> None:
-    unsafe = RungFault(("ElectionSafety", "VOTE-SELF"), 6, "candidate-that-does-not-ask")
-    assert climbed({"faults": (unsafe,)}).faults == (unsafe,)
+    unsafe = RungFinding(("ElectionSafety", "VOTE-SELF"), 6, "candidate-that-does-not-ask")
+    assert climbed({"findings": (unsafe,)}).rung_findings == (unsafe,)
     first, other = (
-        RungFault(("ACK-TERM",), 3, "acknowledges-in-an-old-term"),
-        RungFault(("COMMIT-CLAIMED",), 9, "vote-claims-a-commit"),
+        RungFinding(("ACK-TERM",), 3, "acknowledges-in-an-old-term"),
+        RungFinding(("COMMIT-CLAIMED",), 9, "vote-claims-a-commit"),
     )
-    assert climbed({"faults": (first,)}, {}, {"faults": (other,)}).faults == (other,)
-    assert climbed({"faults": (first, unsafe)}, OutOfTime("time")).faults == (unsafe,)
+    assert climbed({"findings": (first,)}, {}, {"findings": (other,)}).rung_findings == (other,)
+    assert climbed({"findings": (first, unsafe)}, OutOfTime("time")).rung_findings == (unsafe,)
 
 
 def test_a_failure_that_cannot_be_ignored_is_listed_once() -> None:
-    failure = {"faults": (RungFault(("Totality",), 1, ""),)}
+    failure = {"findings": (RungFinding(("Totality",), 1, ""),)}
     result = climbed(*[failure] * 4)
-    assert (len(result.faults), result.completed) == (1, ())
+    assert (len(result.rung_findings), result.completed) == (1, ())
 
 
 @pytest.mark.parametrize(

@@ -11,8 +11,8 @@ import pytest
 from model_check.drive.consequences.causes import (
     Blame,
     all_causes,
-    blamed,
     effective_breaches,
+    rules_to_blame,
     single_causes,
 )
 from model_check.drive.failures import TOO_MANY, is_known
@@ -60,7 +60,7 @@ def with_bugs(monkeypatch, *bugs):
 
 def causes_of(subject, *rungs):
     result = with_costs(run_plan(subject, rungs, Deadline()), Deadline())
-    assert result.left == ()
+    assert result.unfinished_rungs == ()
     return result.costs
 
 
@@ -108,12 +108,15 @@ def test_a_rung_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
 
     calls = []
     monkeypatch.setattr(ContinuingSearch, "discoveries", counted(ContinuingSearch.discoveries))
-    monkeypatch.setattr(GuidedRung, "_fault", counted(GuidedRung._fault))
+    monkeypatch.setattr(GuidedRung, "_finding_of", counted(GuidedRung._finding_of))
     subject = with_bugs(monkeypatch, "vote-not-persisted", "vote-without-log-check")
     subject.fallbacks = ()
     result = run_plan(subject, [guided("core", 300), guided("core", 100, "random-8")], Deadline())
     assert {"RESTART-VOTE", "VOTE-UP-TO-DATE"} <= {*result.results[0].violated}
-    assert (calls.count("discoveries"), calls.count("_fault")) == (2, len(result.faults))
+    assert (calls.count("discoveries"), calls.count("_finding_of")) == (
+        2,
+        len(result.rung_findings),
+    )
 
 
 def test_the_witnesses_so_far_are_reported_after_an_interrupt(monkeypatch):
@@ -124,7 +127,10 @@ def test_the_witnesses_so_far_are_reported_after_an_interrupt(monkeypatch):
     discoveries = ContinuingSearch.discoveries
     monkeypatch.setattr(ContinuingSearch, "discoveries", interrupted)
     result = run_plan(CoreSubject(mutant="commit-on-append"), [guided("core", 400)], Deadline())
-    assert (result.faults[0].names, result.faults[0].is_shortened) == (("COMMIT-QUORUM",), False)
+    assert (result.rung_findings[0].names, result.rung_findings[0].is_shortened) == (
+        ("COMMIT-QUORUM",),
+        False,
+    )
     assert result.results[0].incomplete == "stopped by the budget"
 
 
@@ -162,9 +168,9 @@ def test_rungs_go_on_after_a_failure_and_report_each_kind_once(is_alive, monkeyp
     with toy(monkeypatch) as subject:
         failing(monkeypatch, {Restart: "no disk 7", ClientRequest: "full"}, is_alive=is_alive)
         result = with_costs(run_plan(subject, rungs, Deadline()), Deadline())
-    assert {it.failure for it in result.faults} == {"Totality: no disk", "Totality: full"}
-    assert ([each.kind for each in result.costs], result.left) == (["failure"] * 2, ())
-    assert (len(result.faults), result.steps >= 150) == (2, True)
+    assert {it.failure for it in result.rung_findings} == {"Totality: no disk", "Totality: full"}
+    assert ([each.kind for each in result.costs], result.unfinished_rungs) == (["failure"] * 2, ())
+    assert (len(result.rung_findings), result.steps >= 150) == (2, True)
 
 
 def test_a_rung_whose_servers_hang_often_is_given_up(monkeypatch):
@@ -208,10 +214,15 @@ def test_a_rule_follows_from_one_that_other_runs_have_broken_before_it_too():
     evidence = EarlierViolations()
     for rules in ({"RESTART-LOG", "VOTE-SELF"}, {"RESTART-LOG", "RESTART-VOTE"}):
         evidence.add("VOTE-ONCE", frozenset(rules))
-    assert blamed("VOTE-ONCE", run, (), evidence.sets["VOTE-ONCE"]) == ("RESTART-LOG", "VOTE-ONCE")
+    assert rules_to_blame("VOTE-ONCE", run, (), evidence.sets["VOTE-ONCE"]) == (
+        "RESTART-LOG",
+        "VOTE-ONCE",
+    )
     evidence.add("VOTE-ONCE", frozenset({"VOTE-SELF"}))
-    assert blamed("VOTE-ONCE", run, {"VOTE-SELF"}, evidence.sets["VOTE-ONCE"]) == ("VOTE-ONCE",)
-    assert blamed("Totality", run, (), [frozenset()]) == ()
+    assert rules_to_blame("VOTE-ONCE", run, {"VOTE-SELF"}, evidence.sets["VOTE-ONCE"]) == (
+        "VOTE-ONCE",
+    )
+    assert rules_to_blame("Totality", run, (), [frozenset()]) == ()
 
 
 def test_a_rule_that_is_broken_only_after_a_lost_commit_has_the_cause_of_that(monkeypatch):
@@ -232,5 +243,5 @@ def test_a_run_with_two_bugs_joins_them_only_if_neither_does_as_much_harm_alone(
 
 def test_a_stale_read_is_blamed_on_a_rule_on_reads_if_one_is_broken():
     run = breaches((1, 1, "VOTE-REQUEST-DURABLE"), (5, 2, "READ-CONFIRMED"))
-    assert blamed("LinearizableReads", run, ()) == ("READ-CONFIRMED",)
-    assert blamed("LinearizableReads", run[:1], ()) == ("VOTE-REQUEST-DURABLE",)
+    assert rules_to_blame("LinearizableReads", run, ()) == ("READ-CONFIRMED",)
+    assert rules_to_blame("LinearizableReads", run[:1], ()) == ("VOTE-REQUEST-DURABLE",)

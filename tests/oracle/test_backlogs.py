@@ -36,7 +36,7 @@ def servers_with(*features):
 )
 def test_only_other_implementations_with_slow_threads_get_episodes(feature, is_core, kind):
     servers = servers_with(feature)
-    servers.is_transparent = is_core
+    servers.is_white_box = is_core
     assert environment_for(servers) is kind
 
 

@@ -157,7 +157,7 @@ def test_each_goal_shows_a_bug_and_the_core_reaches_it(case):
 def test_a_library_may_drop_a_read_and_refuse_a_transfer(case):
     mutant, features, steps, _, _ = CASES[case]
     run = led(features, *steps, mutant=mutant)
-    run.servers.is_transparent = False
+    run.servers.is_white_box = False
     healing = heal(run)
     assert (healing.run.violated, healing.undecided) == (None, None)
 
@@ -248,7 +248,7 @@ def adapter(monkeypatch, tmp_path):
 
 def opaque(setup, features=()):
     servers = AdapterServers(setup.declaring(features))
-    servers.is_transparent = False
+    servers.is_white_box = False
     return closing(servers)
 
 
@@ -280,7 +280,7 @@ def test_a_library_may_need_one_server_to_time_out_twice_in_a_row(monkeypatch, t
     (tmp_path / "spoiling.py").write_text(SPOILING)
     monkeypatch.syspath_prepend(tmp_path)
     servers = core((), core="spoiling:step")
-    servers.is_transparent = False
+    servers.is_white_box = False
     healing = heal(played(servers, (2, ElectionTimeout(), ())), frozenset({3}))
     assert (healing.stall, healing.undecided) == (None, TURNS_FAIL)
 
@@ -331,9 +331,9 @@ def test_without_a_timer_of_its_features_progress_is_not_judged():
 def finding():
     rung = replace(next(each for each in RUNGS["core"] if each.steps), steps=300)
     subject = CoreSubject(mutant="commit-scan-stops-at-old-term")
-    (fault,) = subject.run(rung, frozenset(), Deadline()).faults
-    assert subject.run(rung, frozenset(fault.names), Deadline()).faults == ()
-    return fault.finding
+    (fault,) = subject.run(rung, frozenset(), Deadline()).findings
+    assert subject.run(rung, frozenset(fault.names), Deadline()).findings == ()
+    return fault.counterexample
 
 
 def test_the_run_shows_where_healing_and_its_cycle_begin(finding):

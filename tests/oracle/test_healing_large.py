@@ -29,7 +29,7 @@ def behind(entries, mutant=None, *steps):
     """A run after which S3 lacks so many entries. A message holds one, and no cycle is trusted."""
     setup = Setup(bounds=Bounds(max_entries=1), mutant=mutant)
     servers = CoreServers(setup, Swarm(features=frozenset()))
-    servers.is_transparent = False
+    servers.is_white_box = False
     commands = [(1, COMMAND_1, (1, 2))] * entries
     return played(servers, (1, ElectionTimeout(), ALL), *commands, *steps)
 

@@ -35,7 +35,7 @@ STALLS = {
 
 def stall_of(name, features, steps, servers=3, down=(), *, is_library=False):
     run = led(features, *steps, core=name and f"tests.support.refusing:{name}", servers=servers)
-    run.servers.is_transparent = not is_library
+    run.servers.is_white_box = not is_library
     healing = heal(run, frozenset(down), trusts_fingerprints=True)
     assert (healing.undecided, healing.run.failure) == (None, None)
     return healing.stall and healing.stall.goal

@@ -28,7 +28,7 @@ def test_a_member_may_refuse_such_a_snapshot_although_it_holds_the_entries(monke
     monkeypatch.syspath_prepend(tmp_path)
     features = ["snapshots", "single_server_changes"]
     servers = core(features, required=True, core="refusing:step", servers=3, voters=2)
-    servers.is_transparent = False
+    servers.is_white_box = False
     joins = (1, change([1, 2], learners=[3]), ALL)
     run = played(servers, *START, joins, (1, Compact(1), ()))
     assert run.states[2].log.last_index == 1

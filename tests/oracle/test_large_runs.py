@@ -81,7 +81,7 @@ def test_a_burst_is_bisected_and_shown_as_one_move(monkeypatch):
     merge = replication.merge
     monkeypatch.setattr(replication, "merge", lambda log, at, new: merge(log, at, new[:24]))
     found, _ = searched(loads.ENTRIES, 70, 200)
-    finding = CoreSubject().confirmed(shorten.shortened(found)).finding
+    finding = CoreSubject().confirmed(shorten.shortened(found)).counterexample
     run = finding.counterexample
     assert [each.move.place for each in rows_of(run)] == ["1", "2", "3", "4-28", "29"]
     assert any("gets 25 commands (v2 to v26)" in each.text for each in story(run, None, {}))
@@ -101,10 +101,10 @@ def test_a_burst_is_bisected_and_shown_as_one_move(monkeypatch):
 def test_a_finding_stands_if_it_is_too_large_to_be_shortened(monkeypatch):
     merge = replication.merge
     monkeypatch.setattr(replication, "merge", lambda log, at, new: merge(log, at, new[:100]))
-    monkeypatch.setattr(shorten, "LARGE", 0)
-    monkeypatch.setattr(shorten, "FOR_LARGE", 0)
+    monkeypatch.setattr(shorten, "LARGE_RUN_MOVES", 0)
+    monkeypatch.setattr(shorten, "LARGE_RUN_BUDGET", 0)
     rung = next(each for each in ladder("core", "quick", ALL_FEATURES) if each.strata)
-    (fault,) = CoreSubject().run(rung, frozenset(), Deadline()).faults
+    (fault,) = CoreSubject().run(rung, frozenset(), Deadline()).findings
     assert (fault.names, fault.is_shortened) == (("ACK-CONFIRMED",), False)
 
 

@@ -46,7 +46,7 @@ def needless(setup, finding):
 
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_a_guided_run(network, monkeypatch):
-    monkeypatch.setattr(shortening, "LONG", 5)
+    monkeypatch.setattr(shortening, "COSTLY_LENGTH", 5)
     setup = setup_of("toy bug=commits-alone", network=network)
     with closing(AdapterServers(setup)) as servers:
         run = GuidedSearch(servers, "0").violating_run(2000)
@@ -97,7 +97,7 @@ def forgotten_vote():
 
 def test_moves_without_influence_are_known_without_an_attempt(forgotten_vote):
     retaking = MoveRemoval(lambda: None, trusts_fingerprints=False)
-    run = retaking.on(forgotten_vote.servers, forgotten_vote)
+    run = retaking.replayed_on(forgotten_vote.servers, forgotten_vote)
     assert (retaking.irrelevant(run, ()), retaking.irrelevant(run, run.nodes)) == ({0, 1}, {0})
 
 

@@ -133,7 +133,7 @@ def test_a_finding_begins_just_below_its_boundary_in_every_form():
     servers = core(ClusterAge(term=2**64 - 3), core=f"{__name__}:wrapping_at_64_bits")
     short = shortened(after(servers, *[TIMEOUT, Restart()] * 3))
     assert (len(short.moves), short.servers.setup.age) == (1, ClusterAge(term=2**64 - 1))
-    result = CoreSubject().confirmed(short).finding
+    result = CoreSubject().confirmed(short).counterexample
     setup, actions, _ = parse_report(as_json(report(result)))
     assert replay(setup.system(), actions).violation.property == "MonotonicTerm"
     address = parse_address(str(RunAddress(cluster=cluster_of(setup))))
@@ -160,7 +160,7 @@ def test_the_finding_of_an_adapter_keeps_its_age():
     setup = setup_of(f"core snapshots=true mutant={age_bugs.__file__}:append_entries_for")
     with closing(AdapterServers(setup)) as servers:
         finding = confirmed(setup, shortened(after(servers.aged(HIGH), TIMEOUT)))
-    (signature,) = signatures_of(finding, servers.checks.checker).own
+    (signature,) = signatures_of(finding, servers.checks.checker).of_finding
     assert signature.needs == {"old cluster"}
     text = parse_text_schedule(schedule_text(setup, finding.run))
     stored = parse_schedule(write_schedule(schedule_of(setup, finding.run)).encode())

@@ -8,7 +8,7 @@ from itertools import count
 from random import Random
 
 from model_check.kernel.deadline import Deadline
-from model_check.wiretap.maelstrom.runs import MaelstromPlan, judge_nodes
+from model_check.wiretap.maelstrom.runs import MaelstromPlan, check_nodes
 from tests.support.maelstrom_node import StoreNode
 
 
@@ -141,7 +141,7 @@ def judged_nodes(directory, seed=1, plan=None, **options):
     whole = MaelstromPlan(
         command=["node"], directory=directory, seed=seed, start=start, **plan or {}
     )
-    return judge_nodes(whole, Deadline()).report
+    return check_nodes(whole, Deadline()).report
 
 
 def shown_by(report):

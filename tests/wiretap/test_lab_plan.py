@@ -40,7 +40,7 @@ def lab(tmp_path, monkeypatch):
             )
 
         monkeypatch.setattr(check, "build", build)
-        return check.judge_lab(CHECKOUT, plan.LabOptions(runs=4, keep=tmp_path / "kept"), deadline)
+        return check.check_lab(CHECKOUT, plan.LabOptions(runs=4, keep=tmp_path / "kept"), deadline)
 
     return judged
 

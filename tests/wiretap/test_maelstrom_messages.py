@@ -12,7 +12,7 @@ from model_check.linearizability.stores.check import OrderedLines, check_lines
 from model_check.wiretap.corrections import FieldCorrections, corrections_text, read_corrections
 from model_check.wiretap.maelstrom.clients import LinKvClients
 from model_check.wiretap.maelstrom.dialect import NodeDialect
-from model_check.wiretap.maelstrom.network import AT_ONCE, NOT_RAFT, NodeFlight, NodeNetwork
+from model_check.wiretap.maelstrom.network import AT_ONCE, NOT_RAFT, MessageInFlight, NodeNetwork
 from model_check.wiretap.maelstrom.pairing import write_wire
 from model_check.wiretap.maelstrom.protocol import answer
 
@@ -109,7 +109,7 @@ def test_an_overloaded_link_loses_messages():
     network = NodeNetwork(capacity=10)
     network.fate = lambda _: AT_ONCE
     for number in range(100):
-        network.send(NodeFlight(number, "a", "b", NOT_RAFT, {}), 0)
+        network.send(MessageInFlight(number, "a", "b", NOT_RAFT, {}), 0)
     assert len(list(network.arrivals(0))) == 100 - network.counts["overflow"] == 6
 
 

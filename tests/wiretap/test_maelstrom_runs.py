@@ -16,7 +16,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.stop_reason import StopReason
 from model_check.wiretap.maelstrom import cluster
 from model_check.wiretap.maelstrom.answer import maelstrom_answer
-from model_check.wiretap.maelstrom.runs import MaelstromPlan, judge_nodes
+from model_check.wiretap.maelstrom.runs import MaelstromPlan, check_nodes
 from model_check.wiretap.maelstrom.steering import FAULTS
 from spec import formats
 from tests.support.maelstrom_node import BUGS, StoreNode
@@ -147,9 +147,9 @@ def maelstrom(tmp_path, monkeypatch, capsys):
 
     def check(*words, **options):
         def virtually(plan, *rest):
-            return judge_nodes(replace(plan, start=virtual_start(**options)), *rest)
+            return check_nodes(replace(plan, start=virtual_start(**options)), *rest)
 
-        monkeypatch.setattr(command, "judge_nodes", virtually)
+        monkeypatch.setattr(command, "check_nodes", virtually)
         files = "--keep", "kept", "--json", "report.json", "--html", "page.html"
         code = run(["maelstrom", "--time-limit", "2.5", *files, *words, "--", "node"])
         report = json.loads(Path("report.json").read_text())
@@ -193,7 +193,7 @@ def test_the_advice_does_not_depend_on_the_wording_of_the_reason(tmp_path, plan,
     whole = MaelstromPlan(
         command=["node"], directory=tmp_path, start=virtual_start(**options), **plan
     )
-    result = judge_nodes(whole, Deadline())
+    result = check_nodes(whole, Deadline())
     reworded = result._replace(report=structs.replace(result.report, reason="other words"))
     assert advice in maelstrom_answer(reworded, None).advice
 
@@ -203,7 +203,7 @@ def test_a_stopped_run_gets_the_advice_for_its_limit(tmp_path):
         raise KeyboardInterrupt(StopReason("time", "other words"))
 
     deadline = Deadline()
-    result = judge_nodes(MaelstromPlan(command=["node"], directory=tmp_path, start=start), deadline)
+    result = check_nodes(MaelstromPlan(command=["node"], directory=tmp_path, start=start), deadline)
     assert "--budget" in maelstrom_answer(result, deadline.ended).advice
 
 

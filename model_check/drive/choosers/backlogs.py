@@ -6,6 +6,9 @@ it takes an election or a compaction: dozens of steps. So this module inserts *e
 lists of actions around one *slow* server. For example, a leader's disk pauses, the leader appends
 an entry and is cut off, and its successor overwrites the entry while the write is still
 outstanding.
+
+A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
+reaction to a move.
 """
 
 from __future__ import annotations
@@ -17,7 +20,7 @@ from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.rates import Rates
 from model_check.drive.details import members_in
 from model_check.drive.run import RunMove, delivery_of
-from model_check.drive.servers import M, Servers
+from model_check.drive.servers import MessageT, Servers
 from raft_ref import ApplyTurn, Compact, NodeId, Receive
 from raft_ref.disk import WriteCompleted
 from spec.monitor.run import MonitoredStep
@@ -56,7 +59,7 @@ received."""
 AT_START, AT_COMMIT, AT_SNAPSHOT = 0.4, 0.15, 0.7
 """The chance that an episode begins with a run, when a leader commits, and when a snapshot arrives.
 Later in a run, the cluster can seldom spare a server."""
-SKIPPED = 0.05
+SKIP_CHANCE = 0.05
 """The chance that an action is left out, so that episodes vary."""
 SETTLING_MOVES = 10
 """The moves per server after which the next action comes, even if the cluster is still busy. It
@@ -65,14 +68,14 @@ MOST_LATE = 6
 """The maximum number of messages that ``late`` delivers."""
 
 
-def environment_for(servers: Servers[M]) -> type[Environment[M]]:
+def environment_for(servers: Servers[MessageT]) -> type[Environment[MessageT]]:
     """The class of environment for ``servers``: with episodes if a disk or an apply thread can lag.
-    A pure step function (``is_transparent``) has no code for pending work, and gets none."""
+    A pure step function (``is_white_box``) has no code for pending work, and gets none."""
     can_lag = not servers.events.isdisjoint((WriteCompleted, ApplyTurn))
-    return BacklogEnvironment if can_lag and not servers.is_transparent else Environment
+    return BacklogEnvironment if can_lag and not servers.is_white_box else Environment
 
 
-class BacklogEnvironment(Environment[M]):
+class BacklogEnvironment(Environment[MessageT]):
     """A random environment that inserts episodes. No other fault occurs between their actions,
     since most would spoil the episode. The pause outlasts the actions by a few ordinary moves."""
 
@@ -95,7 +98,7 @@ class BacklogEnvironment(Environment[M]):
         self._actions, self._settling_until = (), 0
         self._paused_until = len(self.run.moves) + SETTLING_MOVES
 
-    def moves(self) -> Iterator[RunMove[M]]:
+    def moves(self) -> Iterator[RunMove[MessageT]]:
         """The next moves: in an episode, deliveries and writes until the cluster is quiet, and then
         the next action; otherwise, ordinary random moves."""
         run, now = self.run, len(self.run.moves)
@@ -144,16 +147,16 @@ class BacklogEnvironment(Environment[M]):
     def _begin(self, slow: NodeId, actions: _Episode) -> None:
         self._slow, self._settling_until = slow, 0
         self._watched, self._resent = None, ()
-        self._actions = tuple(action for action in actions if self._chance.random() >= SKIPPED)
+        self._actions = tuple(action for action in actions if self._chance.random() >= SKIP_CHANCE)
 
-    def _settling_move(self) -> RunMove[M] | None:
+    def _settling_move(self) -> RunMove[MessageT] | None:
         """A write, an apply turn or the oldest delivery, at random; None if only paused work is
         left."""
         moves = [move for move in self.run.work_left(self.run.nodes) if move != self._paused]
         moves += map(delivery_of, self._deliverable()[:1])
         return self._chance.choice(moves) if moves else None
 
-    def _catch_up(self, work: RunMove[M], count: int) -> Iterator[RunMove[M]]:
+    def _catch_up(self, work: RunMove[MessageT], count: int) -> Iterator[RunMove[MessageT]]:
         """Let the disk or apply thread that was paused take up to ``count`` items."""
         for _ in range(count):
             if work in self.run.work_left([work.node]):
@@ -168,7 +171,7 @@ class BacklogEnvironment(Environment[M]):
         writes = WriteCompleted in events and not applies
         self._paused = RunMove(self._slow, WriteCompleted() if writes else ApplyTurn())
 
-    def _perform(self, action: _EpisodeAction) -> Iterator[RunMove[M]]:
+    def _perform(self, action: _EpisodeAction) -> Iterator[RunMove[MessageT]]:
         """The moves of one action. If it needs a leader and there is none, an election replaces
         it."""
         run, leader = self.run, self._leader()
@@ -182,7 +185,8 @@ class BacklogEnvironment(Environment[M]):
             yield from self._planned_moves() or ()
         elif action == "cut_off":
             self._split([self._slow])
-            yield from self._react(leader, "request") if leader == self._slow else ()
+            if leader == self._slow:
+                yield from self._react(leader, "request")
         elif action == "elect" or leader is None:
             self._failed_elections = 0  # or else the partition may end
             yield from self._elect()

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from random import Random
 
 from model_check.drive.run import NEW_COMMAND, Run, RunMove
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from raft_ref import ClientRequest, HeartbeatTimeout, Leader, ReadRequest, Restart
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
@@ -44,7 +44,7 @@ def burst_event(step: MonitoredStep, chance: Random) -> EnvironmentEvent | None:
     return NEW_COMMAND if isinstance(event, ClientRequest) else event
 
 
-def queued(run: Run[M], node: int, event: EnvironmentEvent) -> Iterator[RunMove[M]]:
+def queued(run: Run[MessageT], node: int, event: EnvironmentEvent) -> Iterator[RunMove[MessageT]]:
     """The moves for one event of a burst: the event, and a completed write if the disk's queue is
     longer than `MOST_WAITING`. A disk that groups its writes may never need that."""
     yield from run.moves_for(node, event)
@@ -53,7 +53,9 @@ def queued(run: Run[M], node: int, event: EnvironmentEvent) -> Iterator[RunMove[
         yield from run.moves_for(node, WriteCompleted())
 
 
-def burst_moves(run: Run[M], node: int, event: EnvironmentEvent, size: int) -> Iterator[RunMove[M]]:
+def burst_moves(
+    run: Run[MessageT], node: int, event: EnvironmentEvent, size: int
+) -> Iterator[RunMove[MessageT]]:
     """The moves that cause ``event`` at a server ``size`` times.
 
     All but the last few resulting messages are then held back, unless links are FIFO: delivering

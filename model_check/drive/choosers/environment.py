@@ -22,7 +22,7 @@ from model_check.drive.choosers.rates import AimedMoment, EnvironmentActivity, R
 from model_check.drive.choosers.requests import KINDS, random_event
 from model_check.drive.rarity import rarest
 from model_check.drive.run import Run, RunMove, SentMessage, delivery_of, loss_of
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.drive.situation_observer import SituationObserver
 from raft_ref import (
     ApplyTurn,
@@ -52,14 +52,16 @@ LONGEST_TAIL = 6
 time."""
 RARE = 2
 """The count below which a situation is rare, so that its step comes before the ordinary choices."""
-RESENT, MOST_RESENT = 0.3, 6
-"""The chance that old messages are resent after a read begins, and their maximum number."""
+RESEND_CHANCE = 0.3
+"""The probability that old messages are resent after a read begins."""
+MOST_RESENT = 6
+"""The maximum number of old messages that are resent then."""
 
 _LEADER_EVENTS = "heartbeat", "read", "compact", "change", "transfer"
 """The kinds of events among which a rare step of a leader is sought."""
 
 
-class Environment(Generic[M]):
+class Environment(Generic[MessageT]):
     """Chooses the moves of ``run``. The caller takes them, and reports each step to `notice`.
 
     ``frequency`` returns how often the search has seen the situation that a move would cause.
@@ -67,15 +69,15 @@ class Environment(Generic[M]):
 
     def __init__(
         self,
-        run: Run[M],
+        run: Run[MessageT],
         rates: Rates,
         chance: Random,
-        frequency: Callable[[Run[M], RunMove[M]], float],
+        frequency: Callable[[Run[MessageT], RunMove[MessageT]], float],
     ) -> None:
-        self.run: Run[M] = run
+        self.run: Run[MessageT] = run
         self._state_classes = run.observer(SituationObserver).state_classes
         self._chance = chance
-        self._frequency: Callable[[Run[M], RunMove[M]], float] = frequency
+        self._frequency: Callable[[Run[MessageT], RunMove[MessageT]], float] = frequency
         self._features = run.servers.checks.checker.features
         events = run.servers.events
         self._kinds = {
@@ -87,9 +89,9 @@ class Environment(Generic[M]):
         """The planned reaction to a critical moment, and the server at which it is aimed."""
         self._watched: NodeId | None = None
         """The server at which to look for a rare step next."""
-        self._resent: tuple[SentMessage[M], ...] = ()
+        self._resent: tuple[SentMessage[MessageT], ...] = ()
         """Delivered messages that arrive again next."""
-        self._paused: RunMove[M] | None = None
+        self._paused: RunMove[MessageT] | None = None
         """The move of a paused disk or apply thread, which is not chosen. Subclasses set it."""
         self._failed_elections = 0
         self.set_rates(rates)
@@ -105,13 +107,13 @@ class Environment(Generic[M]):
         self._activities = [name for name in rates.weights if self._kinds.get(name, True)]
         self._weights = [*accumulate(rates.weights[name] for name in self._activities)]
 
-    def with_run(self, run: Run[M]) -> Self:
+    def with_run(self, run: Run[MessageT]) -> Self:
         """A copy of this environment, with its partitions and rates, for a copy of the run."""
         other = shallow_copy(self)
         other.run, other._state_classes = run, run.observer(SituationObserver).state_classes
         return other
 
-    def moves(self) -> Iterator[RunMove[M]]:
+    def moves(self) -> Iterator[RunMove[MessageT]]:
         """The next few moves; perhaps none. Take each before asking for the next."""
         run, rates, draw = self.run, self._rates, self._chance.random
         if (planned := self._planned_moves()) is not None:
@@ -143,7 +145,7 @@ class Environment(Generic[M]):
             self._chance.choices(self._activities, cum_weights=self._weights)[0]
         )
 
-    def _planned_moves(self) -> Iterator[RunMove[M]] | None:
+    def _planned_moves(self) -> Iterator[RunMove[MessageT]] | None:
         """The moves that `notice` has prepared, if any."""
         if self._resent:
             resent, self._resent = self._resent, ()
@@ -204,7 +206,7 @@ class Environment(Generic[M]):
 
     # --- events --------------------------------------------------------------------------------
 
-    def _activity_moves(self, name: EnvironmentActivity) -> Iterator[RunMove[M]]:
+    def _activity_moves(self, name: EnvironmentActivity) -> Iterator[RunMove[MessageT]]:
         """The moves of one activity. A partition begins and ends without a move."""
         match name:
             case "election":
@@ -226,7 +228,7 @@ class Environment(Generic[M]):
             case _:
                 yield from self._moves_for_rarest(filter(None, [self._draw_event(name)]))
 
-    def _draw_event(self, name: str, node: NodeId | None = None) -> RunMove[M] | None:
+    def _draw_event(self, name: str, node: NodeId | None = None) -> RunMove[MessageT] | None:
         """A random event among ``KINDS[name]``; None if it is unsupported or pointless.
 
         Without ``node``, it goes where it is likely to matter: a command mostly to a leader.
@@ -251,7 +253,7 @@ class Environment(Generic[M]):
             return None
         return RunMove(node, event)
 
-    def _rare_move(self, node: NodeId) -> RunMove[M] | None:
+    def _rare_move(self, node: NodeId) -> RunMove[MessageT] | None:
         """The rarest of the messages that ``node`` has just sent, of some events and old messages
         there, and of another server's timeout; None unless it is `RARE`."""
         run, chance = self.run, self._chance
@@ -267,29 +269,32 @@ class Environment(Generic[M]):
             moves.append(RunMove(chance.choice(others), ElectionTimeout()))
         return rarest(moves, partial(self._frequency, run), RARE)
 
-    def _followed_up(self, rare: RunMove[M]) -> Iterator[RunMove[M]]:
+    def _followed_up(self, rare: RunMove[MessageT]) -> Iterator[RunMove[MessageT]]:
         """Yield ``rare`` if it is possible, and plan to look for another rare step at its
         server."""
         for move in self._moves_for_rarest([rare]):
             self._watched = rare.node
             yield move
 
-    def _moves_for_rarest(self, moves: Iterable[RunMove[M]]) -> Iterator[RunMove[M]]:
+    def _moves_for_rarest(self, moves: Iterable[RunMove[MessageT]]) -> Iterator[RunMove[MessageT]]:
         """The moves that carry out the rarest of ``moves``; none if that is impossible now."""
         possible = [*moves]
         if len(possible) > 1:
             possible = [rarest(possible, partial(self._frequency, self.run)) or possible[0]]
         for move in possible:
-            yield from [move] if move.event is None else self.run.moves_for(move.node, move.event)
+            if move.event is None:
+                yield move
+            else:
+                yield from self.run.moves_for(move.node, move.event)
 
-    def _react(self, node: NodeId, reaction: Reaction) -> Iterator[RunMove[M]]:
+    def _react(self, node: NodeId, reaction: Reaction) -> Iterator[RunMove[MessageT]]:
         """The moves of a reaction at ``node``: an event, delayed messages, or a partition."""
         others = [other for other in self.run.nodes if other != node]
         if reaction in KINDS:
             yield from self._moves_for_rarest(filter(None, [self._draw_event(reaction, node)]))
         elif reaction == "mute":
-            own = (sent for sent in self.run.deliverable() if sent.link[0] == node)
-            yield from self._delay([sent for sent in own if self._chance.random() < 0.7])
+            outgoing = (sent for sent in self.run.deliverable() if sent.link[0] == node)
+            yield from self._delay([sent for sent in outgoing if self._chance.random() < 0.7])
         else:
             self._split([node, *self._chance.sample(others, self._draw_companion_count())])
             for _ in range(self._chance.randrange(4) if node in self._leaders() else 0):
@@ -318,7 +323,7 @@ class Environment(Generic[M]):
         """The servers to which ``node`` can send, including itself."""
         return [other for other in self.run.nodes if (node, other) not in self._cut]
 
-    def _elect(self) -> Iterator[RunMove[M]]:
+    def _elect(self) -> Iterator[RunMove[MessageT]]:
         """Start an election: mostly at a server that can win, after its voters have lost contact
         with their leader. After three elections without a winner, the partition ends."""
         run, chance = self.run, self._chance
@@ -332,7 +337,7 @@ class Environment(Generic[M]):
         rivals = chance.sample(others, chance.randint(1, len(others)))
         candidate = max(rivals, key=self._prospects)
         if chance.random() < 0.4:
-            timeouts = (RunMove[M](other, ElectionTimeout()) for other in others)
+            timeouts = (RunMove[MessageT](other, ElectionTimeout()) for other in others)
             candidate = min(timeouts, key=lambda move: self._frequency(run, move)).node
         for node in self._reached_by(candidate) if chance.random() < 0.85 else ():
             for event in self._end_of_contact(node) if node != candidate else ():
@@ -365,7 +370,7 @@ class Environment(Generic[M]):
 
     # --- the network ---------------------------------------------------------------------------
 
-    def _deliverable(self) -> list[SentMessage[M]]:
+    def _deliverable(self) -> list[SentMessage[MessageT]]:
         """The messages that can be delivered. Those on a link that is cut are held back."""
         run = self.run
         if self._cut and run.network == "fifo":
@@ -378,7 +383,7 @@ class Environment(Generic[M]):
         if self._cut and self.run.network != "fifo":
             self.run.links.hold_back_on(self._cut)
 
-    def _delay(self, messages: list[SentMessage[M]]) -> Iterator[RunMove[M]]:
+    def _delay(self, messages: list[SentMessage[MessageT]]) -> Iterator[RunMove[MessageT]]:
         """Hold these messages back; on links that keep the order, lose them if that is allowed."""
         for sent in messages:
             if self.run.network != "fifo":
@@ -386,10 +391,10 @@ class Environment(Generic[M]):
             elif self.run.servers.setup.loss:
                 yield loss_of(sent)
 
-    def _old_messages(self, count: int) -> list[RunMove[M]]:
+    def _old_messages(self, count: int) -> list[RunMove[MessageT]]:
         """Deliveries of messages that were held back or delivered before, mostly recent ones."""
         run, chance = self.run, self._chance
-        drawn: list[SentMessage[M]] = []
+        drawn: list[SentMessage[MessageT]] = []
         for old in filter(None, (run.delayed, run.delivered or run.deliverable())):
             drawn += chance.choices(old[-chance.choice((6, 20, 60, len(old))) :], k=count // 2)
         return [*map(delivery_of, drawn)]
@@ -401,7 +406,7 @@ class Environment(Generic[M]):
         for new ones. Independent duplicates would hardly ever make up such a sequence.
         """
         run = self.run
-        if run.servers.is_transparent:  # the reads of a core are explored within bounds
+        if run.servers.is_white_box:  # the reads of a core are explored within bounds
             return
         inbox = [sent for sent in run.delivered if sent.link[1] == leader]
         arrivals = enumerate(sent.arrival for sent in inbox)
@@ -410,7 +415,7 @@ class Environment(Generic[M]):
             for position, arrival in arrivals
             if isinstance(arrival, Receive) and isinstance(arrival.message, ReadIndex)
         ]
-        if starts and self._chance.random() < RESENT:
+        if starts and self._chance.random() < RESEND_CHANCE:
             self._resent = tuple(inbox[self._chance.choice(starts[-3:]) :][:MOST_RESENT])
 
     def _draw_companion_count(self) -> int:

@@ -19,7 +19,7 @@ from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.sizes import draw_size
 from model_check.drive.configurations import change_towards, last_members
 from model_check.drive.run import NEW_COMMAND, RunMove, SentMessage, delivery_of
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.drive.stabilize import background_work, never, stabilizing
 from raft_ref import (
     ApplyTurn,
@@ -55,7 +55,7 @@ class ServerParts(NamedTuple):
     """All other servers. Scripts cut them off, so that they fall behind."""
 
 
-class ScriptedEnvironment(Environment[M]):
+class ScriptedEnvironment(Environment[MessageT]):
     """An environment (network, clients, timers and faults) that follows a script.
 
     Set `parts`, and call `follow`, before the first move.
@@ -66,12 +66,12 @@ class ScriptedEnvironment(Environment[M]):
     """The number of commands in a `Do.BURST`."""
     extra_moves = 0
     """The moves that stabilizing may take beyond its usual limit."""
-    _script: ChosenMoves[M] | None = None
+    _script: ChosenMoves[MessageT] | None = None
     _random_moves = 0
     _paused_server: NodeId | None = None
     """The server whose disk and apply thread have stopped."""
 
-    def follow(self, script: ChosenMoves[M], random_moves: int) -> None:
+    def follow(self, script: ChosenMoves[MessageT], random_moves: int) -> None:
         """Choose the moves of ``script`` next, and then make ``random_moves`` random choices."""
         self._script, self._random_moves = script, random_moves
 
@@ -80,7 +80,7 @@ class ScriptedEnvironment(Environment[M]):
         """Whether scripted moves or random choices are left, so that the run should go on."""
         return self._script is not None or self._random_moves > 0
 
-    def moves(self) -> ChosenMoves[M]:
+    def moves(self) -> ChosenMoves[MessageT]:
         """The next move of the script; after its end, random moves."""
         if self._script is None:
             self._random_moves -= 1
@@ -97,7 +97,7 @@ class ScriptedEnvironment(Environment[M]):
         if self._script is None:
             super().notice(step, count)
 
-    def perform(self, script: ActionScript) -> ChosenMoves[M]:
+    def perform(self, script: ActionScript) -> ChosenMoves[MessageT]:
         """The moves of the actions in ``script``."""
         for action in script:
             yield from self._moves_of(action.kind, self._server(action.server))
@@ -117,7 +117,7 @@ class ScriptedEnvironment(Environment[M]):
             ScriptPart.RIVAL: helper if leader == first else first,
         }[part]
 
-    def _moves_of(self, kind: Do, node: NodeId) -> ChosenMoves[M]:  # noqa: C901 - one flat case for each kind
+    def _moves_of(self, kind: Do, node: NodeId) -> ChosenMoves[MessageT]:  # noqa: C901 - one flat case for each kind
         """The moves of one action at ``node``. Partitions and pauses take effect without a move."""
         run, (first, helpers, _) = self.run, self.parts
         match kind:
@@ -180,7 +180,7 @@ class ScriptedEnvironment(Environment[M]):
             case _:
                 assert_never(kind)
 
-    def _burst(self, node: NodeId) -> ChosenMoves[M]:
+    def _burst(self, node: NodeId) -> ChosenMoves[MessageT]:
         """Send `burst_size` commands to ``node``, and hold back the messages that they cause."""
         cut = self._cut
         self._split([node])
@@ -189,7 +189,7 @@ class ScriptedEnvironment(Environment[M]):
         yield from self.exchange()
         self._cut = cut
 
-    def _compact(self, node: NodeId, kind: Do) -> ChosenMoves[M]:
+    def _compact(self, node: NodeId, kind: Do) -> ChosenMoves[MessageT]:
         """Compact all committed entries, a few, or all but a few. Of 640, a few are at most 11."""
         state = self.run.states[node - 1]
         base, index = state.log.snapshot_index, state.commit_index
@@ -198,7 +198,7 @@ class ScriptedEnvironment(Environment[M]):
             index = base + few if kind is Do.COMPACT_FEW else index - few
         return self.run.moves_for(node, Compact(index))
 
-    def _change_members(self, node: NodeId) -> ChosenMoves[M]:
+    def _change_members(self, node: NodeId) -> ChosenMoves[MessageT]:
         """Ask ``node`` to make the last lagging server a learner, or to promote or remove it."""
         log, changed = self.run.states[node - 1].log, frozenset(self.parts.lagging[-1:])
         old = last_members(log)
@@ -207,7 +207,7 @@ class ScriptedEnvironment(Environment[M]):
         goal = replace(old, voters=voters, outgoing=frozenset(), learners=old.learners ^ changed)
         return self.run.moves_for(node, change_towards(goal, log, self._features))
 
-    def _campaign(self, node: NodeId) -> ChosenMoves[M]:
+    def _campaign(self, node: NodeId) -> ChosenMoves[MessageT]:
         """Try to elect ``node``. A second attempt helps a server that was a term behind."""
         run = self.run
         for _ in range(2):
@@ -222,7 +222,7 @@ class ScriptedEnvironment(Environment[M]):
 
     def _replicate(
         self, leader: NodeId, nodes: Sequence[NodeId], *, commits: bool
-    ) -> ChosenMoves[M]:
+    ) -> ChosenMoves[MessageT]:
         """Send up to two heartbeats, until ``nodes`` have the leader's whole log; with ``commits``,
         until they have also committed it."""
         states = self.run.states
@@ -241,7 +241,7 @@ class ScriptedEnvironment(Environment[M]):
             if is_reached():
                 return
 
-    def _release(self, sender: NodeId, selection: slice) -> ChosenMoves[M]:
+    def _release(self, sender: NodeId, selection: slice) -> ChosenMoves[MessageT]:
         """Deliver a ``selection`` of the held-back messages on each working link from ``sender``.
         After each message, its receiver completes up to two writes."""
         for node in self._reached_by(sender):
@@ -252,12 +252,12 @@ class ScriptedEnvironment(Environment[M]):
 
     # --- stabilizing ---------------------------------------------------------------------------
 
-    def exchange(self, until: Callable[[], bool] = never) -> ChosenMoves[M]:
+    def exchange(self, until: Callable[[], bool] = never) -> ChosenMoves[MessageT]:
         """The moves that stabilize the cluster, ``until`` a goal or the limit is reached."""
         limit = MAX_MOVES_PER_SERVER * len(self.run.nodes) + self.extra_moves
         return islice(takewhile(lambda _: not until(), self._moves_until_quiet()), limit)
 
-    def _moves_until_quiet(self) -> ChosenMoves[M]:
+    def _moves_until_quiet(self) -> ChosenMoves[MessageT]:
         """Writes, and deliveries over the links that work. An entry is applied only when neither
         is left: thousands of entries may wait, and would use up the limit."""
         run = self.run
@@ -272,19 +272,19 @@ class ScriptedEnvironment(Environment[M]):
                 return
             yield apply_turn
 
-    def _can_arrive(self, sent: SentMessage[M]) -> bool:
+    def _can_arrive(self, sent: SentMessage[MessageT]) -> bool:
         return sent.link not in self._cut
 
-    def _is_unpaused_write(self, move: RunMove[M]) -> bool:
+    def _is_unpaused_write(self, move: RunMove[MessageT]) -> bool:
         return isinstance(move.event, WriteCompleted) and self._can_work(move)
 
-    def _is_unpaused_apply(self, move: RunMove[M]) -> bool:
+    def _is_unpaused_apply(self, move: RunMove[MessageT]) -> bool:
         return isinstance(move.event, ApplyTurn) and self._can_work(move)
 
-    def _can_work(self, move: RunMove[M]) -> bool:
+    def _can_work(self, move: RunMove[MessageT]) -> bool:
         return move.node != self._paused_server and type(move.event) in self.run.servers.events
 
 
-def _evenly_spaced(messages: Sequence[SentMessage[M]]) -> Sequence[SentMessage[M]]:
+def _evenly_spaced(messages: Sequence[SentMessage[MessageT]]) -> Sequence[SentMessage[MessageT]]:
     """At most `MAX_OLD_MESSAGES` of ``messages``, beginning with the first: of 30, every third."""
     return messages[:: 1 + len(messages) // MAX_OLD_MESSAGES]

@@ -2,11 +2,13 @@
 
 A *finding* is a run that ends in a broken rule, a violated safety property, a crash or a stall. A
 *rule* is a condition on one step of one server, and a *breach* is a step that breaks it. A
-*liveness rule* is a rule that safety does not need.
+*liveness rule* is a rule that safety does not need. The ``action`` of a breach is the number of
+its step in the run, from 1.
 
 One bug often gives several findings: it breaks several rules at the same server, often in the same
-step, and later violates a property. `blamed` picks the rules that explain one finding. `all_causes`
-then groups findings with common rules into *causes*, so that a report lists each bug once.
+step, and later violates a property. `rules_to_blame` picks the rules that explain one finding.
+`all_causes` then groups findings with common rules into *causes*, so that a report lists each bug
+once.
 
 A rule that the servers break even in a fault-free run is called *routine*. Nearly every run breaks
 it, so it is blamed only as a last resort.
@@ -23,8 +25,14 @@ from model_check.drive.consequences.monitor import ConsequenceChecker
 from model_check.drive.goals import GoalDriver, RunEnded
 from model_check.drive.run import Run, RunMove
 from model_check.drive.run_checker import RunChecker
-from model_check.drive.servers import Checks, M, Servers
-from model_check.findings.cost import ANSWERS, DAMAGE, HARM, SAFETY, rank
+from model_check.drive.servers import Checks, MessageT, Servers
+from model_check.findings.cost import (
+    CASCADING_VIOLATIONS,
+    CLIENT_ANSWERS,
+    DATA_DAMAGE,
+    SAFETY_VIOLATIONS,
+    rank,
+)
 from model_check.kernel.monitor import TOTALITY
 from raft_ref import ClientRequest, NodeState, ReadRequest, Restart
 from spec.monitor.checker import RuleChecker
@@ -33,14 +41,14 @@ from spec.properties import PROPERTIES
 from spec.rules import RULES_BY_ID
 
 
-def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> frozenset[str]:
+def routine_rules(servers: Servers[MessageT], before_each: Callable[[], None]) -> frozenset[str]:
     """Return the rules that ``servers`` break in a fault-free run, in which a leader is elected,
     commits a command and answers a read. ``before_each`` is called before each move."""
     run = Run(servers).resume()
     checks = replace(servers.checks, baseline=())
     checker = run.checker = ConsequenceChecker(checks, servers.initial, frozenset(RULES_BY_ID))
 
-    def take(move: RunMove[M]) -> None:
+    def take(move: RunMove[MessageT]) -> None:
         before_each()
         run.take(move)
         if run.violated == TOTALITY:
@@ -61,10 +69,11 @@ def routine_rules(servers: Servers[M], before_each: Callable[[], None]) -> froze
 def earlier_harm(
     initial: tuple[NodeState, ...], steps: Sequence[MonitoredStep | None], checker: RuleChecker
 ) -> tuple[int, str] | None:
-    """Return the action number and the name of the first `HARM` property that a run violates before
-    its last step, or None. After such harm, as with two leaders, correct servers misbehave, too."""
+    """Return the action number and the name of the first `CASCADING_VIOLATIONS` property that a run
+    violates before its last step, or None. After such harm, as with two leaders, correct servers
+    misbehave, too."""
     without_rules = replace(checker, ignored=frozenset(RULES_BY_ID))
-    properties = tuple(prop for prop in PROPERTIES if prop.name in HARM)
+    properties = tuple(prop for prop in PROPERTIES if prop.name in CASCADING_VIOLATIONS)
     run_checker = RunChecker(
         Checks(checker=without_rules, properties=properties, milestones=()), initial
     )
@@ -97,11 +106,11 @@ def effective_breaches(
     ]
 
 
-def blamed(
+def rules_to_blame(
     name: str,
     breaches: Sequence[RuleViolation],
     routine: Collection[str],
-    elsewhere: Sequence[frozenset[str]] = (),
+    broken_in_other_runs: Sequence[frozenset[str]] = (),
     *,
     after_harm: bool = False,
 ) -> tuple[str, ...]:
@@ -111,26 +120,35 @@ def blamed(
     - For a safety property: the safety rules that the run has broken.
     - For a crash or a stall: the first broken rule, unless other runs get there without a breach.
 
-    ``elsewhere`` has the sets of rules that other runs had broken before they violated ``name``.
-    ``after_harm`` says that the run has violated a property earlier (`earlier_harm`). Then any
-    server's breach may be to blame, and a crash or a stall is blamed like that property.
+    ``broken_in_other_runs`` has the sets of rules that other runs had broken before they violated
+    ``name``. ``after_harm`` says that the run has violated a property earlier (`earlier_harm`).
+    Then any server's breach may be to blame, and a crash or a stall is blamed like that property.
     """
     routine = () if after_harm else routine
-    occurs_alone = any(all(_is_incidental(rule, routine) for rule in rules) for rules in elsewhere)
+    occurs_alone = any(
+        all(_is_incidental(rule, routine) for rule in rules) for rules in broken_in_other_runs
+    )
     if any(breach.rule.id == name for breach in breaches):
         found = _breaches_behind_rule(
-            name, breaches, routine, elsewhere, after_harm=after_harm, occurs_alone=occurs_alone
+            name,
+            breaches,
+            routine,
+            broken_in_other_runs,
+            after_harm=after_harm,
+            occurs_alone=occurs_alone,
         )
-    elif name in SAFETY or (after_harm and not occurs_alone):
+    elif name in SAFETY_VIOLATIONS or (after_harm and not occurs_alone):
         safety_breaches = [breach for breach in breaches if not breach.rule.serves_liveness]
         found = [breach for breach in safety_breaches if breach.rule.id not in routine]
-        if not found and name != ANSWERS:  # the rules do not imply correct answers to clients
+        if (
+            not found and name != CLIENT_ANSWERS
+        ):  # the rules do not imply correct answers to clients
             found = safety_breaches
         if name == "LinearizableReads":  # a broken rule on reads explains it alone
             found = [breach for breach in found if breach.rule.group == "read"] or found
     else:  # the run to a stall or a crash may break the rules of other causes, too
         found = [breach for breach in breaches if breach.rule.id not in routine][:1]
-        if occurs_alone and not serve_liveness(breach.rule.id for breach in found):
+        if occurs_alone and not are_liveness_rules(breach.rule.id for breach in found):
             found = []
     return tuple(dict.fromkeys(breach.rule.id for breach in found))
 
@@ -139,12 +157,12 @@ def _breaches_behind_rule(
     name: str,
     breaches: Sequence[RuleViolation],
     routine: Collection[str],
-    elsewhere: Sequence[frozenset[str]],
+    broken_in_other_runs: Sequence[frozenset[str]],
     *,
     after_harm: bool,
     occurs_alone: bool,
 ) -> list[RuleViolation]:
-    """Return the breaches to blame for the broken rule ``name``; see `blamed`.
+    """Return the breaches to blame for the broken rule ``name``; see `rules_to_blame`.
 
     For example, if every run that breaks rule B has broken rule A before, and here the same server
     did so, A and B are blamed. If B ``occurs_alone`` in some run, only the rules of its own step
@@ -158,7 +176,9 @@ def _breaches_behind_rule(
         if breach.action < first.action and breach.rule.id not in routine
         if after_harm or breach.node == last.node
     ]
-    always_earlier = frozenset.intersection(*elsewhere) if elsewhere else frozenset[str]()
+    always_earlier = (
+        frozenset.intersection(*broken_in_other_runs) if broken_in_other_runs else frozenset[str]()
+    )
     sources = [breach for breach in earlier if breach.rule.id in always_earlier]
     if not sources and not occurs_alone:
         sources = [breach for breach in earlier if not breach.rule.serves_liveness]
@@ -190,10 +210,10 @@ def earlier_liveness_rules(
 
 def _is_incidental(rule: str, routine: Collection[str]) -> bool:
     """Whether a breach of ``rule`` is too harmless or too common to explain a later breach."""
-    return serve_liveness([rule]) or rule in routine
+    return are_liveness_rules([rule]) or rule in routine
 
 
-def serve_liveness(names: Iterable[str]) -> bool:
+def are_liveness_rules(names: Iterable[str]) -> bool:
     """Whether all ``names`` are liveness rules, on which no safety property depends."""
     return all(name in RULES_BY_ID and RULES_BY_ID[name].serves_liveness for name in names)
 
@@ -219,7 +239,7 @@ def grouped(blames: Iterable[Collection[str]]) -> list[list[int]]:
 
 class Blame(NamedTuple):
     """The name of what a finding violates, and the rules that it is blamed on. A finding that no
-    rule explains is blamed on its own label."""
+    rule explains is blamed on the name of its violation, with the kind of a crash."""
 
     name: str
     blamed_on: tuple[str, ...]
@@ -240,6 +260,8 @@ def single_causes(blames: Sequence[Blame]) -> list[SharedCause]:
     both leaves them apart, and belongs to neither.
     """
     links = [blame.blamed_on for blame in blames if blame.name in RULES_BY_ID]
+    # Each link is a set of names that belong to one cause. Names that are in no link yet join the
+    # first linked name of their finding, so no two existing causes are merged.
     for _, blamed_on in blames:
         linked = [name for name in blamed_on if any(name in link for link in links)]
         links.append((*linked[:1], *(name for name in blamed_on if name not in linked)))
@@ -258,21 +280,27 @@ def all_causes(blames: Sequence[Blame]) -> list[SharedCause]:
     """Return `single_causes`, with the findings that involve several causes assigned, too.
 
     Such a finding goes to a cause that does as much harm alone. If there is no such cause, the
-    causes do the harm together, and are merged.
+    causes do the harm together, and are merged. For example, a lost commit is blamed on A and B. If
+    A also loses a commit alone, the finding goes to A. If neither does, A and B become one cause.
     """
 
-    def harm(positions: Iterable[int]) -> int:
+    def worst_rank(positions: Iterable[int]) -> int:
         """Return the rank of the worst of these findings; 0 is the worst."""
         names = [blames[position].name for position in positions] or [""]
-        return min(0 if name in DAMAGE else rank(name) for name in names)
+        return min(0 if name in DATA_DAMAGE else rank(name) for name in names)
 
     causes = single_causes(blames)
     joint = {*range(len(blames))}.difference(*(cause.positions for cause in causes))
-    for position in sorted(joint, key=lambda position: (harm([position]), position)):
-        used = [cause for cause in causes if {*cause.names} & {*blames[position].blamed_on}]
-        worst = min(used, key=lambda cause: harm(cause.positions))
-        used = [worst] if harm(worst.positions) <= harm([position]) else used
-        names = tuple(name for cause in used for name in cause.names)
-        positions = sorted([position, *(member for cause in used for member in cause.positions)])
-        causes = [*(cause for cause in causes if cause not in used), SharedCause(names, positions)]
+    for position in sorted(joint, key=lambda position: (worst_rank([position]), position)):
+        involved = [cause for cause in causes if {*cause.names} & {*blames[position].blamed_on}]
+        worst = min(involved, key=lambda cause: worst_rank(cause.positions))
+        involved = [worst] if worst_rank(worst.positions) <= worst_rank([position]) else involved
+        names = tuple(name for cause in involved for name in cause.names)
+        positions = sorted(
+            [position, *(member for cause in involved for member in cause.positions)]
+        )
+        causes = [
+            *(cause for cause in causes if cause not in involved),
+            SharedCause(names, positions),
+        ]
     return sorted(causes, key=lambda cause: cause.positions)

@@ -7,6 +7,9 @@ sent each message, and what each step achieved.
 
 For example, a step may say "S1 receives the vote that S2 sent in step 1, and becomes leader". A
 `GuideFollower` delivers that vote. If S1 does not lead yet, it also lets S1 ask the other servers.
+
+A replayed run has one *moment* for each *action* (an event, a delivery or a loss): the action with
+its server's state and reaction.
 """
 
 from __future__ import annotations
@@ -19,7 +22,7 @@ from typing import Any, Generic, NamedTuple
 from model_check.drive.configurations import voters_at_start
 from model_check.drive.goals import GoalDriver, content
 from model_check.drive.run import SentMessage
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.contracts import attempt
 from model_check.kernel.counterexample import Moment, Replay
@@ -212,14 +215,18 @@ def _known_guide(bug: str) -> Guide:
     return replace(guide_of(run, core_steps(run.moments)), is_literal=is_literal)
 
 
-class GuideFollower(Generic[M]):
+class GuideFollower(Generic[MessageT]):
     """Follows a guide once, step by step. If a step needs more peers than in the recorded run,
     ``order`` gives the peers of a server in the order in which to try them."""
 
     def __init__(
-        self, driver: GoalDriver[M], order: Callable[[NodeId], list[NodeId]], *, is_literal: bool
+        self,
+        driver: GoalDriver[MessageT],
+        order: Callable[[NodeId], list[NodeId]],
+        *,
+        is_literal: bool,
     ) -> None:
-        self._driver: GoalDriver[M] = driver
+        self._driver: GoalDriver[MessageT] = driver
         self._order, self._is_literal = order, is_literal
         self._move_ranges: list[range] = []
         """For each step so far, the positions of the moves that it took in the new run."""
@@ -269,7 +276,7 @@ class GuideFollower(Generic[M]):
                 driver.end_contact(step.node)
             driver.deliver(found)
 
-    def _matching_message(self, step: GuideStep) -> SentMessage[M] | None:
+    def _matching_message(self, step: GuideStep) -> SentMessage[MessageT] | None:
         """Return the message to deliver: the last of the right kind and link that the step's origin
         sent, or else the first that was sent later."""
         run, span = self._driver.run, self._move_ranges[step.origin]

@@ -49,25 +49,25 @@ class Vote(NamedTuple):
 class ConsequenceChecker(RunChecker):
     """Checks one run, and reports each violated property once.
 
-    ``own`` names the rules or properties that the bug under study violates. The ``forbidden`` rules
-    belong to other bugs. They are reported, so that the caller can abandon the run.
+    ``bug_rules`` names the rules or properties that the bug under study violates. The ``forbidden``
+    rules belong to other bugs. They are reported, so that the caller can abandon the run.
     """
 
     def __init__(
         self,
         checks: Checks,
         initial: tuple[NodeState, ...],
-        own: frozenset[str],
+        bug_rules: frozenset[str],
         forbidden: Set[str] = frozenset(),
     ) -> None:
-        checked = {*own, *forbidden, *(entry.violates for entry in checks.baseline)}
+        checked = {*bug_rules, *forbidden, *(entry.violates for entry in checks.baseline)}
         checker = replace(checks.checker, ignored=frozenset(RULES_BY_ID) - checked)
         super().__init__(replace(checks, checker=checker), initial)
-        self._own = own
+        self._bug_rules = bug_rules
         self.broken = frozenset[str]()
         """The checked rules that the run has broken."""
         self.breaches = 0
-        """The number of steps that have violated something in ``own``."""
+        """The number of steps that have violated something in ``bug_rules``."""
         self.last_violator: NodeId | None = None
         """The server that took the last of those steps."""
         self.violations = 0
@@ -93,7 +93,7 @@ class ConsequenceChecker(RunChecker):
                     self.votes |= {Vote(reply.term, step.node, reply.destination)}
         broken = {*self._broken_rules(step)}
         self.broken |= broken
-        if not self._own.isdisjoint((*broken, *names)):
+        if not self._bug_rules.isdisjoint((*broken, *names)):
             self.breaches, self.last_violator = self.breaches + 1, step.node
         elif broken:
             return min(broken)

@@ -14,7 +14,7 @@ from typing import Generic, NamedTuple, cast
 from model_check.drive.consequences.monitor import ConsequenceChecker, Vote
 from model_check.drive.goals import holds
 from model_check.drive.run import Run
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from raft_ref import (
     AppendEntriesReply,
     Follower,
@@ -84,11 +84,11 @@ def _last_term_and_index(log: Log) -> tuple[int, int]:
     return log.last_term, log.last_index
 
 
-class RiskEstimator(Generic[M]):
+class RiskEstimator(Generic[MessageT]):
     """Answers what could happen next in ``run``, if its servers behaved correctly from now on."""
 
-    def __init__(self, run: Run[M]) -> None:
-        self._run: Run[M] = run
+    def __init__(self, run: Run[MessageT]) -> None:
+        self._run: Run[MessageT] = run
         self.history = cast(ConsequenceChecker, run.checker)
         """The commits, leaders, votes and violations of the run so far."""
         self._everyone = Members.all_voting(run.nodes)

@@ -10,6 +10,12 @@ attempt of the search has three parts:
 
 On the way, runs are kept in buckets by how close their state is to a violation. As in a fuzzer, the
 buckets that are close, short and seldom tried are resumed most often.
+
+A *healing phase* is the fault-free end of a run, in which the cluster must recover. A *stall* is a
+failure to do so.
+
+A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
+reaction to a move.
 """
 
 from __future__ import annotations
@@ -21,7 +27,7 @@ from random import Random
 from typing import Generic, cast
 
 from model_check.drive.ages import earlier
-from model_check.drive.consequences.causes import serve_liveness
+from model_check.drive.consequences.causes import are_liveness_rules
 from model_check.drive.consequences.guides import ClusterShape, Guide, GuideFollower
 from model_check.drive.consequences.monitor import ConsequenceChecker
 from model_check.drive.consequences.risk import RiskEstimator, RiskScores
@@ -30,8 +36,8 @@ from model_check.drive.consequences.violation_strategies import ViolationStrateg
 from model_check.drive.goals import GoalDriver, RunEnded
 from model_check.drive.healing.healed import Healed, RunHealer
 from model_check.drive.run import Run, RunMove
-from model_check.drive.servers import M, Servers
-from model_check.findings.cost import DAMAGE
+from model_check.drive.servers import MessageT, Servers
+from model_check.findings.cost import DATA_DAMAGE
 from model_check.findings.signature import Baseline
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
@@ -55,16 +61,16 @@ the bug breaks only liveness rules."""
 
 
 @dataclass
-class _Bucket(Generic[M]):
+class _Bucket(Generic[MessageT]):
     """Kept runs that end with the same risk scores, each with its servers whose disks are slow."""
 
     weight: float = 0
-    runs: list[tuple[Run[M], frozenset[NodeId]]] = field(default_factory=list)
+    runs: list[tuple[Run[MessageT], frozenset[NodeId]]] = field(default_factory=list)
     visits: int = 1
 
 
-class ConsequenceSearch(Generic[M]):
-    """A search for the consequences of breaking the ``own`` rules, in runs that break no
+class ConsequenceSearch(Generic[MessageT]):
+    """A search for the consequences of breaking the ``bug_rules`` rules, in runs that break no
     ``forbidden`` rule. The same ``seed`` gives the same runs.
 
     ``found`` has the guides from this bug's findings, and ``known`` the guides of catalogued bugs
@@ -74,32 +80,36 @@ class ConsequenceSearch(Generic[M]):
 
     def __init__(
         self,
-        servers_of: Callable[[ClusterShape], Servers[M] | None],
+        servers_of: Callable[[ClusterShape], Servers[MessageT] | None],
         found: Sequence[Guide],
         known: Sequence[Guide],
         *,
-        own: frozenset[str],
+        bug_rules: frozenset[str],
         forbidden: Set[str],
         seed: str,
         before_each: Callable[[], None] = lambda: None,
     ) -> None:
-        self._servers_of: Callable[[ClusterShape], Servers[M] | None] = servers_of
+        self._servers_of: Callable[[ClusterShape], Servers[MessageT] | None] = servers_of
         self._finding_guides, self._guides = found, (*found, *known)
-        self._own, self._forbidden, self._before_each = own, forbidden, before_each
-        self._stressed, self._serves_liveness = stressed_by(own, self._guides), serve_liveness(own)
+        self._bug_rules, self._forbidden, self._before_each = bug_rules, forbidden, before_each
+        self._stressed, self._serves_liveness = (
+            stressed_by(bug_rules, self._guides),
+            are_liveness_rules(bug_rules),
+        )
         self._chance = Random(seed)  # noqa: S311 - no secret
         self._extra_length = max([0, *(len(guide.steps) - LONG_GUIDE for guide in found)])
         self._triggers: dict[Hashable, EnvironmentEvent | None] = {}
         """The classes of the steps that have shown the bug, so that strategies can repeat them."""
-        self._buckets: dict[tuple[int, RiskScores], _Bucket[M]] = {}
-        self._found: list[Run[M]] = []
+        self._buckets: dict[tuple[int, RiskScores], _Bucket[MessageT]] = {}
+        self._found: list[Run[MessageT]] = []
         self._healed = Healed()
-        self._healer: RunHealer[M] = RunHealer(seed, self._healed, before_each)
+        self._healer: RunHealer[MessageT] = RunHealer(seed, self._healed, before_each)
         self._taken = self._step_limit = 0
         self.unwanted: set[str] = set()
         """The violations of which no further run is needed."""
         self.takes_any_damage = True
-        """Whether damage to clients' data is reported even if the run breaks no ``own`` rule."""
+        """Whether damage to clients' data is reported even if the run breaks no ``bug_rules``
+        rule."""
         self.avoided: Baseline = ()
         """The signatures of other bugs. A run ends at a violation that matches any of them."""
         self.charged_steps = 0
@@ -110,7 +120,7 @@ class ConsequenceSearch(Generic[M]):
         """The number of steps so far, without the replays that restore a kept run."""
         return self._taken + self._healed.steps
 
-    def violating_runs(self, steps: int) -> Iterator[Run[M]]:
+    def violating_runs(self, steps: int) -> Iterator[Run[MessageT]]:
         """Yield runs that end with a violation, until ``steps`` are used up. Each guide is first
         followed once without variation."""
         self._step_limit, untried_guides = steps, [*reversed(self._guides)]
@@ -155,7 +165,7 @@ class ConsequenceSearch(Generic[M]):
             servers = servers.aged(earlier(age, chance)) or servers
         run = Run(servers)
         checks = replace(servers.checks, baseline=self.avoided)
-        run.checker = ConsequenceChecker(checks, servers.initial, self._own, self._forbidden)
+        run.checker = ConsequenceChecker(checks, servers.initial, self._bug_rules, self._forbidden)
         driver, strategies = self._resume(
             run, self._draw_slow_disks(run) if is_varied else frozenset(run.nodes)
         )
@@ -186,22 +196,22 @@ class ConsequenceSearch(Generic[M]):
         )
         self._play_strategies(driver, strategies, chance.randrange(5))
 
-    def _draw_slow_disks(self, run: Run[M]) -> frozenset[NodeId]:
+    def _draw_slow_disks(self, run: Run[MessageT]) -> frozenset[NodeId]:
         """Draw the servers that complete a disk write only when a goal needs it."""
         share = self._chance.choice((0, 0.4, 1))
         return frozenset(node for node in run.nodes if self._chance.random() < share)
 
     def _resume(
-        self, kept: Run[M], slow: frozenset[NodeId]
-    ) -> tuple[GoalDriver[M], ViolationStrategies[M]]:
-        driver: GoalDriver[M] = GoalDriver(
+        self, kept: Run[MessageT], slow: frozenset[NodeId]
+    ) -> tuple[GoalDriver[MessageT], ViolationStrategies[MessageT]]:
+        driver: GoalDriver[MessageT] = GoalDriver(
             kept.resume(), lambda move: self._take(driver, move), slow
         )
         driver.run.checker.known.baseline = self.avoided  # it may have grown since the run was kept
         return driver, ViolationStrategies(driver, self._chance, self._triggers, self._stressed)
 
     def _play_strategies(
-        self, driver: GoalDriver[M], strategies: ViolationStrategies[M], count: int
+        self, driver: GoalDriver[MessageT], strategies: ViolationStrategies[MessageT], count: int
     ) -> None:
         """Play ``count`` strategies, and then check recovery or attempt a violation."""
         for _ in range(count):
@@ -211,7 +221,7 @@ class ConsequenceSearch(Generic[M]):
             strategies.attempt_violation()
             self._keep(driver)
 
-    def _check_recovery(self, driver: GoalDriver[M]) -> bool:
+    def _check_recovery(self, driver: GoalDriver[MessageT]) -> bool:
         """End the run with a fault-free phase, if it has shown the bug but violated no property,
         and the allowance of steps permits. Returns whether a phase ran."""
         checker = cast(ConsequenceChecker, driver.run.checker)
@@ -232,7 +242,7 @@ class ConsequenceSearch(Generic[M]):
             self._found.append(healer.finding)
         return self._healed.steps > before
 
-    def _take(self, driver: GoalDriver[M], move: RunMove[M]) -> None:
+    def _take(self, driver: GoalDriver[MessageT], move: RunMove[MessageT]) -> None:
         """Take one move, and record the run if it violates something that is still wanted.
 
         Raises:
@@ -256,13 +266,13 @@ class ConsequenceSearch(Generic[M]):
         if (name := run.violated) is None:
             return
         is_wanted = name not in self._forbidden and name not in self.unwanted
-        if is_wanted and (checker.breaches or (name in DAMAGE and self.takes_any_damage)):
+        if is_wanted and (checker.breaches or (name in DATA_DAMAGE and self.takes_any_damage)):
             self._found.append(run.copy())
-        if name == TOTALITY or name in self._forbidden or (name in DAMAGE and is_wanted):
+        if name == TOTALITY or name in self._forbidden or (name in DATA_DAMAGE and is_wanted):
             raise RunEnded
         run.violated = None
 
-    def _keep(self, driver: GoalDriver[M]) -> None:
+    def _keep(self, driver: GoalDriver[MessageT]) -> None:
         """Store a copy of the run in its bucket, and update the bucket's weight. In a full bucket
         it replaces a random run, unless it is clearly longer than that run."""
         risk_scores, run = RiskEstimator(driver.run).risk_scores(), driver.run

@@ -6,6 +6,9 @@ has seen a server break a *rule*, a condition on a single step. Most strategies 
 could be lost. Others trigger the bug again, by a step like the step that broke the rule.
 
 They act through a `GoalDriver`, which silently gives up a goal that is out of reach.
+
+A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
+reaction to a move.
 """
 
 from __future__ import annotations
@@ -20,7 +23,7 @@ from model_check.drive.consequences.guides import Guide
 from model_check.drive.consequences.risk import RiskEstimator
 from model_check.drive.goals import ELECTION_MESSAGES, GoalDriver
 from model_check.drive.run import RunMove, SentMessage
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.drive.situation_observer import state_class_at
 from model_check.raft.situations import situation_of
 from raft_ref import (
@@ -55,7 +58,7 @@ _EVENT_OF_RULE_GROUP: dict[RuleGroup, type] = {
 """For a group of rules, the kind of event that exercises them."""
 
 
-class Strategies(Generic[M]):
+class Strategies(Generic[MessageT]):
     """Plays strategies on the run of ``driver``.
 
     ``triggers`` has the classes of the steps that have broken the rule (`trigger_of`), each with
@@ -65,12 +68,12 @@ class Strategies(Generic[M]):
 
     def __init__(
         self,
-        driver: GoalDriver[M],
+        driver: GoalDriver[MessageT],
         chance: Random,
         triggers: dict[Hashable, EnvironmentEvent | None],
         stressed: Collection[object],
     ) -> None:
-        self._driver: GoalDriver[M] = driver
+        self._driver: GoalDriver[MessageT] = driver
         self._run, self._estimator, self._state = (
             driver.run,
             RiskEstimator(driver.run),
@@ -345,7 +348,7 @@ class Strategies(Generic[M]):
 
     # --- triggering the bug again --------------------------------------------------------------
 
-    def _recent_messages(self) -> list[SentMessage[M]]:
+    def _recent_messages(self) -> list[SentMessage[MessageT]]:
         return [*self._run.pending[-RECENT:], *self._run.delivered[-RECENT:]]
 
     def _repeat_message(self) -> None:
@@ -360,7 +363,7 @@ class Strategies(Generic[M]):
         """
         run = self._run
         events = filter(None, self._triggers.values())
-        moves = [RunMove[M](sent.link[1], None, sent) for sent in self._recent_messages()]
+        moves = [RunMove[MessageT](sent.link[1], None, sent) for sent in self._recent_messages()]
         moves += [RunMove(node, event) for event in dict.fromkeys(events) for node in run.nodes]
         self._chance.shuffle(moves)
         for move in moves:
@@ -368,7 +371,7 @@ class Strategies(Generic[M]):
                 self._take_and_deliver(move)
                 return
 
-    def _take_and_deliver(self, move: RunMove[M]) -> None:
+    def _take_and_deliver(self, move: RunMove[MessageT]) -> None:
         """Take ``move``, and deliver up to three of the messages that follow from it."""
         driver, start = self._driver, self._driver.now
         if move.sent_message is not None:
@@ -390,7 +393,7 @@ def stressed_by(rules: Iterable[str], guides: Iterable[Guide]) -> frozenset[obje
     return frozenset(stressed)
 
 
-def trigger_of(driver: GoalDriver[M], move: RunMove[M]) -> Hashable:
+def trigger_of(driver: GoalDriver[MessageT], move: RunMove[MessageT]) -> Hashable:
     """Return the class of the step that ``move`` would take: the server's role, the kind of event,
     and how the event's term and entry relate to the server's own."""
     event = move.event if move.sent_message is None else move.sent_message.arrival

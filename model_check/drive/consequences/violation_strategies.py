@@ -16,7 +16,7 @@ from model_check.drive.consequences.risk import durable
 from model_check.drive.consequences.strategies import Strategies
 from model_check.drive.goals import ELECTION_MESSAGES, content
 from model_check.drive.run import NEW_COMMAND
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from raft_ref import (
     AppendEntriesReply,
     ChangeRequest,
@@ -32,7 +32,7 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.messages import ReadIndex
 
 
-class ViolationStrategies(Strategies[M]):
+class ViolationStrategies(Strategies[MessageT]):
     """Adds the attempts at a violation to the strategies that only set up a state."""
 
     def play_any(self) -> None:

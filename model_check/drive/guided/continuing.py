@@ -8,6 +8,9 @@ which are not reported.
 A bug shows in many runs. For each label, the search keeps as *witness* the run that is easiest to
 explain and to shorten. It also keeps runs with other signatures (`variants`), since a second bug
 may break the same rule.
+
+A *healing phase* is the fault-free end of a run, in which the cluster must recover. A *stall* is a
+failure to do so.
 """
 
 from __future__ import annotations
@@ -23,8 +26,8 @@ from model_check.drive.guided.large import Stratum
 from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.run import Run
 from model_check.drive.run_checker import RunChecker
-from model_check.drive.servers import M, Servers
-from model_check.findings.cost import ANSWERS, HARM
+from model_check.drive.servers import MessageT, Servers
+from model_check.findings.cost import CASCADING_VIOLATIONS, CLIENT_ANSWERS
 from model_check.findings.signature import Signature
 from model_check.raft.situations import Detailed
 from raft_ref import NodeState
@@ -43,7 +46,7 @@ class ContinuingChecker(RunChecker):
     """
 
     def __init__(
-        self, servers: Servers[M], signatures: set[Signature], monitor: type[RunMonitor]
+        self, servers: Servers[MessageT], signatures: set[Signature], monitor: type[RunMonitor]
     ) -> None:
         checks = servers.checks
         checker = replace(checks.checker, ignored=checks.checker.ignored - servers.setup.ignored)
@@ -55,16 +58,18 @@ class ContinuingChecker(RunChecker):
         self.names: Sequence[str] = ()
         """The properties and rules that the latest violating step was the first to violate."""
         self.breaches: dict[str, Signature] = {}
-        """The signatures of these rules, unless they may follow from earlier `HARM`."""
+        """The signatures of these rules, unless they may follow from earlier
+        `CASCADING_VIOLATIONS`."""
         self.is_harmed = False
-        """Whether a `HARM` property is violated, after which correct servers break rules, too."""
+        """Whether a `CASCADING_VIOLATIONS` property is violated, after which correct servers break
+        rules, too."""
         self.is_harmed_by_known = False
         """Whether the latest violating step did such harm, and the baseline accepts it."""
         self._signatures = signatures
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
         """Check ``step``. Return the first property or rule that it newly violates, or else a
-        `HARM` property that a known bug violates, or None."""
+        `CASCADING_VIOLATIONS` property that a known bug violates, or None."""
         violated, broken = self._violated_properties(step, states), self.rules.observe(step)
         if not (violated or broken):
             return None
@@ -82,7 +87,7 @@ class ContinuingChecker(RunChecker):
         properties = [name for name in violated if not known.accepts(*known.of_property(name))]
         self.breaches = {} if self.is_harmed else rules
         self._signatures.update(() if self.is_harmed else new)
-        harm = [name for name in violated if name in HARM]
+        harm = [name for name in violated if name in CASCADING_VIOLATIONS]
         self.is_harmed |= bool(harm)
         self.is_harmed_by_known = not {*properties}.issuperset(harm)
         self.names = (*properties, *rules)
@@ -90,16 +95,18 @@ class ContinuingChecker(RunChecker):
         return next(iter((*self.names, *harm)), None)
 
 
-class ContinuingSearch(GuidedSearch[M]):
+class ContinuingSearch(GuidedSearch[MessageT]):
     """Collects a witness of each violation that ``servers`` do not ignore. Until the first
     violation, it takes the same runs as a `GuidedSearch` with fault-free phases."""
 
     monitor: type[RunMonitor] = RunMonitor
     """The class that checks the rules. It has no cache, since few steps of random runs recur."""
 
-    def __init__(self, servers: Servers[M], seed: str, before_each: Callable[[], None]) -> None:
+    def __init__(
+        self, servers: Servers[MessageT], seed: str, before_each: Callable[[], None]
+    ) -> None:
         super().__init__(servers, seed, before_each, heals=True)
-        self.witnesses: dict[str, Run[M]] = {}
+        self.witnesses: dict[str, Run[MessageT]] = {}
         """The simplest run for each label, in the order in which the labels were found."""
         self._complexities: dict[str, tuple[int, bool, int]] = {}
         self._is_large = False
@@ -126,19 +133,19 @@ class ContinuingSearch(GuidedSearch[M]):
         """No label is skipped, so that the variants do not depend on other searches' findings."""
         return frozenset()
 
-    def _keep(self, discovery: Detailed, environment: Environment[M]) -> None:
+    def _keep(self, discovery: Detailed, environment: Environment[MessageT]) -> None:
         """Keep a run for extension, but seldom if it has met an avoidable known bug."""
         known = environment.run.checker.known
         is_avoidable = any(known.baseline[entry].needs for entry in known.seen)
         if not is_avoidable or self._chance.random() < KEPT_AFTER_KNOWN:
             super()._keep(discovery, environment)
 
-    def _begin(self, servers: Servers[M]) -> Run[M]:
+    def _begin(self, servers: Servers[MessageT]) -> Run[MessageT]:
         run = Run(servers)
         run.checker = ContinuingChecker(servers, self.coverage.variants.signatures, self.monitor)
         return run
 
-    def _goes_on_after(self, run: Run[M]) -> bool:
+    def _goes_on_after(self, run: Run[MessageT]) -> bool:
         """Record the violations of the last step, and return whether the run continues. It ends at
         a crash, and when a known bug has done harm."""
         if run.failure is not None:
@@ -154,7 +161,7 @@ class ContinuingSearch(GuidedSearch[M]):
         run.violated = None
         return True
 
-    def _record_ending(self, run: Run[M]) -> None:
+    def _record_ending(self, run: Run[MessageT]) -> None:
         """Record how a finished run ended: in a crash, a stall, or a wrong answer to a client
         during its fault-free phase."""
         checker = cast(ContinuingChecker, run.checker)
@@ -162,12 +169,14 @@ class ContinuingSearch(GuidedSearch[M]):
             self._offer_witness(run, checker.broken)
             if not checker.is_harmed:
                 self.coverage.variants.add(run, ending, checker.broken)
-        is_late_wrong_answer = run.violated == ANSWERS and not run.is_checked
-        if is_late_wrong_answer and not checker.known.accepts(*checker.known.of_property(ANSWERS)):
+        is_late_wrong_answer = run.violated == CLIENT_ANSWERS and not run.is_checked
+        if is_late_wrong_answer and not checker.known.accepts(
+            *checker.known.of_property(CLIENT_ANSWERS)
+        ):
             self._offer_witness(run, checker.broken)
         self.coverage.known |= checker.known.seen
 
-    def _offer_witness(self, run: Run[M], earlier: frozenset[str]) -> None:
+    def _offer_witness(self, run: Run[MessageT], earlier: frozenset[str]) -> None:
         """Make ``run`` the witness of its label, if it is the simplest so far.
 
         The fewest rules broken ``earlier`` count first, then a start from an empty cluster, and

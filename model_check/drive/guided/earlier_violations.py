@@ -1,8 +1,9 @@
-"""Records which rules the runs of a search had already broken when they reached each violation.
+"""Records which rules the runs of a random search had broken before each violation.
 
-A *rule* is a condition on one step of one Raft server. The record helps to group findings by bug:
-if every run that violates B has broken rule A before, B is probably a result of A. If some run
-violates B with nothing broken before, B is a bug of its own.
+A *rule* is a condition on one step of one Raft server. A *violation* is a broken rule, a violated
+property of the cluster or a crash, and its *label* is its name. The record helps to group
+violations by bug: if every run that violates B has broken rule A before, B is probably a result of
+A. If some run violates B with nothing broken before, B is a bug of its own.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from dataclasses import dataclass, field
 
 @dataclass
 class EarlierViolations:
-    """For each violation, the minimal sets of rules that some run had broken before it.
+    """For each violation, the sets of rules that runs had broken before it, without supersets.
 
     >>> earlier = EarlierViolations()
     >>> earlier.add("C", frozenset({"A", "B"}))

@@ -1,6 +1,8 @@
 """Measures the largest logs, batches, terms and clusters that the random runs of a search reached.
 
 Reports show these sizes as a limit of the check: a bug that needs larger sizes was not tested.
+
+A *move* is one event at a server, or the delivery or loss of one message.
 """
 
 from __future__ import annotations
@@ -10,7 +12,7 @@ from dataclasses import astuple, dataclass
 
 from model_check.drive.configurations import last_members
 from model_check.drive.run import Run
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from raft_ref import AppendEntries, Receive
 
 
@@ -29,7 +31,7 @@ class RunExtent:
     highest_index: int = 0
 
 
-def extent_of(run: Run[M], since: int) -> RunExtent:
+def extent_of(run: Run[MessageT], since: int) -> RunExtent:
     """Return the sizes at the end of ``run``. Batches count from the move at position ``since``."""
     arrivals = (
         move.sent_message.arrival

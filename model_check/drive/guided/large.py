@@ -7,6 +7,9 @@ so it runs once, and all continuations start from copies of the run taken at var
 
 The important sizes are tried with every seed: each continuation runs at the largest size, and the
 first also at each *round* size, a power of two or ten. The remaining steps go to random sizes.
+
+A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
+reaction to a move.
 """
 
 from __future__ import annotations
@@ -23,7 +26,7 @@ from model_check.drive.choosers.rates import draw_rates
 from model_check.drive.choosers.scripted import ScriptedEnvironment, ServerParts
 from model_check.drive.choosers.sizes import draw_size, round_sizes
 from model_check.drive.configurations import voters_at_start
-from model_check.drive.servers import M, Scale, Servers
+from model_check.drive.servers import MessageT, Scale, Servers
 
 LOAD_SHARE = 0.85
 """The share of a stratum's steps after which its load ends, even below the planned size."""
@@ -51,24 +54,24 @@ class Stratum(NamedTuple):
     """
 
 
-class LargeRuns(Generic[M]):
+class LargeRuns(Generic[MessageT]):
     """Plans large runs on ``servers``. ``begin`` returns the environment that chooses the moves of
     a fresh run, and ``taken`` returns the number of steps of the search so far."""
 
     def __init__(
         self,
-        servers: Servers[M],
+        servers: Servers[MessageT],
         chance: Random,
-        begin: Callable[[Servers[M]], ScriptedEnvironment[M]],
+        begin: Callable[[Servers[MessageT]], ScriptedEnvironment[MessageT]],
         taken: Callable[[], int],
     ) -> None:
-        self._servers: Servers[M] = servers
-        self._begin: Callable[[Servers[M]], ScriptedEnvironment[M]] = begin
+        self._servers: Servers[MessageT] = servers
+        self._begin: Callable[[Servers[MessageT]], ScriptedEnvironment[MessageT]] = begin
         self._chance, self._taken, self._until = chance, taken, 0
-        self._prefixes: dict[int, ScriptedEnvironment[M]] = {}
+        self._prefixes: dict[int, ScriptedEnvironment[MessageT]] = {}
         """The copies of the run of the current load, by size."""
 
-    def of(self, strata: Sequence[Stratum]) -> Iterator[ScriptedEnvironment[M]]:
+    def of(self, strata: Sequence[Stratum]) -> Iterator[ScriptedEnvironment[MessageT]]:
         """Yield the environment of each run: a stratum's load, and then its continuations. The
         caller must take each run before it asks for the next."""
         for stratum in strata:
@@ -101,7 +104,7 @@ class LargeRuns(Generic[M]):
             batch, window = sorted(draw_size(self._chance, stratum.size) for _ in range(2))
         return Scale(batch, window, stratum.on.union(stratum.load.features), stratum.off)
 
-    def _parts(self, servers: Servers[M], stratum: Stratum) -> ServerParts:
+    def _parts(self, servers: Servers[MessageT], stratum: Stratum) -> ServerParts:
         """Draw the first leader, the followers that complete its majority, and the rest."""
         every = range(1, len(servers.initial) + 1)
         voters = voters_at_start(servers.initial) or len(every)
@@ -110,7 +113,9 @@ class LargeRuns(Generic[M]):
             order.sort(key=lambda node: node != 1)
         return ServerParts(order[0], order[1 : voters // 2 + 1], order[voters // 2 + 1 :])
 
-    def _build_up(self, environment: ScriptedEnvironment[M], stratum: Stratum) -> ChosenMoves[M]:
+    def _build_up(
+        self, environment: ScriptedEnvironment[MessageT], stratum: Stratum
+    ) -> ChosenMoves[MessageT]:
         """Yield the moves of the load, and copy the run at each round size, a little above it (as
         at 128 and 134), at some random sizes, and at the end."""
         most = stratum.size
@@ -127,7 +132,7 @@ class LargeRuns(Generic[M]):
             if is_last:
                 return
 
-    def _continuations(self, load: RunLoad) -> Iterator[ScriptedEnvironment[M]]:
+    def _continuations(self, load: RunLoad) -> Iterator[ScriptedEnvironment[MessageT]]:
         """Yield the continuations at fixed sizes, and then random, truncated ones without end."""
         chance, sizes, (few, many) = self._chance, [*self._prefixes], RANDOM_MOVES
         if not sizes:  # a server has failed
@@ -152,7 +157,7 @@ class LargeRuns(Generic[M]):
 
     def _continuation(
         self, size: int, script: ActionScript, random_moves: int, extra_moves: int = 0
-    ) -> ScriptedEnvironment[M]:
+    ) -> ScriptedEnvironment[MessageT]:
         """Resume the load at ``size``, to deliver what is in flight and then perform ``script``."""
         prefix = self._prefixes[size]
         environment = prefix.with_run(prefix.run.resume())

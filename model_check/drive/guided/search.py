@@ -6,7 +6,10 @@ moves whose situation is rare. A run that reaches something new is kept. Most la
 kept run; the others start fresh. Every step is checked against Raft's rules and properties.
 
 Some runs have a *burst*, in which one event is repeated many times. Some end with a fault-free
-phase (`RunHealer`), in which the cluster must make progress again.
+*healing* phase, in which the cluster must make progress again, or else has *stalled*.
+
+A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
+reaction to a move.
 """
 
 from __future__ import annotations
@@ -31,7 +34,7 @@ from model_check.drive.healing.healed import Healed, RunHealer
 from model_check.drive.healing.phase import lacking
 from model_check.drive.rarity import Rarity
 from model_check.drive.run import Run, RunMove
-from model_check.drive.servers import M, Servers
+from model_check.drive.servers import MessageT, Servers
 from model_check.drive.situation_observer import SituationObserver
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.explore import without_garbage_collection
@@ -105,10 +108,10 @@ class SearchCoverage:
     """The positions of the entries in the user's list of known bugs that matched a violation."""
 
 
-class _NextRun(NamedTuple, Generic[M]):
+class _NextRun(NamedTuple, Generic[MessageT]):
     """A run to take, with its limits and the size of its burst."""
 
-    environment: Environment[M]
+    environment: Environment[MessageT]
     until: int
     """The step count of the search at which the run ends, unless it is in an *episode*: a scripted
     sequence of moves. 0 for a large run, which is a single episode and is never kept."""
@@ -117,7 +120,7 @@ class _NextRun(NamedTuple, Generic[M]):
     burst: int = 0
 
 
-class GuidedSearch(Generic[M]):
+class GuidedSearch(Generic[MessageT]):
     """A search on ``servers``. The same ``seed`` gives the same runs.
 
     ``before_each`` is called before each move, and may raise an exception. With ``heals``, some
@@ -126,23 +129,23 @@ class GuidedSearch(Generic[M]):
 
     def __init__(
         self,
-        servers: Servers[M],
+        servers: Servers[MessageT],
         seed: str,
         before_each: Callable[[], None] = lambda: None,
         *,
         heals: bool = False,
     ) -> None:
-        self._servers: Servers[M] = servers
+        self._servers: Servers[MessageT] = servers
         self._chance = Random(seed)  # noqa: S311 - no secret
         self._before_each = before_each
         self._length = STEPS_PER_SERVER * len(servers.initial)
         self._rarity = Rarity()
         self._pairs: set[Hashable] = set()
         """The pairs of situations seen in consecutive state changes of one server."""
-        self._kept: list[tuple[Detailed, Environment[M]]] = []
+        self._kept: list[tuple[Detailed, Environment[MessageT]]] = []
         """The runs to extend, each with the situation that it discovered."""
         self.coverage = SearchCoverage()
-        self._healer: RunHealer[M] | None = None
+        self._healer: RunHealer[MessageT] | None = None
         if heals and (missing := lacking(servers)):
             self.coverage.undecided[PROGRESS] = missing
         elif heals and PROGRESS not in self._unwanted:
@@ -154,7 +157,7 @@ class GuidedSearch(Generic[M]):
         return self._servers.setup.ignored
 
     @without_garbage_collection()
-    def violating_run(self, steps: int, strata: Sequence[Stratum] = ()) -> Run[M] | None:
+    def violating_run(self, steps: int, strata: Sequence[Stratum] = ()) -> Run[MessageT] | None:
         """Return the first run with a violation, or None once the search has taken ``steps`` steps.
 
         A violation in a fault-free phase is returned only if there is no other, which may be its
@@ -163,7 +166,7 @@ class GuidedSearch(Generic[M]):
         violating = (run for run in self._runs(steps, strata) if run.violated is not None)
         return next(violating, None) or (self._healer.finding if self._healer else None)
 
-    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[M]]:
+    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[MessageT]]:
         """Take runs and yield each when it ends, after its fault-free phase if it gets one."""
         coverage = self.coverage
         for plan in self._large_runs(steps, strata) if strata else self._ordinary_runs(steps):
@@ -177,20 +180,20 @@ class GuidedSearch(Generic[M]):
                 self._healer.offer(run, coverage.steps)
             yield run
 
-    def _ordinary_runs(self, steps: int) -> Iterator[_NextRun[M]]:
+    def _ordinary_runs(self, steps: int) -> Iterator[_NextRun[MessageT]]:
         coverage = self.coverage
-        while (left := steps - coverage.steps - coverage.skipped) > 0:
+        while (steps_left := steps - coverage.steps - coverage.skipped) > 0:
             environment, length = self._next_run()
             burst = self._burst_size()
-            until = coverage.steps + min(left, length + burst)
-            hard_limit = coverage.steps + min(left, length + burst + self._length)
+            until = coverage.steps + min(steps_left, length + burst)
+            hard_limit = coverage.steps + min(steps_left, length + burst + self._length)
             yield _NextRun(environment, until, hard_limit, burst)
 
-    def _large_runs(self, steps: int, strata: Sequence[Stratum]) -> Iterator[_NextRun[M]]:
+    def _large_runs(self, steps: int, strata: Sequence[Stratum]) -> Iterator[_NextRun[MessageT]]:
         """Yield the scripted runs that grow some quantity, such as the log, to a large size."""
         chance, coverage = self._chance, self.coverage
 
-        def begin(servers: Servers[M]) -> ScriptedEnvironment[M]:
+        def begin(servers: Servers[MessageT]) -> ScriptedEnvironment[MessageT]:
             run = self._begin(servers).resume()
             return ScriptedEnvironment(run, draw_rates(chance), chance, self._frequency)
 
@@ -201,14 +204,14 @@ class GuidedSearch(Generic[M]):
             if coverage.steps >= steps:
                 return
 
-    def _begin(self, servers: Servers[M]) -> Run[M]:
+    def _begin(self, servers: Servers[MessageT]) -> Run[MessageT]:
         return Run(servers)
 
-    def _goes_on_after(self, run: Run[M]) -> bool:
+    def _goes_on_after(self, run: Run[MessageT]) -> bool:
         """Whether ``run``, whose last step violates something, takes further steps."""
         return False
 
-    def _next_run(self) -> tuple[Environment[M], int]:
+    def _next_run(self) -> tuple[Environment[MessageT], int]:
         """Return the environment of a fresh or a resumed run, and the number of steps to take."""
         chance = self._chance
         if not self._kept or chance.random() < FRESH_SHARE:
@@ -229,7 +232,9 @@ class GuidedSearch(Generic[M]):
             return 0
         return draw_size(self._chance, self.coverage.steps // STEPS_PER_SIZE)
 
-    def _go_on(self, environment: Environment[M], until: int, hard_limit: int, burst: int) -> None:
+    def _go_on(
+        self, environment: Environment[MessageT], until: int, hard_limit: int, burst: int
+    ) -> None:
         """Take the moves of one run, count their coverage, and keep a copy at each discovery. The
         arguments are the fields of `_NextRun`."""
         run, coverage = environment.run, self.coverage
@@ -304,13 +309,13 @@ class GuidedSearch(Generic[M]):
         self._pairs.add(pair)
         return is_new_pair or not count
 
-    def _keep(self, discovery: Detailed, environment: Environment[M]) -> None:
+    def _keep(self, discovery: Detailed, environment: Environment[MessageT]) -> None:
         if len(self._kept) < MOST_KEPT:
             self._kept.append((discovery, environment))
         else:
             self._kept[self._chance.randrange(MOST_KEPT)] = discovery, environment
 
-    def _frequency(self, run: Run[M], move: RunMove[M]) -> float:
+    def _frequency(self, run: Run[MessageT], move: RunMove[MessageT]) -> float:
         """Return how often the situation of ``move`` has occurred; rarer moves are preferred.
 
         An election timeout counts as rare if one of its vote requests would. For example, timeouts

@@ -4,6 +4,9 @@ A search reports one run for each violation, but two bugs may break the same rul
 restart and the other after a snapshot. A `Signature` names a violation with such conditions. The
 simplest runs with different signatures are kept here, so that they can later be shortened and
 reported as further bugs.
+
+A *healing phase* is the fault-free end of a run, in which the cluster must recover. A *stall* is a
+failure to do so.
 """
 
 from __future__ import annotations
@@ -13,7 +16,7 @@ from typing import Any, NamedTuple
 
 from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run
-from model_check.drive.servers import M, Servers
+from model_check.drive.servers import MessageT, Servers
 from model_check.findings.signature import Signature
 from model_check.kernel.actions import Action
 from raft_ref import NodeId, NodeState
@@ -37,7 +40,7 @@ class VariantRun(NamedTuple):
         """A sort key that puts the simplest run first."""
         return len(self.earlier), len(self.signature.needs), len(self.actions)
 
-    def taken_on(self, servers: Servers[M]) -> Run[M] | None:
+    def taken_on(self, servers: Servers[MessageT]) -> Run[MessageT] | None:
         """Replay the run on ``servers``. Return it if it ends in the same violation, and is not a
         crash or a stall that is listed as known; otherwise None."""
         run = Run.of(servers, self.actions, only=self.signature.violates)
@@ -53,7 +56,7 @@ class VariantRuns:
     signatures: set[Signature] = field(default_factory=set)
     runs: list[VariantRun] = field(default_factory=list)
 
-    def add(self, run: Run[M], signature: Signature, earlier: frozenset[str]) -> None:
+    def add(self, run: Run[MessageT], signature: Signature, earlier: frozenset[str]) -> None:
         """Keep ``run`` unless a kept run makes it redundant, and drop the runs that it replaces."""
         self.signatures.add(signature)
         stall = run.stall

@@ -5,8 +5,10 @@ goals. A Raft may refuse some changes on principle, such as a change that leaves
 each goal offers several changes in turn, and the leader must accept any one of them. For example,
 "add a server" is met by adding S4 as a learner or as a voter.
 
-A *core* is a step function in Python, whose whole state is visible (``is_transparent``). A library
+A *core* is a step function in Python, whose whole state is visible (``is_white_box``). A library
 is seen only through its adapter, so less is demanded of it.
+
+A *move* is one event at a server, or the delivery or loss of one message.
 """
 
 from __future__ import annotations
@@ -112,7 +114,7 @@ class ChangeGoals:
                 self.asked.stage,
             )
         elif down := frozenset(run.nodes) - up:
-            if run.servers.is_transparent:
+            if run.servers.is_white_box:
                 removals = self._changes(leader, old, down, *_removals(old))
                 yield _Demand(
                     "down-removal-refused",
@@ -120,7 +122,7 @@ class ChangeGoals:
                     removals,
                     "done",
                 )
-        elif run.servers.is_transparent:
+        elif run.servers.is_white_box:
             yield from self._demands_on_a_core(leader, old, up)
         else:
             yield from self._demands_on_a_library(leader, old, up)

@@ -1,8 +1,11 @@
-"""Turns a failed healing phase into a finding: cuts the run short, and explains the stall.
+"""Turns a failed healing phase into a finding: truncates the run, and explains the stall.
 
 A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
 goals. Its time passes in *periods* of one election timeout. A stalled cluster mostly repeats
 itself, so the finding shows the run only up to the end of the first repetition.
+
+A *move*, which the output calls an action, is one event or delivery. The servers in ``stall.down``
+stay disconnected throughout the phase, since the others must recover without them.
 """
 
 from __future__ import annotations
@@ -13,7 +16,7 @@ from typing import Generic, NamedTuple
 
 from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import Run
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.findings.stall import PROGRESS, Stall
 from spec.describe import servers_text
 
@@ -21,27 +24,31 @@ SHOWN_PERIODS = 3
 """The number of periods that a finding shows if nothing repeats."""
 
 
-class PeriodEnd(NamedTuple, Generic[M]):
+class PeriodEnd(NamedTuple, Generic[MessageT]):
     """A copy of the run at the end of a period, with its first unmet goal."""
 
-    run: Run[M]
+    run: Run[MessageT]
     unmet: UnmetGoal
-    key: Hashable
-    """All state that determines the next period. Two equal keys mean an endless cycle."""
+    state: Hashable
+    """All state that determines the next period. If it recurs, the run is in a cycle."""
 
 
-def with_stall(period_ends: Sequence[PeriodEnd[M]], stall: Stall, *, is_endless: bool) -> Run[M]:
+def with_stall(
+    period_ends: Sequence[PeriodEnd[MessageT]], stall: Stall, *, is_endless: bool
+) -> Run[MessageT]:
     """Return the run up to the end of its first cycle, marked with ``stall`` and an explanation.
 
-    ``is_endless`` says whether an exchange of messages was cut short.
+    ``is_endless`` says whether servers kept answering each other until the phase was stopped. Only
+    equal states of fully visible servers (``is_white_box``) prove that the stall lasts for ever.
+    Any other finding is *bounded*: it holds for the time that was tried.
     """
-    exact = next(_equal_pairs([period_end.key for period_end in period_ends]), None)
+    exact = next(_equal_pairs([period_end.state for period_end in period_ends]), None)
     repetition = exact or _repeating_block([*map(_kinds_between, period_ends, period_ends[1:])])
     run, unmet, _ = period_ends[
         min(SHOWN_PERIODS, len(period_ends) - 1) if repetition is None else repetition[1]
     ]
-    cycle = None if repetition is None else len(period_ends[repetition[0]].run.moves)
-    if repetition:
+    cycle_start = None if repetition is None else len(period_ends[repetition[0]].run.moves)
+    if repetition:  # name the goal that is unmet where the shown cycle ends
         stall = replace(stall, goal=unmet.words, key=unmet.key, read=unmet.read)
     links = f"all links work but those of {servers_text(stall.down)}" if stall.down else ""
     words = [
@@ -49,28 +56,30 @@ def with_stall(period_ends: Sequence[PeriodEnd[M]], stall: Stall, *, is_endless:
     ]
     if is_endless:
         words.append("servers answer each other without end, which was cut short")
-    if cycle is not None and cycle < len(run.moves):
+    if cycle_start is not None and cycle_start < len(run.moves):
         how = "for ever, in the same states" if exact else "with other numbers"
-        words.append(f"actions {cycle + 1} to {len(run.moves)} repeat {how}")
-    if not (exact and run.servers.is_transparent):
+        words.append(f"actions {cycle_start + 1} to {len(run.moves)} repeat {how}")
+    if not (exact and run.servers.is_white_box):
         words.append(f"this is a bounded finding, after {stall.timeouts} election timeouts")
     run.violated, evidence = PROGRESS, "; ".join(words)
     run.stall = replace(
         stall,
         explanation=f"{stall.goal}, although {evidence}",
         evidence=evidence,
-        cycle=cycle,
+        cycle=cycle_start,
         is_exact=exact is not None,
     )
     return run
 
 
 def _equal_pairs(keys: Sequence[Hashable]) -> Iterator[tuple[int, int]]:
-    """Yield the indexes of each pair of equal keys, ordered by the later index."""
-    return ((keys.index(key), place) for place, key in enumerate(keys) if key in keys[:place])
+    """Yield for each repeated key the index of its first occurrence, and its own index."""
+    return (
+        (keys.index(key), position) for position, key in enumerate(keys) if key in keys[:position]
+    )
 
 
-def _kinds_between(first: PeriodEnd[M], second: PeriodEnd[M]) -> object:
+def _kinds_between(first: PeriodEnd[MessageT], second: PeriodEnd[MessageT]) -> object:
     """Return the moves of one period without their terms and indexes: server, event and link."""
     moves = second.run.moves[len(first.run.moves) :]
     return tuple(

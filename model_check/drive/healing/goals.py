@@ -1,7 +1,7 @@
 """The progress goals of a cluster, and the states in which a correct Raft need not reach them.
 
 A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. A *core* is a step function in Python, whose whole state is visible (``is_transparent``). A
+goals. A *core* is a step function in Python, whose whole state is visible (``is_white_box``). A
 library is seen only through its adapter, so less is demanded of it.
 
 The goals come in an order. Those that need no client come first, since a new command or read would
@@ -34,6 +34,9 @@ The phase is *undecided* in these cases:
   one server.
 - A library waits for its caller to report a lost snapshot, or to take a snapshot that names a new
   member.
+
+A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
+reaction to a move.
 """
 
 from __future__ import annotations
@@ -46,7 +49,7 @@ from model_check.drive.healing.changes import ChangeGoals
 from model_check.drive.healing.reads import ReadGoals
 from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import NEW_COMMAND, Run, SentMessage
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from raft_ref import (
     AppendEntriesReply,
     Apply,
@@ -90,11 +93,11 @@ class Asked(NamedTuple):
     """The server that is to take over."""
 
 
-class Goals(Generic[M]):
+class Goals(Generic[MessageT]):
     """The goals of ``run`` from now on, without the servers that are ``down``."""
 
-    def __init__(self, run: Run[M], down: frozenset[NodeId]) -> None:
-        self._run: Run[M] = run
+    def __init__(self, run: Run[MessageT], down: frozenset[NodeId]) -> None:
+        self._run: Run[MessageT] = run
         self._begins = len(run.moves)
         self._checker = run.servers.checks.checker
         self._is_on_apply = ON_APPLY in self._checker.features
@@ -193,7 +196,7 @@ class Goals(Generic[M]):
     def _when_idle(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
         """Yield the unmet goals that need no client: the log is committed and applied
         everywhere."""
-        state, is_core = self._state(leader), self._run.servers.is_transparent
+        state, is_core = self._state(leader), self._run.servers.is_white_box
         log, name = state.log, f"the leader S{leader}"
         assert isinstance(state.role, Leader)
         if state.role.transferee is not None:
@@ -203,7 +206,8 @@ class Goals(Generic[M]):
         # Without an entry of its term, a leader commits nothing (§5.4.2).
         has_entry = log.last_index and log.last_term == state.current_term
         if not has_entry and "noop" not in self._checker.features:
-            yield from self._lagging(leader) if is_core else ()
+            if is_core:
+                yield from self._lagging(leader)
             yield command
         if state.commit_index < log.last_index:
             yield UnmetGoal(
@@ -219,8 +223,8 @@ class Goals(Generic[M]):
         log."""
         committed = self._state(leader).commit_index
         for node in sorted(self.members(leader).servers & self.up):
-            if (own := self._state(node).commit_index) < committed:
-                behind = f"it commits {own} of {committed} entries"
+            if (commit_index := self._state(node).commit_index) < committed:
+                behind = f"it commits {commit_index} of {committed} entries"
                 yield UnmetGoal(
                     "not-caught-up",
                     f"S{node} does not catch up with the leader S{leader}: {behind}",
@@ -261,7 +265,7 @@ class Goals(Generic[M]):
     def _transfers(self, leader: NodeId) -> Iterator[UnmetGoal]:
         """Yield the goal of a leadership transfer, for a core that has accepted a transfer before.
         A library may refuse a transfer for reasons that its adapter does not show."""
-        if self._run.servers.is_transparent and TransferRequest in self._run.requests.accepted:
+        if self._run.servers.is_white_box and TransferRequest in self._run.requests.accepted:
             for target in sorted(self.members(leader).voters & self.up - {leader}):
                 yield _no_transfer(leader, target)
 
@@ -295,7 +299,7 @@ class Goals(Generic[M]):
                 # Raft lets it ignore the leader, and relies on its next election: it has none.
                 if self._term(node) > self._term(leader) and not self.members(node).is_voter(node):
                     return SILENT_LEARNER
-                if not self._run.servers.is_transparent and (
+                if not self._run.servers.is_white_box and (
                     why := self._awaited_from_application(leader, node)
                 ):
                     return why
@@ -342,7 +346,9 @@ def _no_transfer(leader: NodeId, target: NodeId) -> UnmetGoal:
     return UnmetGoal("transfer-refused", words, leader, TransferRequest(target))
 
 
-def _is_answered(snapshot: InstallSnapshot, delivered: Iterable[SentMessage[M] | None]) -> bool:
+def _is_answered(
+    snapshot: InstallSnapshot, delivered: Iterable[SentMessage[MessageT] | None]
+) -> bool:
     """Return whether an acknowledgement of ``snapshot`` is among the ``delivered`` messages."""
     messages = (
         sent.arrival.message for sent in delivered if sent and isinstance(sent.arrival, Receive)

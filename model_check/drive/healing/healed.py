@@ -18,7 +18,7 @@ from model_check.drive.choosers.requests import random_event
 from model_check.drive.healing.goals import Goals
 from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run, RunMove
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -31,7 +31,7 @@ from raft_ref import (
     TransferRequest,
 )
 
-SHARE = 0.5
+HEALING_SHARE = 0.5
 """The budget for healing, in steps for each step of the search. A healing step is not checked
 against the rules, and so costs a third as much."""
 LONGEST_PHASE = 3_000
@@ -39,7 +39,7 @@ LONGEST_PHASE = 3_000
 for other runs."""
 WITH_SERVERS_DOWN = 0.5
 """The share of the phases in which servers stay down, as long as the others are a quorum."""
-AGAIN = 0.5
+HEAL_AGAIN_SHARE = 0.5
 """The share of the recovered runs that are disturbed, and healed again. Most runs of the search end
 in an election, and a new leader forgets much of what may block an old leader."""
 
@@ -66,7 +66,7 @@ class Healed:
     """The number of phases in which a correct Raft need not have reached the goals, by reason."""
 
 
-class RunHealer(Generic[M]):
+class RunHealer(Generic[MessageT]):
     """Heals some of the runs that it is offered, and counts the phases in ``healed``. The same
     ``seed`` gives the same choices. A violation whose label is ``ignored`` is no finding."""
 
@@ -79,14 +79,14 @@ class RunHealer(Generic[M]):
     ) -> None:
         self._chance = Random(f"healing {seed}")  # noqa: S311 - no secret
         self._healed, self._before_each, self._ignored = healed, before_each, ignored
-        self.finding: Run[M] | None = None
+        self.finding: Run[MessageT] | None = None
         """The first run whose progress has stopped, or whose healing shows another fault."""
 
-    def offer(self, run: Run[M], steps: int) -> None:
+    def offer(self, run: Run[MessageT], steps: int) -> None:
         """Heal ``run``, which has just ended, if the budget allows it after this many ``steps`` of
         the search."""
         healed = self._healed
-        if self.finding is not None or healed.steps >= SHARE * steps:
+        if self.finding is not None or healed.steps >= HEALING_SHARE * steps:
             return
         # Healing commits what the run has left open. The harm of a known bug would go unnoticed
         # there, and then look like a wrong answer.
@@ -102,13 +102,13 @@ class RunHealer(Generic[M]):
                 return
             if run.violated is None:
                 healed.phases += 1
-                if self._chance.random() >= AGAIN:
+                if self._chance.random() >= HEAL_AGAIN_SHARE:
                     return
                 self._disturb(run)
         if run.label not in self._ignored:
             self.finding = run
 
-    def _down(self, run: Run[M]) -> frozenset[NodeId]:
+    def _down(self, run: Run[MessageT]) -> frozenset[NodeId]:
         """Draw the servers that stay down: no server, or as many as still leave a quorum, such as
         two of five. The leader mostly stays up, since a new leader would forget what blocks it."""
         chance, down = self._chance, frozenset[NodeId]()
@@ -120,7 +120,7 @@ class RunHealer(Generic[M]):
                 down |= {node}
         return down
 
-    def _disturb(self, run: Run[M]) -> None:
+    def _disturb(self, run: Run[MessageT]) -> None:
         """Take the moves of a `_disturbance`, up to the first violation."""
         for move in self._disturbance(run):
             self._before_each()
@@ -129,7 +129,7 @@ class RunHealer(Generic[M]):
             if run.violated is not None:
                 return
 
-    def _disturbance(self, run: Run[M]) -> Iterator[RunMove[M]]:
+    def _disturbance(self, run: Run[MessageT]) -> Iterator[RunMove[MessageT]]:
         """Yield up to three requests, mostly to the leader, each followed by a few deliveries and
         disk writes; and then perhaps a restart."""
         chance, features = self._chance, run.servers.checks.checker.features
@@ -145,7 +145,8 @@ class RunHealer(Generic[M]):
             is_anywhere = kind in (ReadRequest, Compact) and chance.random() < 0.4
             node = chance.choice(run.nodes) if is_anywhere else leader
             event = random_event(kind, run.states[node - 1], run.nodes, features, chance)
-            yield from run.moves_for(node, event) if event != TransferRequest(leader) else ()
+            if event != TransferRequest(leader):
+                yield from run.moves_for(node, event)
             for _ in range(chance.choice((0, 1, 2, 4)) * len(run.nodes) // 2):
                 writes = [*run.work_left(run.nodes)]
                 deliveries = [RunMove(sent.link[1], None, sent) for sent in run.deliverable()]

@@ -8,6 +8,9 @@ have to reach the term of a silent voter by itself. A small cluster gets enough 
 that. With a log of 5,000 entries, each stall would then take thousands of periods to show. So a
 large cluster gets the same time as a small cluster, but the time starts again whenever a server
 makes progress, for example by storing one more of the missing entries.
+
+A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
+reaction to a move.
 """
 
 from __future__ import annotations

@@ -12,6 +12,9 @@ This is a lucky order of timeouts, and an operator stops servers that were remov
 not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
 such as an elected leader and equal logs, are reached; or at its `limits`, with a *stall*. It is
 *undecided* if a correct Raft may stall, too. It has no random choices, so a replay repeats it.
+
+A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
+reaction to a move.
 """
 
 from __future__ import annotations
@@ -27,7 +30,7 @@ from model_check.drive.healing.goals import NO_LEADER, NO_QUORUM, Goals
 from model_check.drive.healing.limits import RecoveryLimits
 from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import Run, RunMove, SentMessage
-from model_check.drive.servers import M, Servers
+from model_check.drive.servers import MessageT, Servers
 from model_check.drive.stabilize import Stabilized, stabilize
 from model_check.findings.stall import PROGRESS, Stall
 from raft_ref import (
@@ -68,10 +71,10 @@ _ENDLESS = "servers answer each other without end, on links that lose nothing"
 
 
 @dataclass(frozen=True)
-class Healing(Generic[M]):
+class Healing(Generic[MessageT]):
     """The result of a healing phase."""
 
-    run: Run[M]
+    run: Run[MessageT]
     """The run with the moves of the phase. It may have stalled, or a server may have failed; also
     see `Run.checks_answers`."""
     steps: int
@@ -85,7 +88,7 @@ class Healing(Generic[M]):
         return self.run.stall
 
 
-def lacking(servers: Servers[M]) -> tuple[str, ...]:
+def lacking(servers: Servers[MessageT]) -> tuple[str, ...]:
     """Return the fields and events that ``servers`` lack for a healing phase. A timer that cannot
     be fired would make a correct implementation look stuck."""
     checker = servers.checks.checker
@@ -94,13 +97,13 @@ def lacking(servers: Servers[M]) -> tuple[str, ...]:
 
 
 def heal(
-    run: Run[M],
+    run: Run[MessageT],
     down: frozenset[NodeId] = frozenset(),
     *,
     trusts_fingerprints: bool = False,
     before_each: Callable[[], None] = lambda: None,
     most_steps: int = MOST_STEPS,
-) -> Healing[M]:
+) -> Healing[MessageT]:
     """Heal a copy of ``run``, which must be able to take steps, and afterwards needs `Run.resume`.
 
     The servers that are ``down`` stay cut off. No property or rule is checked meanwhile. A cycle
@@ -110,10 +113,10 @@ def heal(
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")
     healer = _Healer(run, down, before_each, most_steps)
-    return healer.result(trusts_fingerprints or run.servers.is_transparent)
+    return healer.result(trusts_fingerprints or run.servers.is_white_box)
 
 
-def stalled(run: Run[M]) -> Run[M] | None:
+def stalled(run: Run[MessageT]) -> Run[MessageT] | None:
     """Return ``run`` with a healing phase if progress stops in it; otherwise None. See `heal`."""
     healing = heal(run)
     return healing.run if healing.stall else None
@@ -133,17 +136,21 @@ class _Overgrown(Exception):
     memory."""
 
 
-class _Healer(Generic[M]):
+class _Healer(Generic[MessageT]):
     """Takes the moves of one healing phase, and raises `_End` unless progress stops."""
 
     def __init__(
-        self, run: Run[M], down: frozenset[NodeId], before_each: Callable[[], None], most_steps: int
+        self,
+        run: Run[MessageT],
+        down: frozenset[NodeId],
+        before_each: Callable[[], None],
+        most_steps: int,
     ) -> None:
         self._before_each, self._most_steps = before_each, most_steps
-        self._run: Run[M] = run.unchecked()
+        self._run: Run[MessageT] = run.unchecked()
         self._begins, self._down, self._overflows = len(run.moves), down, len(run.links.overflows)
         self._linked = frozenset(run.nodes) - down
-        self._goals: Goals[M] = Goals(self._run, down)
+        self._goals: Goals[MessageT] = Goals(self._run, down)
         logs = {node: run.states[node - 1].log for node in sorted(self._linked)}
         self._turns = sorted(logs, key=lambda node: (-logs[node].last_term, -logs[node].last_index))
         """The servers in the order of their next election timeouts."""
@@ -161,10 +168,10 @@ class _Healer(Generic[M]):
         """The number of timeouts and requests in the phase so far."""
         self._last_progress = 0
         """The length of the run when a server last made progress."""
-        self._period_ends: list[PeriodEnd[M]] = []
+        self._period_ends: list[PeriodEnd[MessageT]] = []
         """The ends of the periods since that progress."""
 
-    def result(self, ends_at_cycle: bool) -> Healing[M]:
+    def result(self, ends_at_cycle: bool) -> Healing[MessageT]:
         """Run the phase, and return its result."""
         run, period_ends = self._run, self._period_ends
         try:
@@ -176,12 +183,14 @@ class _Healer(Generic[M]):
             while self._periods_left > 0:
                 self._period()
                 period_ends.append(self._period_end())
-                is_cycle = any(earlier.key == period_ends[-1].key for earlier in period_ends[:-1])
+                is_cycle = any(
+                    earlier.state == period_ends[-1].state for earlier in period_ends[:-1]
+                )
                 if (is_cycle or len(period_ends) > 3) and (why := self._exemption()):
                     raise _End(why)
                 if is_cycle and ends_at_cycle:
                     break
-            if not run.servers.is_transparent and self._goals.leader() is None:
+            if not run.servers.is_white_box and self._goals.leader() is None:
                 period_ends = [*period_ends]  # progress would clear them
                 self._time_out_repeatedly()
         except _End as end:
@@ -220,10 +229,10 @@ class _Healer(Generic[M]):
             return _FULL_LINK
         return self._goals.exemption()
 
-    def _period_end(self) -> PeriodEnd[M]:
-        own = (*self._turns,), frozenset(self._in_contact), self._last_heartbeats.total()
+    def _period_end(self) -> PeriodEnd[MessageT]:
+        timer_state = (*self._turns,), frozenset(self._in_contact), self._last_heartbeats.total()
         return PeriodEnd(
-            self._run.copy(), self._unmet, ((*self._run.states,), self._goals.asked, own)
+            self._run.copy(), self._unmet, ((*self._run.states,), self._goals.asked, timer_state)
         )
 
     # --- time ------------------------------------------------------------------------------------
@@ -300,7 +309,7 @@ class _Healer(Generic[M]):
         run, start, end = self._run, -1, Stabilized.LIMIT
         while end is Stabilized.LIMIT and self._last_progress > start:
             start = len(run.moves)
-            met = defaultdict[M, deque[NodeState]](lambda: deque(maxlen=LONGEST_CIRCLE))
+            met = defaultdict[MessageT, deque[NodeState]](lambda: deque(maxlen=LONGEST_CIRCLE))
             take = partial(self._take_unless_circular, start, met)
             end = stabilize(run, self._turns, limit=self._limits.moves, take=take)
         if end is Stabilized.LIMIT:
@@ -312,7 +321,7 @@ class _Healer(Generic[M]):
             run.links.discard(run.pending)
 
     def _take_unless_circular(
-        self, start: int, met: dict[M, deque[NodeState]], move: RunMove[M]
+        self, start: int, met: dict[MessageT, deque[NodeState]], move: RunMove[MessageT]
     ) -> None:
         """Take a move, but lose a message that reaches its server in the same state for the third
         time. Some correct servers poll each other without end, and timers must still get their
@@ -327,7 +336,7 @@ class _Healer(Generic[M]):
                 return
         self._take(move)
 
-    def _lose(self, messages: Iterable[SentMessage[M]]) -> None:
+    def _lose(self, messages: Iterable[SentMessage[MessageT]]) -> None:
         """Lose messages in order to end an endless exchange."""
         run, self._is_endless = self._run, True
         for sent_message in messages:
@@ -338,7 +347,7 @@ class _Healer(Generic[M]):
             else:
                 raise _End(_ENDLESS)
 
-    def _take(self, move: RunMove[M]) -> None:
+    def _take(self, move: RunMove[MessageT]) -> None:
         """Take one move, and record its effect on the goals, the limits and the leader contacts."""
         run = self._run
         self._before_each()

@@ -3,7 +3,7 @@
 A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
 goals. Followers get a new read only if the implementation has follower reads.
 
-A *core* is a step function in Python, whose whole state is visible (``is_transparent``). A library
+A *core* is a step function in Python, whose whole state is visible (``is_white_box``). A library
 is seen only through its adapter, so less is demanded of it.
 """
 
@@ -56,7 +56,7 @@ class ReadGoals:
         if isinstance(step.event, ReadRequest):
             waiting |= {step.event.id}
             # A library need not offer reads at learners, but then it says so at once.
-            is_optional = not (reader[1] or self._run.servers.is_transparent or self._run.sent)
+            is_optional = not (reader[1] or self._run.servers.is_white_box or self._run.sent)
         for output in step.outputs:
             if isinstance(output, ReadReady | ReadLost) and output.id in waiting:
                 waiting -= {output.id}
@@ -71,7 +71,7 @@ class ReadGoals:
             return
         is_alone = members.is_quorum(frozenset({leader}))
         others = sorted(members.servers & up - {leader})
-        if self._run.servers.is_transparent:
+        if self._run.servers.is_white_box:
             yield from self._unanswered({leader, *others}, up)
         elif not is_alone:
             yield from self._unconfirmed(leader)

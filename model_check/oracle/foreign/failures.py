@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 
-from model_check.drive.failures import HANG, RESTART
+from model_check.drive.failures import HANG_COST, RESTART_COST
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.cluster import StepFailed
 from model_check.oracle.foreign.step import kind_of_failure
@@ -27,4 +27,4 @@ def failure_label(description: str) -> str:
 
 def waste_of(failed: StepFailed) -> int:
     """The steps that could have been taken in the time that a failure takes."""
-    return 0 if failed.is_alive else HANG if failed.has_hung else RESTART
+    return 0 if failed.is_alive else HANG_COST if failed.has_hung else RESTART_COST

@@ -10,7 +10,7 @@ from contextlib import closing
 from model_check.drive.consequences.guides import ClusterShape, guide_of, known_guides
 from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.run import Run
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.drive.shorten import shortened
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
@@ -54,7 +54,7 @@ def escalation(
             servers_of,
             [guide],
             known,
-            own=own,
+            bug_rules=own,
             forbidden=others,
             seed=rule.id,
             before_each=deadline.check,
@@ -69,9 +69,9 @@ def escalation(
         return confirmed(setup, run) if has_other_cause else finding
 
 
-def _typical(search: ConsequenceSearch[M], properties: set[str]) -> Run[M] | None:
+def _typical(search: ConsequenceSearch[MessageT], properties: set[str]) -> Run[MessageT] | None:
     """The first run that violates one of these ``properties``, or else the first of all."""
-    first: Run[M] | None = None
+    first: Run[MessageT] | None = None
     for run in search.violating_runs(STEPS):
         if run.violated in properties or not properties:
             return run

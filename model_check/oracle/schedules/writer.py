@@ -90,7 +90,7 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
     if any(isinstance(each, ObservedState) and each.backlog for each in states):
         manual.add(APPLIES)
     manual |= {LEASES} if space.bounds.clocks == "arbitrary" else set()
-    in_bursts = {at for each in bursts_in(it.action for it in run.moments) for at in each.places}
+    in_bursts = {at for each in bursts_in(it.action for it in run.moments) for at in each.positions}
     for place, (action, sent) in enumerate(_actions(run)):
         steps.append(_line(action, mailbox, is_in_burst=place in in_bursts))
         mailbox.record(action, sent)

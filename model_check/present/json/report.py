@@ -34,7 +34,7 @@ Names: TypeAlias = Mapping[str, Sequence[str]]
 """A list of milestones, fields or kinds of messages for each property or rule, by its name."""
 
 
-P = TypeVar("P", bound=Struct)
+StructT = TypeVar("StructT", bound=Struct)
 
 
 class ReportPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -48,7 +48,7 @@ class Report(ReportPart, frozen=True, kw_only=True):
     command: str
 
 
-def part_from(kind: type[P], source: object, **others: object) -> P:
+def part_from(kind: type[StructT], source: object, **others: object) -> StructT:
     """Return a validated struct of type ``kind``. Fields that ``others`` does not give are copied
     from the attributes of ``source`` with the same names."""
     names = [

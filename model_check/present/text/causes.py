@@ -4,6 +4,9 @@ A run may break several *rules* (conditions on one step of one server) before it
 violates a safety property, crashes a server (`TOTALITY`), or stops making progress (`Stall`). A
 step that breaks a rule is a *breach*. A *cause* is one defect of the implementation, and its `Cost`
 records the rules that it breaks and the worst consequences that a further search found.
+
+A replayed run has one *moment* for each *action* (an event, a delivery or a loss): the action with
+its server's state and reaction. Actions are numbered from 1.
 """
 
 from __future__ import annotations
@@ -12,7 +15,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
-from model_check.findings.cost import CONSEQUENCES, DAMAGE, SAFETY, THROWS, Cost
+from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, SAFETY_VIOLATIONS, THROWS, Cost
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
@@ -43,8 +46,8 @@ _READ_GOALS: tuple[GoalKey, ...] = (
 
 
 def harmful_rules(costs: Iterable[Cost | None]) -> frozenset[str]:
-    """Return the rules that some run breaks on its way to harm. The output calls none of them
-    safe."""
+    """Return the rules that some run breaks on its way to harm. The output never labels these
+    rules as minor."""
     harmful = (cost for cost in costs if cost and cost.violated)
     return frozenset(name for cost in harmful for name in (*cost.tolerated, *cost.rules))
 
@@ -60,20 +63,23 @@ def decisive_breach(
     unconfirmed read, two leaders are blamed on the vote, but a stale read is blamed on the read.
 
     ``cost`` only narrows the candidates. It does not affect their order, so that a replay, which
-    has no cost, blames the same step.
+    has no cost, ranks the breaches in the same way.
     """
     name = run.violation.property if run.violation else ""
     of_violated_rule = [breach for breach in breaches if breach.rule.id == name]
+    # A few rules, such as APPLY-ORDER, count as harm themselves, and may have an earlier culprit.
     if of_violated_rule and name not in CONSEQUENCES:
         return max(of_violated_rule, key=lambda breach: breach.action)
     moments: Sequence[AnyMoment] = run.moments
 
     def is_unrelated(breach: RuleViolation) -> bool:
         """Return whether ``breach`` cannot have contributed to the violation."""
-        if needs_crash(breach):
+        if needs_crash(breach):  # such as a vote that is not on disk, which only a restart loses
             return next_restart(moments, breach.action) is None
-        # Unlike the rules on leases, these concern nothing but the answers to reads.
-        return breach.rule.id.startswith("READ-") and name in SAFETY and name != _STALE_READ
+        # A READ- rule concerns only the answers to reads, so it explains no other safety property.
+        return (
+            breach.rule.id.startswith("READ-") and name in SAFETY_VIOLATIONS and name != _STALE_READ
+        )
 
     def implausibility(breach: RuleViolation) -> tuple[bool, ...]:
         """Return a sort key that puts the most likely culprits first."""
@@ -84,7 +90,9 @@ def decisive_breach(
         )
 
     candidates = [breach for breach in breaches if cost is None or breach.rule.id in cost.rules]
-    if cost is None and name not in SAFETY:  # a server can fail or stall without breaking a rule
+    if (
+        cost is None and name not in SAFETY_VIOLATIONS
+    ):  # a server can fail or stall without breaking a rule
         candidates = [breach for breach in candidates if not is_unrelated(breach)]
     if (first := min(candidates or of_violated_rule, key=implausibility, default=None)) is None:
         return None
@@ -132,7 +140,8 @@ class ExplainedRun:
         return f"{start}: {self.harm or f'{who} breaks this rule'}"
 
     def cause(self) -> AnswerCause:
-        """Return the cause in words: in full for the worst cause, and as a summary for others."""
+        """Return the cause in words: in full for the worst cause, and as a summary for others. The
+        ``briefer`` summaries are used when the screen is full."""
         names = [self._violation.property] if self.harm else self._rules
         severity = severity_of(names, self.harmful)
         is_minor, search = severity == "minor", self._describe_search_for_harm()
@@ -146,7 +155,7 @@ class ExplainedRun:
             details = f"{title}; {search}" if search else title
             brief_risk = f"no data is at risk; {at_worst(names)}" if is_minor else title
             briefer = [f"{lead}: {details}", f"{lead}: {brief_risk}"]
-        # Not "needs": a shortened run may have one of these conditions where another would do.
+        # The wording is cautious, since the bug may also show under other conditions.
         seen_with = f" (seen with {conditions})" if conditions else ""
         return AnswerCause(
             severity="EXCEPTION" if self.harm == THROWS else severity,
@@ -215,7 +224,7 @@ class ExplainedRun:
     def _describe_search_for_harm(self) -> str:
         """Return how long a worse consequence was searched for; empty if there is no worse."""
         cost = self.cost
-        if cost is None or self._violation.property in DAMAGE:
+        if cost is None or self._violation.property in DATA_DAMAGE:
             return ""
         if cost.stopped_by is not None:
             return f"the search for harm did not finish: {cost.stopped_by}"

@@ -46,8 +46,8 @@ def crash_line(failure: str) -> str:
         first = stack[0] if stack and first.startswith("Traceback") else first
     own_frames = (line for line in (first, *stack) if not _RUNTIME.search(line))
     found = next(filter(None, map(_PLACE.search, own_frames)), None)
-    place = f"{found['file']}:{found['line']}" if found else ""
-    return first if place in first[:40] else f"at {place}: {first}"
+    location = f"{found['file']}:{found['line']}" if found else ""
+    return first if location in first[:40] else f"at {location}: {first}"
 
 
 def brief_crash_line(failure: str) -> str:

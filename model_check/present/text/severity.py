@@ -1,16 +1,16 @@
-"""Words the risk of a defect, and the rule that it breaks, for the output.
+"""Describes the risk of a defect, and the rule that it breaks, for the output.
 
-A defect is given by the ``names`` of what it violates: *properties* of the cluster (safety,
-`PROGRESS`, or `TOTALITY`, which means that no server crashes), and *rules* on single steps. A
-broken rule is only a risk until a run shows harm. ``harmful`` names the rules that some run of the
-same check breaks on its way to harm.
+A defect is given by the ``names`` of what it violates: safety *properties* of the cluster, and
+*rules* on single steps. A broken rule makes *harm* possible: a violated property, a crash or a lack
+of progress. The last two are described by other modules. ``harmful`` names the rules that some run
+of the same check breaks on its way to harm.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from model_check.findings.cost import SAFETY, risks_no_data
+from model_check.findings.cost import SAFETY_VIOLATIONS, risks_no_data
 from model_check.findings.severity import severity_of
 from model_check.present.text.answer import AnswerRow
 from model_check.present.text.worst_cases import at_worst
@@ -30,12 +30,13 @@ _PREVENTED = {
 
 
 def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
-    """Return what a defect that violates ``names`` does or may do to users, in words."""
-    if names[0] in SAFETY:
-        return SAFETY[names[0]]
+    """Return what a defect that violates ``names`` does or may do to users, in words. The first
+    name is the main violation."""
+    if names[0] in SAFETY_VIOLATIONS:
+        return SAFETY_VIOLATIONS[names[0]]
     if severity_of(names, harmful) == "minor":
         return f"no data is at risk, since the rule serves only liveness; {at_worst(names)}"
-    if severity_of(names) == "minor":
+    if severity_of(names) == "minor":  # minor in itself, but among the harmful rules
         return "a harmful run of another cause breaks this rule, too"
     if all(name in RULES_BY_ID and RULES_BY_ID[name].group == "client" for name in names):
         return "clients may be sent to the wrong server"

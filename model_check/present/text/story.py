@@ -8,6 +8,9 @@ leads from the breach to the harm.
 For example, if S3 votes twice in a term, its first vote is promoted because it comes before the
 breach and concerns the same server and topic. The arrival of the second vote is promoted because it
 leads to the harm. Heartbeats that change nothing weigh 0, and are dropped.
+
+A replayed run has one *moment* for each *action* (an event, a delivery or a loss): the action with
+its server's state and reaction. Actions are numbered from 1.
 """
 
 from __future__ import annotations
@@ -18,7 +21,7 @@ from collections.abc import Mapping, Sequence
 from string import ascii_lowercase
 from typing import NamedTuple
 
-from model_check.findings.cost import ANSWERS, DAMAGE
+from model_check.findings.cost import CLIENT_ANSWERS, DATA_DAMAGE
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.describe import (
@@ -76,7 +79,7 @@ def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
 
 
 class _Narrator:
-    """Words and weighs single steps, with what is known about the whole run."""
+    """Describes and weighs single steps, with what is known about the whole run."""
 
     def __init__(
         self, run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
@@ -93,7 +96,7 @@ class _Narrator:
         }
         """The deliveries that have a mark, by the number of the action that sent the message."""
         self._path_to_harm = path_from(breach, moments, self._deliveries) if breach else set()
-        self._commit_at_stake = _last_commit(moments) if self._violated in DAMAGE else None
+        self._commit_at_stake = _last_commit(moments) if self._violated in DATA_DAMAGE else None
         is_stalled = isinstance(run.violation, Stall)
         self._stalled_read = self._reads[-1].begins if self._reads and is_stalled else 0
         """In a run that stops making progress: the action that begins the last renamed read."""
@@ -121,7 +124,7 @@ class _Narrator:
             is_decisive = number in self._marks or number in self._path_to_harm
             lateness = _lateness(self._moments, number, self._deliveries.get(number))
             clauses = step_clauses(moment, lateness, is_decisive)
-            if self._violated == ANSWERS:
+            if self._violated == CLIENT_ANSWERS:
                 clauses += write_answer_clauses(moment)
         return [_with_durability(clause, self._moments, number) for clause in clauses]
 

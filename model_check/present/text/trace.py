@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from model_check.findings.cost import SAFETY
+from model_check.findings.cost import SAFETY_VIOLATIONS
 from model_check.findings.severity import severity_of
 from model_check.oracle.describe import server_name
 from model_check.oracle.traces.claims import EVENT_NAMES, Claims
@@ -115,7 +115,7 @@ def _violation_as_cause(violation: TraceViolation) -> AnswerCause:
     """Return the violation for the default output: the possible states before the step, the step
     itself, the state after it, and its outputs."""
     name, step = violation.name, violation.step
-    is_known = name in RULES_BY_ID or name in SAFETY
+    is_known = name in RULES_BY_ID or name in SAFETY_VIOLATIONS
     steps = [
         *(
             KeyStep("or" if index else "before", state, weight=-index)

@@ -28,7 +28,7 @@ _REAL_TIME = "the runs are in real time, since {}"
 """The note that tells the user why virtual time was not used."""
 
 
-def judge_lab(
+def check_lab(
     directory: Path,
     options: LabOptions,
     deadline: Deadline,
@@ -40,7 +40,7 @@ def judge_lab(
         OSError: if a file cannot be read or written.
     """
     try:
-        with tempfile.TemporaryDirectory(prefix="raft-ref-build-") as place:
+        with tempfile.TemporaryDirectory(prefix="raft-ref-build-") as work_directory:
             checkout = LabCheckout(directory)
             tests = checkout.tests(options.test) if options.test is not None else []
             go = find_go(checkout.raft)
@@ -48,7 +48,9 @@ def judge_lab(
             def attempt(notes: list[str], *, is_virtual: bool) -> LabReport:
                 on_progress("building (the first build also compiles Go's library)")
                 kind = BuildKind(is_test=bool(tests), is_virtual=is_virtual)
-                build_directory = Path(place).resolve() / ("virtual" if is_virtual else "real")
+                build_directory = Path(work_directory).resolve() / (
+                    "virtual" if is_virtual else "real"
+                )
                 with deadline.phase("building"):
                     program = build(checkout, go, kind, build_directory)
                 report = LabPlan(checkout, program, options, notes).carry_out(deadline, on_progress)

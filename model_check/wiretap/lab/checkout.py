@@ -67,8 +67,8 @@ class LabCheckout:
         self._files: dict[Path, list[GoFile]] = {}
         self.raft = self._find_raft(directory)
         """The directory of the Raft's package."""
-        places = (folder / "go.mod" for folder in (self.raft, *self.raft.parents))
-        self.go_mod = next((path for path in places if path.is_file()), None)
+        candidates = (folder / "go.mod" for folder in (self.raft, *self.raft.parents))
+        self.go_mod = next((path for path in candidates if path.is_file()), None)
         self.module_text = self.go_mod.read_text("utf-8-sig", "replace") if self.go_mod else ""
 
     def files(self, directory: Path) -> list[GoFile]:
@@ -101,8 +101,8 @@ class LabCheckout:
         parts = path.split("/")
         roots = [*self.raft.parents[:3], *(parent / "vendor" for parent in self.raft.parents[:2])]
         roots += [Path(entry, "src") for entry in os.environ.get("GOPATH", "").split(":") if entry]
-        places = (root.joinpath(*parts[skip:]) for skip in range(len(parts)) for root in roots)
-        return next((place.resolve() for place in places if _has_go(place)), None)
+        candidates = (root.joinpath(*parts[skip:]) for skip in range(len(parts)) for root in roots)
+        return next((candidate.resolve() for candidate in candidates if _has_go(candidate)), None)
 
     def is_harness(self, file: GoFile) -> bool:
         """Return whether a file of the Raft's package belongs to the course's tests.

@@ -25,7 +25,7 @@ HOOK = "raftrefhook"
 MODULE = "checkout"
 """The name of the Go module that holds the copy."""
 HOOK_IMPORT = f'import {HOOK} "{MODULE}/{HOOK}"'
-RENAMED = "raftref"
+RENAMED_PREFIX = "raftref"
 """The prefix of a declaration that is wrapped."""
 
 _REPLACED_FUNCTIONS = {
@@ -46,14 +46,14 @@ _COPY = r"^func\s*\(\s*(\w+)\s+\*Persister\s*\)\s*(?:Copy|Checkpoint)\s*\(\s*\)[
 
 _CALL_WRAPPER = f"""
 func (end *ClientEnd) Call(method string, args interface{{}}, reply interface{{}}) bool {{
-	return {HOOK}.Call(end, method, args, reply, end.{RENAMED}Call)
+	return {HOOK}.Call(end, method, args, reply, end.{RENAMED_PREFIX}Call)
 }}"""
 _SERVICE_WRAPPER = f"""
 func MakeService(receiver interface{{}}) *Service {{
-	return {RENAMED}MakeService({HOOK}.Service(receiver))
+	return {RENAMED_PREFIX}MakeService({HOOK}.Service(receiver))
 }}"""
 _CONSTRUCTOR_WRAPPER = f"""
-var Make = {RENAMED}Make
+var Make = {RENAMED_PREFIX}Make
 func init() {{ {HOOK}.Tap(&Make) }}"""
 _NEW_PERSISTER = f"""
 func init() {{ {HOOK}.NewPersister = func() interface{{}} {{ return MakePersister() }} }}"""
@@ -105,7 +105,7 @@ def _wrappers(file: GoFile, kind: BuildKind) -> Iterator[tuple[GoEdit, str]]:
         yield GoEdit(0, 0, ""), _NEW_PERSISTER
     for pattern, wrapper in wrappers.items():
         if found := file.find(pattern):
-            yield GoEdit(found.start(1), found.start(1), RENAMED), wrapper
+            yield GoEdit(found.start(1), found.start(1), RENAMED_PREFIX), wrapper
 
 
 def _replaced_calls(file: GoFile) -> Iterator[tuple[GoEdit, str]]:
@@ -138,8 +138,8 @@ def _insertions(file: GoFile, kind: BuildKind, *, is_solution: bool) -> Iterator
         # A loop that counts or ranges will end by itself.
         may_spin = not re.search(r"\brange\b|\bfunc\b|;.*;\s*\S", header)
         if may_spin and kind.is_virtual and is_solution and header.count("(") == header.count(")"):
-            place = f"{file.path.name}:{file.line_at(found.end())}"
-            yield after(found, f"Loop({json.dumps(place, ensure_ascii=False)})")
+            location = f"{file.path.name}:{file.line_at(found.end())}"
+            yield after(found, f"Loop({json.dumps(location, ensure_ascii=False)})")
     if kind.is_test:
         yield from (after(method, f"Copied({method[1]})") for method in file.find_all(_COPY))
     if is_solution:

@@ -5,6 +5,9 @@
 problems that it sees. The hook also plays the *service*, the state machine that reads the apply
 channel. This module turns the notes and Go's tracebacks into a failure that names the student's own
 lines.
+
+The *harness* is the course's own test code. The field ``e`` of a record is its type, and a *life*
+numbers a server's time between two restarts.
 """
 
 from __future__ import annotations
@@ -16,9 +19,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from model_check.wiretap.checks import Citation
-from model_check.wiretap.files import read_and_judge
+from model_check.wiretap.files import read_and_check_wire
 from model_check.wiretap.lab.checkout import LabError, shown
-from model_check.wiretap.lab.edits import RENAMED
+from model_check.wiretap.lab.edits import RENAMED_PREFIX
 from model_check.wiretap.lab.report import LabFailure
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.runner.process import PANIC, TEST_LIMIT, EndedRun
@@ -31,8 +34,10 @@ _FRAME = re.compile(r"^(?!created by)(\S.*)\(.*\)\n\t(.+):(\d+)", re.MULTILINE)
 """Matches a frame. The groups are its function, file and line."""
 _TEST_MESSAGE = re.compile(r"^\s+(\S+\.go:\d+: .*)", re.MULTILINE)
 _HOOK_ERROR = re.compile(r"^raft-ref hook: (.*)|unknown service (RaftrefTap)", re.MULTILINE)
-_MOST_DETAILS, _MOST_CALLS = 8, 3
-"""The maximum numbers of lines in a list of details, and of quoted requests."""
+_MOST_DETAILS = 8
+"""The maximum number of lines in a list of details."""
+_MOST_CALLS = 3
+"""The maximum number of quoted requests."""
 _SERVICE_REMARKS = "the last that its service got", "the harness refuses this"
 """The remarks on the two records that show a wrong apply: the previous one, and the wrong one."""
 _A_LOCK = "a lock"
@@ -46,7 +51,7 @@ class GoroutineStack(NamedTuple):
     state: str
     """The state as Go prints it, such as ``running`` or ``chan send``."""
     text: str
-    places: tuple[str, ...]
+    locations: tuple[str, ...]
     """Its frames in the solution, from the innermost."""
 
 
@@ -54,18 +59,20 @@ def failure_of(run: EndedRun, solution: Collection[str]) -> LabFailure | None:
     """Return the failure of a run, if any. ``solution`` has the paths of the student's own files.
 
     Raises:
-        LabError: if the hook does not fit the checkout.
+        LabError: if the hook cannot run this version of the lab's code.
     """
     if found := _apply_failure(run):
         return found
     if "deadlock" in run.notes:
         summary, _, address = run.notes["deadlock"][0].partition("\t")
         stacks = list(_stacks(run.output(), solution))
+        # The address of the stuck server's Raft struct shows in the frames of its methods.
         of_server = [stack for stack in stacks if address in stack.text]
         return LabFailure(
             kind="deadlock", summary=summary, details=_describe_waiting(of_server or stacks)
         )
-    if run.stopped_by or (not run.exit_code and (run.spec.test or "done" in run.notes)):
+    has_completed = not run.exit_code and (run.spec.test or "done" in run.notes)
+    if has_completed or run.stopped_by:  # a run that the checker has killed proves no failure
         return None
     return _failure_in_output(run, solution)
 
@@ -77,9 +84,9 @@ def standstill_cause(run: EndedRun, solution: Collection[str]) -> str:
     student's code is blamed first, as in ``raft.go:9 in ticker runs without sleeping``.
     """
     busy = (stack for stack in _stacks(run.output(), solution) if stack.state.startswith("runn"))
-    if place := next((stack.places[0] for stack in busy if stack.places), None):
-        return f"{place} runs without sleeping"
-    if loops := run.notes.get("busy"):  # the goroutines that it starts make each tick slow
+    if location := next((stack.locations[0] for stack in busy if stack.locations), None):
+        return f"{location} runs without sleeping"
+    if loops := run.notes.get("busy"):  # a loop that keeps starting goroutines slows the clock
         return f"the loop at {loops[-1]} turns without sleeping"
     return "a goroutine waits for the system"
 
@@ -91,7 +98,7 @@ def _apply_failure(run: EndedRun) -> LabFailure | None:
         return None
     summary, _, numbers = run.notes[kind][0].partition("\t")
     details = []
-    if wire := read_and_judge(run.wire)[0]:
+    if wire := read_and_check_wire(run.wire)[0]:
         lines = zip(map(int, re.findall(r"\d+", numbers)), _SERVICE_REMARKS, strict=False)
         of_service = [cited for cited in lines if wire.record(cited[0]).get("e") in ("up", "apply")]
         details = _quote_records(wire, of_service)
@@ -110,7 +117,7 @@ def _open_requests(path: Path, handler: str) -> list[str]:
     If the handler has panicked, one of them is the cause. Requests to a server that has restarted
     since then do not count.
     """
-    wire, _ = read_and_judge(path)
+    wire, _ = read_and_check_wire(path)
     if wire is None:
         return []
     calls: dict[int, int] = {}
@@ -139,9 +146,9 @@ def _failure_in_output(run: EndedRun, solution: Collection[str]) -> LabFailure:
         summary = f"{run.spec.test or 'the run'} does not end within {TEST_LIMIT} s"
         return LabFailure(kind="deadlock", summary=summary, details=_describe_waiting(stacks))
     if panic and stacks:
-        details = [f"at {place}" for place in stacks[0].places[:_MOST_DETAILS]]
-        if stacks[0].places:
-            outermost = stacks[0].places[-1]
+        details = [f"at {location}" for location in stacks[0].locations[:_MOST_DETAILS]]
+        if stacks[0].locations:
+            outermost = stacks[0].locations[-1]
             details += _open_requests(run.wire, outermost.rpartition(" in ")[2])
         return LabFailure(kind="panic", summary=f"panic: {panic[1]}", details=details)
     last = output.strip().splitlines()[-_MOST_DETAILS:]
@@ -159,17 +166,17 @@ def _failure_in_output(run: EndedRun, solution: Collection[str]) -> LabFailure:
 def _stacks(output: str, solution: Collection[str]) -> Iterator[GoroutineStack]:
     """Yield the goroutines of the tracebacks in ``output``."""
     for found in _GOROUTINE.finditer(output):
-        places = tuple(
+        locations = tuple(
             f"{shown(Path(path))}:{line} in {_function_name(function)}"
             for function, path, line in _FRAME.findall(found[2])
             if path in solution
         )
-        yield GoroutineStack(found[1], found[2], places)
+        yield GoroutineStack(found[1], found[2], locations)
 
 
 def _function_name(function: str) -> str:
     """Return a function's name as the student wrote it: ``tick`` for ``lab/raft.(*Raft).tick``."""
-    return re.sub(rf"^.*?\.(\(.*\)\.)?({RENAMED})?", "", function.rpartition("/")[2])
+    return re.sub(rf"^.*?\.(\(.*\)\.)?({RENAMED_PREFIX})?", "", function.rpartition("/")[2])
 
 
 def _describe_waiting(stacks: list[GoroutineStack]) -> list[str]:
@@ -180,12 +187,14 @@ def _describe_waiting(stacks: list[GoroutineStack]) -> list[str]:
     """
     counts: Counter[tuple[str, str]] = Counter()
     for stack in stacks:
-        if stack.places and ".park(" not in stack.text:  # the hook parks those of crashed servers
-            counts[_awaited_by(stack), ", from ".join(stack.places[:2])] += 1
+        if (
+            stack.locations and ".park(" not in stack.text
+        ):  # the hook parks those of crashed servers
+            counts[_awaited_by(stack), ", from ".join(stack.locations[:2])] += 1
     for_lock, for_other = list[str](), list[str]()
-    for awaited, place in sorted(counts, key=lambda wait: ("send" not in wait[0], counts[wait])):
+    for awaited, location in sorted(counts, key=lambda wait: ("send" not in wait[0], counts[wait])):
         lines = for_lock if awaited == _A_LOCK else for_other
-        lines.append(f"{counts[awaited, place]:,} waiting ({awaited}) at {place}")
+        lines.append(f"{counts[awaited, location]:,} waiting ({awaited}) at {location}")
     return [*for_other[:_MOST_DETAILS], *for_lock[:_MOST_DETAILS]]
 
 

@@ -30,12 +30,12 @@ from model_check.findings.cost import risks_no_data
 from model_check.kernel.deadline import Deadline
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.elections import VOTE_FOR_WINNER
-from model_check.wiretap.files import judge_file
+from model_check.wiretap.files import check_wire_file
 from model_check.wiretap.lab.checkout import LabCheckout
 from model_check.wiretap.lab.failures import failure_of, standstill_cause
 from model_check.wiretap.lab.program import LabProgram
 from model_check.wiretap.lab.reasons import NO_LEADER, InconclusiveReason, after_stop
-from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun, LabWord
+from model_check.wiretap.lab.report import LabFailure, LabReport, LabRun, LabVerdictName
 from model_check.wiretap.lab.statuses import is_proved, learnt_successes
 from model_check.wiretap.report import WireFinding, WireVerdict
 from model_check.wiretap.runner.process import EndedRun, RunSpec, run_once
@@ -83,7 +83,7 @@ class LabOptions:
     jobs: int = 1
 
 
-class JudgedRun(NamedTuple):
+class CheckedLabRun(NamedTuple):
     """A run with its verdict."""
 
     ended: EndedRun
@@ -132,9 +132,9 @@ class LabPlan:
         """The verdict with the most kinds of messages. A pass shows how it read their fields."""
         self._inconclusive_reason: InconclusiveReason | None = None
         """The reason not to say ``conforms``. The first reason that a run shows is kept."""
-        self._inconclusive_run: JudgedRun | None = None
+        self._inconclusive_run: CheckedLabRun | None = None
         """The run that shows that reason, if any."""
-        self._harmless_run: JudgedRun | None = None
+        self._harmless_run: CheckedLabRun | None = None
         """The first run whose findings cannot do harm. The search goes on after it."""
         self._corrections = options.corrections or FieldCorrections()
         self._learnt: dict[str, str] = {}
@@ -205,7 +205,7 @@ class LabPlan:
                 )
         return self._weigh(run)
 
-    def _reread_with_statuses(self, calm: JudgedRun) -> JudgedRun:
+    def _reread_with_statuses(self, calm: CheckedLabRun) -> CheckedLabRun:
         """Check the calm run again, with a guess at which status of a reply means success.
 
         The guess, such as ``Err="OK"``, is adopted for all runs if the calm run then conforms.
@@ -213,7 +213,7 @@ class LabPlan:
         learnt, given = learnt_successes(calm.ended.wire, calm.wire), self._corrections.fields
         fields = {kind: {**given.get(kind, {}), "success": test} for kind, test in learnt.items()}
         corrections = replace(self._corrections, fields={**given, **fields})
-        wire = judge_file(calm.ended.wire, corrections)
+        wire = check_wire_file(calm.ended.wire, corrections)
         if wire.verdict != "conforms":
             return calm
         self._corrections, self._learnt = corrections, learnt
@@ -224,7 +224,7 @@ class LabPlan:
             )
         return calm._replace(wire=wire)
 
-    def _violation_report(self, run: JudgedRun) -> LabReport:
+    def _violation_report(self, run: CheckedLabRun) -> LabReport:
         """Return ``violates`` for a run with findings; ``inconclusive`` if they rest on a guess."""
         reason = wire_headline(run.wire)
         if is_proved(run.problems, self._learnt):
@@ -233,7 +233,7 @@ class LabPlan:
         condition = f"if only {tests} means success: confirm that with --fields"
         return self._report("inconclusive", f"{reason}, {condition}", run)
 
-    def _weigh(self, run: JudgedRun) -> LabReport | None:
+    def _weigh(self, run: CheckedLabRun) -> LabReport | None:
         """Take a run into account, and return the report if that run decides the verdict."""
         self._add_to_totals(run)
         ended, wire = run.ended, run.wire
@@ -257,7 +257,7 @@ class LabPlan:
             ended.discard()
         return None
 
-    def _add_to_totals(self, run: JudgedRun) -> None:
+    def _add_to_totals(self, run: CheckedLabRun) -> None:
         self._reached.update(event_counts(run.wire))
         if self._fullest_reading is None or len(run.wire.reading) > len(
             self._fullest_reading.reading
@@ -266,7 +266,7 @@ class LabPlan:
         for kind, sentence in _NOTES.items():
             self._notes += map(sentence.format, run.ended.notes.get(kind, ()))
 
-    def _make_runs(self, specs: Iterable[RunSpec]) -> Generator[JudgedRun, None, None]:
+    def _make_runs(self, specs: Iterable[RunSpec]) -> Generator[CheckedLabRun, None, None]:
         """Yield the checked runs in order, while the next are made. Closing it kills those."""
         program, jobs, stop = self._program, self._options.jobs, Event()
         if not (program.is_virtual or program.is_test):
@@ -281,21 +281,21 @@ class LabPlan:
             finally:
                 stop.set()
 
-    def _make_run(self, spec: RunSpec) -> JudgedRun:
+    def _make_run(self, spec: RunSpec) -> CheckedLabRun:
         (run,) = self._make_runs([spec])
         return run
 
-    def _check(self, ended: EndedRun) -> JudgedRun:
+    def _check(self, ended: EndedRun) -> CheckedLabRun:
         """Check a run's messages and its end. Raise `ClockStuck` if it has only hung the clock."""
-        wire = judge_file(ended.wire, self._corrections)
+        wire = check_wire_file(ended.wire, self._corrections)
         wire = replace(wire, findings=sorted(wire.findings, key=is_harmless))
-        run = JudgedRun(ended, wire, failure_of(ended, self._program.solution))
+        run = CheckedLabRun(ended, wire, failure_of(ended, self._program.solution))
         if ended.is_clock_stuck and not run.is_harmful:
             cause = standstill_cause(ended, self._program.solution)
             raise ClockStuck(f"{cause}, which stops a virtual clock")
         return run
 
-    def _report(self, verdict: LabWord, reason: str, run: JudgedRun | None) -> LabReport:
+    def _report(self, verdict: LabVerdictName, reason: str, run: CheckedLabRun | None) -> LabReport:
         """Return the report with this verdict. ``run`` is the run to show, whose files are kept."""
         kept, wire = None, None
         if run is not None:
@@ -317,11 +317,11 @@ class LabPlan:
             wire=wire,
         )
 
-    def _keep(self, run: JudgedRun) -> LabRun:
+    def _keep(self, run: CheckedLabRun) -> LabRun:
         """Copy a run's files out of the build directory, and return its part of the report."""
         ended = run.ended
-        place = keep_directory(self._options.keep, "raft-ref-lab-")
-        recording, output = place / ended.wire.name, place / ended.printed.name
+        directory = keep_directory(self._options.keep, "raft-ref-lab-")
+        recording, output = directory / ended.wire.name, directory / ended.printed.name
         shutil.copyfile(ended.wire, recording)
         output.write_text(ended.output(), "utf-8")
         return LabRun(
@@ -334,7 +334,7 @@ class LabPlan:
             repeats=self._repeats(run),
         )
 
-    def _repeats(self, run: JudgedRun) -> bool | None:
+    def _repeats(self, run: CheckedLabRun) -> bool | None:
         """Return whether the run's seed gives the same problems again; None if that is unknown."""
         if not run.problems or not self._program.is_virtual:
             return None
@@ -366,5 +366,5 @@ def _source_places(recording: Path, wire: WireVerdict) -> Iterator[tuple[str, st
     wanted = {message.line for finding in wire.findings for message in finding.messages}
     with recording.open(encoding="utf-8", errors="replace") as file:
         for number, line in enumerate(islice(file, max(wanted, default=0)), start=1):
-            if number in wanted and (place := (record := json.loads(line)).get("at")):
-                yield str(number), f"{'sent' if record['e'] == 'send' else 'handled'} at {place}"
+            if number in wanted and (location := (record := json.loads(line)).get("at")):
+                yield str(number), f"{'sent' if record['e'] == 'send' else 'handled'} at {location}"

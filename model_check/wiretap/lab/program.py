@@ -21,7 +21,14 @@ from model_check.libraries.go import GoInstallation, minor_in
 from model_check.libraries.go_runtime import STEERING, build_in_virtual_time
 from model_check.libraries.toolchain import CompileError
 from model_check.wiretap.lab.checkout import CALL, HOST, PERSISTER, LabCheckout, LabError, shown
-from model_check.wiretap.lab.edits import HOOK, HOOK_IMPORT, MODULE, RENAMED, BuildKind, hooked
+from model_check.wiretap.lab.edits import (
+    HOOK,
+    HOOK_IMPORT,
+    MODULE,
+    RENAMED_PREFIX,
+    BuildKind,
+    hooked,
+)
 from model_check.wiretap.lab.go_source import GoEdit, GoFile
 from model_check.wiretap.runner.process import ClusterProgram
 
@@ -53,8 +60,10 @@ class LabProgram(ClusterProgram):
     """The paths of the files that are no part of the harness."""
 
 
-def build(checkout: LabCheckout, go: GoInstallation, kind: BuildKind, place: Path) -> LabProgram:
-    """Build a copy in the new directory ``place``.
+def build(
+    checkout: LabCheckout, go: GoInstallation, kind: BuildKind, work_directory: Path
+) -> LabProgram:
+    """Build a copy in the new directory ``work_directory``.
 
     If the first attempt lacks a part of the tester, or cannot download `_TIMELINE`, a second
     attempt has the whole tester and the stub.
@@ -66,13 +75,15 @@ def build(checkout: LabCheckout, go: GoInstallation, kind: BuildKind, place: Pat
     kind = replace(kind, copies_loop_variables=go.minor < _LOOP_VARIABLES_SINCE <= wanted)
     # The tester of the newer labs needs a module from the network and a new Go, and its annotations
     # need a running test. Our own runs do without it, unless the solution uses more of it.
-    copy = _ModuleCopy(checkout, go, kind, place / "src", "all" if kind.is_test else "no tester")
+    copy = _ModuleCopy(
+        checkout, go, kind, work_directory / "src", "all" if kind.is_test else "no tester"
+    )
     errors = copy.build()
     lacking = "undefined" if copy.has_left_out else _TIMELINE
     if errors and any(lacking in line for line in errors):
-        shutil.rmtree(place)
+        shutil.rmtree(work_directory)
         with suppress(LabError):  # if this does not help, the first errors are the ones to fix
-            copy = _ModuleCopy(checkout, go, kind, place / "src", "no timeline")
+            copy = _ModuleCopy(checkout, go, kind, work_directory / "src", "no timeline")
             if copy.build() is None:
                 errors = None
     if errors is None:
@@ -98,7 +109,7 @@ def _lacks_module(errors: list[str]) -> bool:
 def _as_the_user_wrote(line: str, root: Path) -> str:
     """Return a line of Go's errors with the checkout's paths and names, instead of the copy's."""
     line = re.sub(r"^(?:\.\./|/)[^:]*", lambda found: shown((root / found[0]).resolve()), line)
-    return re.sub(rf"{RENAMED}(?=[A-Z])|{MODULE}/", "", line).replace("\t", "    ")
+    return re.sub(rf"{RENAMED_PREFIX}(?=[A-Z])|{MODULE}/", "", line).replace("\t", "    ")
 
 
 class _ModuleCopy:

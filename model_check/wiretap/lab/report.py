@@ -16,7 +16,7 @@ from msgspec import field
 from model_check.present.json.report import Count, Report, ReportPart
 from model_check.wiretap.report import WireVerdict
 
-LabWord: TypeAlias = Literal["violates", "failed", "malformed", "inconclusive", "conforms"]
+LabVerdictName: TypeAlias = Literal["violates", "failed", "malformed", "inconclusive", "conforms"]
 """The possible verdicts. ``malformed`` means that the solution could not be built or started."""
 
 
@@ -52,7 +52,7 @@ class LabReport(Report, frozen=True, kw_only=True):
     """The verdict of `raft-ref lab`."""
 
     command: Literal["lab"] = "lab"
-    verdict: LabWord
+    verdict: LabVerdictName
     """The verdict. `failed`: the run has a failure, but its messages break no rule in a harmful
     way."""
     reason: str

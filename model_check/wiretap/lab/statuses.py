@@ -1,4 +1,4 @@
-"""Learns which status of a reply means success, for Rafts whose replies have no such flag.
+"""Learns how a Raft's replies signal success, if no field has a recognized name for that.
 
 A student's RPC reply may have ``Err=1`` in place of ``VoteGranted`` or ``Success``. Names cannot
 tell what that means, but the recorded messages of a run without faults can: the last vote that a
@@ -24,7 +24,7 @@ _PROVED_BY_REPLY = {
     "vote reply": {"VOTE-ONCE", "RESTART-VOTE", "ELECT-QUORUM", "APPEND-LEADER"},
     "append reply": {"COMMIT-QUORUM", "COMMIT-CURRENT-TERM", "FOLLOWER-PREV-MATCH"},
 }
-"""The rules whose violation is proved by the status of one kind of reply alone, by that kind."""
+"""For each kind of reply, the rules whose violation is proved by its status alone."""
 _STATUS = re.compile(
     r"(?i).*(status|state|err(or)?|code|res(ult)?|ret|info|type|outcome|msg|ok|flag)"
     r"|.*(grant|succ|accept|agree)(?!.*(index|idx|term|id$)).*"
@@ -34,11 +34,14 @@ _STATUS = re.compile(
 
 
 def learnt_successes(recording: Path, wire: WireVerdict) -> dict[str, str]:
-    """Return a test for success, such as ``Err="OK"``, for each kind of reply without a flag.
+    """Return a test for success, such as ``Err="OK"``, for each kind of reply that needs one.
 
     ``recording`` has a run without faults, with four records for each RPC: ``send``, ``deliver``,
     ``handled`` with the reply, and ``return``. ``wire.reading`` says which method is which Raft
-    message. The tests have the syntax of the option ``--fields``.
+    message. The tests have the syntax of the option ``--fields``, by which users name their fields.
+
+    In a record, ``e`` is its type and ``v`` the message. ``id`` identifies a request, and ``call``
+    one delivery of that request.
     """
     kinds = {
         reading.method: reading.kind
@@ -72,7 +75,8 @@ def learnt_successes(recording: Path, wire: WireVerdict) -> dict[str, str]:
 def is_proved(rules: Collection[str], learnt: Mapping[str, str]) -> bool:
     """Return whether one of the violated ``rules`` stays violated if further values mean success.
 
-    A learnt ``Ok=true`` is certain, since a flag has only one other value. ``Err=0`` is a guess.
+    A learnt ``Ok=true`` is taken as certain. Any other value, as in ``Err=0`` or
+    ``Rejected=false``, counts as a guess.
     """
     guessed = {kind for kind, test in learnt.items() if not test.endswith("=true")}
     safe = [provable for kind, provable in _PROVED_BY_REPLY.items() if kind not in guessed]
@@ -91,7 +95,7 @@ def _success_test(reply: dict[str, Any]) -> str | None:
     named = {
         name for name in reply if isinstance(reply[name], int | str) and _STATUS.fullmatch(name)
     }
-    found = (flags & named) or (flags | named)
+    found = (flags & named) or (flags | named)  # prefer a boolean that is named like a status
     if len(found) != 1:
         return None
     (name,) = found

@@ -21,7 +21,7 @@ import msgspec
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.maelstrom.clients import LinKvClients
 from model_check.wiretap.maelstrom.dialect import NodeDialect
-from model_check.wiretap.maelstrom.network import NOT_RAFT, NodeFlight, NodeNetwork
+from model_check.wiretap.maelstrom.network import NOT_RAFT, MessageInFlight, NodeNetwork
 from model_check.wiretap.maelstrom.protocol import (
     NODE_NOT_FOUND,
     LoggedMessage,
@@ -139,7 +139,7 @@ class MaelstromCluster:
             meaning = self._dialect.classify(body) or NOT_RAFT
             if meaning.is_reply:
                 self.unanswered[node] = 0
-            self.network.send(NodeFlight(number, node, target, meaning, message), now)
+            self.network.send(MessageInFlight(number, node, target, meaning, message), now)
         elif target == _INIT_CLIENT:
             self._handle_init_reply(node, body)
         elif isinstance(target, str) and target in self.clients:

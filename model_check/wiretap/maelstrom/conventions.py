@@ -46,7 +46,7 @@ class RunConventions:
         """By method, its senders: each with the term if the message was a notice, and else with
         None."""
         self._first_term: int | None = None
-        self._term_places: set[int] | None = None
+        self._term_positions: set[int] | None = None
         """The places in an entry that is an array at which its term may be."""
 
     def add(self, meaning: MessageMeaning, sender: str) -> None:
@@ -73,22 +73,22 @@ class RunConventions:
                     self._has_zero.add(meaning.method)
         if meaning.kind == "append" and meaning.term is not None:
             self._first_term = meaning.term if self._first_term is None else self._first_term
-            self._narrow_term_places(meaning, is_first=meaning.term == self._first_term)
+            self._narrow_term_positions(meaning, is_first=meaning.term == self._first_term)
 
-    def _narrow_term_places(self, meaning: MessageMeaning, *, is_first: bool) -> None:
+    def _narrow_term_positions(self, meaning: MessageMeaning, *, is_first: bool) -> None:
         """Rule out positions of an array entry that cannot be its term. The first leader has only
         entries of its own term, and no leader has entries of a later term."""
         lists = (value for value in meaning.fields.values() if isinstance(value, list))
         for entry in (item for entries in lists for item in entries if isinstance(item, list)):
-            places = {
-                place
-                for place, value in enumerate(entry)
+            positions = {
+                position
+                for position, value in enumerate(entry)
                 if type(value) is int and meaning.term is not None
                 if value == meaning.term or (value < meaning.term and not is_first)
             }
-            if places or not is_first:  # else it is a placeholder
-                known = self._term_places
-                self._term_places = places if known is None else known & places
+            if positions or not is_first:  # else it is a placeholder
+                known = self._term_positions
+                self._term_positions = positions if known is None else known & positions
 
     def omitted_zeros(self) -> dict[str, dict[str, int]]:
         """Return, by method, the fields that its encoder leaves out when they are 0, as Go's
@@ -123,8 +123,8 @@ class RunConventions:
     def _inferred_fields(self) -> Iterator[tuple[str, str, str]]:
         """Yield the kind of value, the role and the field, for an entry's term and a reply's
         success."""
-        if self._term_places and len(self._term_places) == 1:
-            yield "entry", "term", str(*self._term_places)
+        if self._term_positions and len(self._term_positions) == 1:
+            yield "entry", "term", str(*self._term_positions)
         for kind in ("vote", "append"):
             types = self._replies[kind] if kind not in self._flagged else set()
             refusals = {name for name in types if _has_word(name, NO)}

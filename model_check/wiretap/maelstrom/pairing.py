@@ -227,7 +227,9 @@ class ReplyPairing:
             if number == known:
                 is_array = isinstance(entry, list)
                 value = (
-                    {str(place): part for place, part in enumerate(entry)} if is_array else entry
+                    {str(position): part for position, part in enumerate(entry)}
+                    if is_array
+                    else entry
                 )
                 yield ItemRecord(n=number, v=value)
             if runs and runs[-1][1] == number - 1:

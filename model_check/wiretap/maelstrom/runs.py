@@ -26,7 +26,7 @@ from model_check.linearizability.judging import JudgedHistory, details, judge_hi
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.present.text.linearizable import history_reason
 from model_check.wiretap.corrections import FieldCorrections, corrections_text
-from model_check.wiretap.files import judge_file
+from model_check.wiretap.files import check_wire_file
 from model_check.wiretap.hints import MIN_REPEATS, STALL_HINTS
 from model_check.wiretap.maelstrom.cluster import MaelstromCluster
 from model_check.wiretap.maelstrom.pairing import write_wire
@@ -39,7 +39,7 @@ from model_check.wiretap.maelstrom.report import (
     NodeFailurePart,
 )
 from model_check.wiretap.maelstrom.steering import FAULTS, MIN_ELECTION_WAIT, FaultOrder
-from model_check.wiretap.report import WireWord
+from model_check.wiretap.report import WireVerdictName
 from model_check.wiretap.text import wire_headline
 from model_check.wiretap.verdict import SELF_CONTAINED
 from raft_ref.files.text import listed
@@ -91,7 +91,7 @@ class MaelstromResult(NamedTuple):
     """The kind of reason for the verdict, if that is inconclusive."""
 
 
-def judge_nodes(
+def check_nodes(
     plan: MaelstromPlan, deadline: Deadline, on_progress: Callable[[str], None] = lambda _: None
 ) -> MaelstromResult:
     """Make the planned runs, up to the first violation or failed node, and return the result. After
@@ -215,10 +215,10 @@ class _NodesRun:
         )
         if text := corrections_text(corrections):
             fields.write_text(text, "utf-8")
-        wire = judge_file(path, corrections)
+        wire = check_wire_file(path, corrections)
         if why_incomplete:  # keep only the findings that no missing reply could explain
             findings = [finding for finding in wire.findings if finding.rule in SELF_CONTAINED]
-            word: WireWord = "violates" if findings else "inconclusive"
+            word: WireVerdictName = "violates" if findings else "inconclusive"
             wire = replace(
                 wire, verdict=word, findings=findings, reasons=[why_incomplete, *wire.reasons]
             )

@@ -1,7 +1,8 @@
 """The services that Jepsen's Maelstrom offers to nodes: three key-value stores, and timestamps.
 
 ``raft-ref maelstrom`` takes Maelstrom's place, so it must answer the nodes that use them. All
-stores are linearizable here, which the weaker ``seq-kv`` and ``lww-kv`` also allow.
+stores are linearizable here, which also satisfies the weaker guarantees of ``seq-kv`` and
+``lww-kv``.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from model_check.wiretap.maelstrom.protocol import (
 )
 
 SERVICES = ("lin-kv", "seq-kv", "lww-kv", "lin-tso")
+"""The linearizable, sequential and last-write-wins stores, and the timestamp oracle."""
 
 
 class MaelstromServices:
@@ -33,7 +35,8 @@ class MaelstromServices:
         """Execute a request to one of the `SERVICES`."""
         body, store = request["body"], self._stores[request["dest"]]
         kind, key = body.get("type"), _canonical_json(body.get("key"))
-        if kind not in (("ts",) if request["dest"] == "lin-tso" else ("read", "write", "cas")):
+        supported = ("ts",) if request["dest"] == "lin-tso" else ("read", "write", "cas")
+        if kind not in supported:
             return answer(request, "error", code=NOT_SUPPORTED, text="no such operation")
         if kind == "ts":
             return answer(request, "ts_ok", ts=next(self._timestamps))

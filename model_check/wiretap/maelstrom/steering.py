@@ -15,7 +15,7 @@ from random import Random
 from typing import NamedTuple, TypeAlias
 
 from model_check.wiretap.maelstrom.clients import LinKvClients
-from model_check.wiretap.maelstrom.network import AT_ONCE, HELD, LOST, NodeFlight, NodeNetwork
+from model_check.wiretap.maelstrom.network import AT_ONCE, HELD, LOST, MessageInFlight, NodeNetwork
 
 MIN_ELECTION_WAIT = 8.0
 """The minimum time limit for an election, in seconds. Maelstrom's own demos take up to four."""
@@ -119,7 +119,7 @@ class FaultSteering:
         arrive when the cluster has moved on."""
         network = self._network
 
-        def fate(flight: NodeFlight) -> float:
+        def fate(flight: MessageInFlight) -> float:
             is_kept = flight.source in nodes and flight.meaning.is_request_of("append", "vote")
             if not flight.crosses(*nodes):
                 return AT_ONCE
@@ -134,7 +134,7 @@ class FaultSteering:
         network, later, is_acknowledged = self._network, 0, False
         follower = self._random.choice([name for name in self._names if name != leader])
 
-        def fate(flight: NodeFlight) -> float:
+        def fate(flight: MessageInFlight) -> float:
             nonlocal later, is_acknowledged
             meaning = flight.meaning
             if flight.target == follower and meaning.is_of_leader and meaning.entries:
@@ -157,7 +157,7 @@ class FaultSteering:
         (§5.4.2, Figure 8). Then let clients write to it, and read from the old leader (§8)."""
         network, offered = self._network, set()
 
-        def fate(flight: NodeFlight) -> float:
+        def fate(flight: MessageInFlight) -> float:
             if flight.source == leader and flight.meaning.entries:
                 offered.add(flight.target)
             return HELD if flight.target == leader and flight.meaning.is_reply else AT_ONCE
@@ -196,7 +196,7 @@ class FaultSteering:
         network = self._network
         repeat_candidates: set[str] = set()
 
-        def fate(flight: NodeFlight) -> float:
+        def fate(flight: MessageInFlight) -> float:
             meaning = flight.meaning
             if flight.crosses(leader):
                 return LOST
@@ -220,7 +220,7 @@ class FaultSteering:
         network = self._network
         terms: dict[str, int | None] = {}
 
-        def fate(flight: NodeFlight) -> float:
+        def fate(flight: MessageInFlight) -> float:
             if flight.meaning.is_request_of("vote"):
                 terms[flight.source] = flight.meaning.term
                 return HELD
@@ -247,7 +247,7 @@ class FaultSteering:
         random, loss = self._random, self._random.choice([0, 0.1, 0.3])
         broken = random.sample([leader, random.choice(self._names)], 2)
 
-        def fate(flight: NodeFlight) -> float:
+        def fate(flight: MessageInFlight) -> float:
             if random.random() < loss or [flight.source, flight.target] == broken:
                 return LOST
             return random.uniform(0, REACTION_SECONDS) if random.random() < 0.5 else AT_ONCE

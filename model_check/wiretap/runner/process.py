@@ -104,11 +104,15 @@ class EndedRun:
 
 
 def run_once(
-    program: ClusterProgram, spec: RunSpec, settings: Mapping[str, object], place: Path, stop: Event
+    program: ClusterProgram,
+    spec: RunSpec,
+    settings: Mapping[str, object],
+    work_directory: Path,
+    stop: Event,
 ) -> EndedRun:
-    """Run until the process ends, hangs, or ``stop`` is set. Its files go to ``place``."""
+    """Run until the process ends, hangs, or ``stop`` is set. Its files go to ``work_directory``."""
     wire, notes, printed = (
-        place / f"{spec.name}.{suffix}" for suffix in ("ndjson", "notes", "txt")
+        work_directory / f"{spec.name}.{suffix}" for suffix in ("ndjson", "notes", "txt")
     )
     wire.write_bytes(b"")
     notes.write_bytes(b"")
@@ -117,7 +121,11 @@ def run_once(
     environment = {
         f"RAFT_REF_LAB_{name}": str(value) for name, value in {**of_run, **settings}.items()
     }
-    environment |= {"GODEBUG": "randseednop=0", "GOTRACEBACK": "single", "TMPDIR": str(place)}
+    environment |= {
+        "GODEBUG": "randseednop=0",
+        "GOTRACEBACK": "single",
+        "TMPDIR": str(work_directory),
+    }
     if program.is_virtual:  # so that nothing but the seed decides the order of goroutines
         environment |= {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "2GiB"}
         environment["GODEBUG"] += ",asyncpreemptoff=1"

@@ -22,14 +22,14 @@ from functools import partial
 from itertools import chain
 from typing import TypeVar
 
-from model_check.findings.cost import SAFETY, rank
+from model_check.findings.cost import SAFETY_VIOLATIONS, rank
 from model_check.findings.races import accepts
 from model_check.findings.rates import exceeds, max_rate
 from model_check.findings.severity import severity_class
 from model_check.findings.signature import MIN_SAMPLES, Baseline, Signature
 from model_check.wiretap.threaded.runs import HarnessRun, RunFinding
 
-_K = TypeVar("_K")
+_KeyT = TypeVar("_KeyT")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -55,7 +55,7 @@ class FoundCause:
         probably nearest to the defect.
         """
         rule = self.finding.rule
-        ranks = (min(value, len(SAFETY)) for value in (rank(rule), self.severity))
+        ranks = (min(value, len(SAFETY_VIOLATIONS)) for value in (rank(rule), self.severity))
         return severity_class(rule), *ranks, -self.runs
 
     @property
@@ -87,7 +87,7 @@ def _example_order(cause: FoundCause) -> tuple[int, ...]:
     return cause.severity, cause.finding.judge == "harness", cause.finding.line
 
 
-def _merge_into(causes: dict[_K, FoundCause], key: _K, cause: FoundCause) -> None:
+def _merge_into(causes: dict[_KeyT, FoundCause], key: _KeyT, cause: FoundCause) -> None:
     """Add ``cause`` to the group at ``key``, keeping the better example."""
     if earlier := causes.get(key):
         cause = FoundCause.merged(*sorted([earlier, cause], key=_example_order))

@@ -24,7 +24,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.wiretap.runner.series import RunProgress, keep_directory, results_in_order
 from model_check.wiretap.threaded.causes import FindingTally, FoundCause
-from model_check.wiretap.threaded.runs import HarnessRun, judged_run
+from model_check.wiretap.threaded.runs import HarnessRun, run_and_check
 
 RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
 """The number of runs, by the value of ``--depth``."""
@@ -122,38 +122,39 @@ def carry_out(
     )
 
 
-def _make_runs(plan: ThreadedPlan, place: Path) -> Generator[HarnessRun, None, None]:
-    """Yield the checked runs in the order of their seeds, with their files in ``place``."""
+def _make_runs(plan: ThreadedPlan, directory: Path) -> Generator[HarnessRun, None, None]:
+    """Yield the checked runs in the order of their seeds, with their files in ``directory``."""
     seeds = islice(seeds_from(plan.seed), plan.runs)
     if plan.workers == 1:
-        yield from (judged_run(plan.harness, seed, place, plan.unusual) for seed in seeds)
+        yield from (run_and_check(plan.harness, seed, directory, plan.unusual) for seed in seeds)
         return
 
     def start(seed: int) -> Future[HarnessRun]:
         with leaving_interrupts_to_the_parent():
-            return pool.submit(judged_run, plan.harness, seed, place, plan.unusual)
+            return pool.submit(run_and_check, plan.harness, seed, directory, plan.unusual)
 
     with workers(plan.workers) as pool:
         yield from results_in_order(start, seeds, _QUEUED_PER_WORKER * plan.workers)
 
 
-def _with_kept_files(causes: Sequence[FoundCause], place: Path | None) -> list[FoundCause]:
-    """Copy the files of each cause's example to ``place``, and return causes that name the
+def _with_kept_files(causes: Sequence[FoundCause], directory: Path | None) -> list[FoundCause]:
+    """Copy the files of each cause's example to ``directory``, and return causes that name the
     copies."""
     if not causes:
         return []
-    place = keep_directory(place, "raft-ref-findings-")
+    directory = keep_directory(directory, "raft-ref-findings-")
     kept = []
     for cause in causes:
         nonempty = {source: path for source, path in cause.run.files.items() if path.stat().st_size}
         files = {
-            source: shutil.copyfile(path, place / path.name) for source, path in nonempty.items()
+            source: shutil.copyfile(path, directory / path.name)
+            for source, path in nonempty.items()
         }
         kept.append(replace(cause, run=replace(cause.run, files=files)))
     return kept
 
 
-def _repeats(cause: FoundCause, plan: ThreadedPlan, place: Path) -> bool:
+def _repeats(cause: FoundCause, plan: ThreadedPlan, directory: Path) -> bool:
     """Return whether the user can see the cause's example again.
 
     A finding in the messages or the clients' history can be checked again from the saved file. A
@@ -162,7 +163,7 @@ def _repeats(cause: FoundCause, plan: ThreadedPlan, place: Path) -> bool:
     if cause.finding.judge != "harness":
         return True
     try:
-        again = judged_run(plan.harness, cause.run.seed, place, plan.unusual)
+        again = run_and_check(plan.harness, cause.run.seed, directory, plan.unusual)
     except KeyboardInterrupt:  # the finding must not be lost
         return False
     return any(finding.signature == cause.finding.signature for finding in again.findings)

@@ -40,7 +40,7 @@ from model_check.present.text.answer import AnswerCause, KeyStep
 from model_check.present.text.linearizable_answer import history_causes
 from model_check.present.text.severity import rule_row
 from model_check.wiretap.answer import wire_causes
-from model_check.wiretap.files import judge_file
+from model_check.wiretap.files import check_wire_file
 from model_check.wiretap.report import WireFinding
 from model_check.wiretap.runner.process import (
     PANIC,
@@ -130,16 +130,18 @@ class _NotedFinding(msgspec.Struct):
     symptom: str
 
 
-def judged_run(harness: Path, seed: int, place: Path, unusual: frozenset[str]) -> HarnessRun:
-    """Make and check the run of this seed, with its files in ``place``.
+def run_and_check(
+    harness: Path, seed: int, work_directory: Path, unusual: frozenset[str]
+) -> HarnessRun:
+    """Make and check the run of this seed, with its files in ``work_directory``.
 
     Raises:
         LibraryError: if the harness cannot work.
     """
-    program = ClusterProgram(binary=harness, root=place, is_virtual=True)
-    ended = run_once(program, RunSpec(seed=seed), {}, place, Event())
+    program = ClusterProgram(binary=harness, root=work_directory, is_virtual=True)
+    ended = run_once(program, RunSpec(seed=seed), {}, work_directory, Event())
     files: dict[FindingSource, Path] = {"wire": ended.wire, "harness": ended.printed}
-    wire = judge_file(ended.wire)
+    wire = check_wire_file(ended.wire)
     found = [
         *map(_wire_finding, wire.findings),
         *_harness_findings(ended),
@@ -154,7 +156,7 @@ def judged_run(harness: Path, seed: int, place: Path, unusual: frozenset[str]) -
     reached = event_counts(wire)
     if noted := ended.notes.get("history"):
         files["history"] = ended.wire.with_suffix(".history.ndjson")
-        history = _judged_history(noted, files["history"])
+        history = _checked_history(noted, files["history"])
         found += _history_findings(history)
         if verdict_of(history) == "linearizable" and (reads := ended.notes.get("unconfirmed")):
             found = _with_stale_read(found, [noted[0], reads[0]], files["history"])
@@ -187,8 +189,8 @@ def _time_order(finding: RunFinding) -> tuple[int, ...]:
 
     A false request leads, then come the wire's findings by severity, then the others as noted.
     """
-    place = rank(finding.rule) if finding.judge == "wire" else sys.maxsize
-    return finding.line, finding.rule not in _FALSE_REQUESTS, place
+    severity = rank(finding.rule) if finding.judge == "wire" else sys.maxsize
+    return finding.line, finding.rule not in _FALSE_REQUESTS, severity
 
 
 def _may_be_harm(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) -> bool:
@@ -295,9 +297,9 @@ def _crash_findings(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
         KeyStep(f"{file}:{line}", f"in {function.rpartition('.')[2]}", weight=-depth)
         for depth, (function, file, line) in enumerate(frames)
     ]
-    place = f" in {frames[0][0].rpartition('.')[2]}" if frames else ""
+    location = f" in {frames[0][0].rpartition('.')[2]}" if frames else ""
     yield RunFinding(
-        signature=Signature(TOTALITY, key + place, detail=_without_numbers(title) + place),
+        signature=Signature(TOTALITY, key + location, detail=_without_numbers(title) + location),
         judge="harness",
         line=lines + 1,
         cause=AnswerCause(severity="CRASH", title=title, steps=steps),
@@ -310,7 +312,7 @@ def _with_stale_read(found: list[RunFinding], noted: list[str], path: Path) -> l
     The harness keeps reads that no majority confirmed out of the history. ``noted`` includes them,
     so if only this history is not linearizable, such a read was stale.
     """
-    for stale in _history_findings(_judged_history(noted, path)):
+    for stale in _history_findings(_checked_history(noted, path)):
         causes = [
             finding
             for finding in found
@@ -322,7 +324,7 @@ def _with_stale_read(found: list[RunFinding], noted: list[str], path: Path) -> l
     return found
 
 
-def _judged_history(noted: list[str], path: Path) -> JudgedHistory:
+def _checked_history(noted: list[str], path: Path) -> JudgedHistory:
     """Write the operations in the ``noted`` JSON lists to ``path``, and check linearizability."""
     operations = [
         text

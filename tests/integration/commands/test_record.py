@@ -11,7 +11,7 @@ from random import Random
 import pytest
 
 from model_check.cli.main import run
-from model_check.wiretap.files import judge_file
+from model_check.wiretap.files import check_wire_file
 from raft_ref.cluster.io.local_cluster import HOST, free_ports
 from tests.support.etcd_cluster import FIRST, RecordedEtcd
 from tests.support.etcd_runs import lose_writes
@@ -106,7 +106,7 @@ def test_a_healthy_cluster_conforms_though_the_proxy_is_killed(cluster, wire):
     cluster.recorder.kill()
     cluster.recorder.wait()
     assert '"e":"down"' in wire.read_text()
-    assert judge_file(wire).verdict == "conforms"
+    assert check_wire_file(wire).verdict == "conforms"
 
 
 @needs_etcd
@@ -114,7 +114,7 @@ def test_lost_writes_are_a_violation(cluster, wire):
     lose_writes(cluster, Random(0))  # noqa: S311
     assert cluster.lost() > 0
     cluster.end_recording()
-    assert judge_file(wire).verdict == "violates"
+    assert check_wire_file(wire).verdict == "violates"
 
 
 @needs_etcd
@@ -126,4 +126,4 @@ def test_a_full_disk_ends_the_recording_but_not_the_traffic(cluster, wire):
     cluster.put(20)
     assert "the recording ends here with a gap" in cluster.end_recording(exit_code=4)
     assert wire.read_text().splitlines()[-1].startswith('{"e":"gap"')
-    assert judge_file(wire).verdict == "inconclusive"
+    assert check_wire_file(wire).verdict == "inconclusive"

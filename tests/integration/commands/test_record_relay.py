@@ -7,7 +7,7 @@ from contextlib import suppress
 
 import pytest
 
-from model_check.wiretap.files import judge_file
+from model_check.wiretap.files import check_wire_file
 from model_check.wiretap.proxy import members, voters
 from tests.support.etcd_bytes import (
     NO_CONTENT,
@@ -134,7 +134,7 @@ def test_undecodable_bytes_pass_and_leave_a_gap(cluster):
     assert [each["e"] for each in cluster.records()[-3:]] == ["send", "deliver", "gap"]
     assert cluster.records("gap") == [{"e": "gap", "reason": reason}]
     assert cluster.warnings == [f"the recording has a gap: {reason}"]
-    assert judge_file(cluster.path).verdict == "inconclusive"
+    assert check_wire_file(cluster.path).verdict == "inconclusive"
 
 
 @pytest.mark.parametrize(

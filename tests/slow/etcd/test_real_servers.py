@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from model_check.wiretap.files import judge_file
+from model_check.wiretap.files import check_wire_file
 from tests.integration.packaging.shell import succeed
 from tests.support.etcd_cluster import FIRST, RecordedEtcd
 from tests.support.etcd_runs import healthy_run, lossy_run, restart_leader
@@ -52,7 +52,7 @@ def records_in(path):
 def require_conforming(cluster, path):
     assert cluster.lost() == 0
     cluster.end_recording()
-    verdict = judge_file(path)
+    verdict = check_wire_file(path)
     assert verdict.verdict == "conforms", verdict
 
 
@@ -72,7 +72,7 @@ def test_lost_writes_are_a_violation(cluster, wire, seed):
     lossy_run(cluster, Random(seed))  # noqa: S311
     assert cluster.lost() > 0
     cluster.end_recording()
-    assert judge_file(wire).verdict == "violates"
+    assert check_wire_file(wire).verdict == "violates"
 
 
 @pytest.mark.parametrize("keeps_running", [False, True])

@@ -20,4 +20,4 @@ BUGS = [
 def test_a_bug_of_age_is_found(function):
     subject = CoreSubject(mutant=f"{age_bugs.__file__}:{function}")
     rungs = (each for each in ladder("core", "standard", subject.features) if each.steps)
-    assert any(subject.run(each, frozenset(), Deadline()).faults for each in rungs)
+    assert any(subject.run(each, frozenset(), Deadline()).findings for each in rungs)

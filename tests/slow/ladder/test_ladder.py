@@ -85,7 +85,7 @@ def test_a_harmless_change_is_not_accused(control: str) -> None:
         and (each.depth == "quick" or each.is_aged or not each.steps)
     ]
     result = run_plan(subject, rungs, Deadline())
-    assert ([each.names for each in result.faults], result.inconclusive_reason) == (
+    assert ([each.names for each in result.rung_findings], result.inconclusive_reason) == (
         [],
         DOUBTS.get(control),
     )
@@ -95,7 +95,9 @@ def test_a_harmless_change_is_not_accused(control: str) -> None:
 def test_a_safe_change_that_stops_progress_violates_nothing_else(control: str) -> None:
     subject = CoreSubject(mutant=control)
     rungs = [each for each in ladder("core", "quick", subject.features) if each.steps]
-    assert [each.names for each in run_plan(subject, rungs, Deadline()).faults] == [("Progress",)]
+    assert [each.names for each in run_plan(subject, rungs, Deadline()).rung_findings] == [
+        ("Progress",)
+    ]
 
 
 @pytest.mark.parametrize(
@@ -103,7 +105,7 @@ def test_a_safe_change_that_stops_progress_violates_nothing_else(control: str) -
 )
 def test_the_core_holds_and_commits_with_each_feature_and_pair(name: str) -> None:
     result = CoreSubject().search(rung_named("core", name), frozenset(), Deadline())
-    assert (result.faults, result.incomplete, "commit" in result.reached) == ((), None, True)
+    assert (result.findings, result.incomplete, "commit" in result.reached) == ((), None, True)
 
 
 def test_the_verdict_does_not_depend_on_the_workers(only: Callable[..., None]) -> None:
@@ -149,5 +151,5 @@ def test_a_sample_of_the_mechanical_mutants_is_still_found(trial, tmp_path: Path
 def test_a_core_that_commits_by_vote_may_change_members_on_apply() -> None:
     subject = CoreSubject(mutant="commits-by-vote", declared=VARIANT_FEATURES)
     rungs = [rung_named("core", name) for name in ("random-1", "random-4")]
-    assert run_plan(subject, rungs, Deadline()).faults == ()
+    assert run_plan(subject, rungs, Deadline()).rung_findings == ()
     assert "COMMIT-CLAIMED" in subject.profile.weakened

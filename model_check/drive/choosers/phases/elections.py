@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from model_check.drive.chooser import ChosenMoves
 from model_check.drive.choosers.phases.partitions import PartitionChooser
 from model_check.drive.run import NEW_COMMAND
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from raft_ref import (
     ElectionTimeout,
     HeartbeatTimeout,
@@ -29,10 +29,10 @@ TURNS = 5
 """The number of random events in one phase, after its election."""
 
 
-class ElectionChooser(PartitionChooser[M]):
+class ElectionChooser(PartitionChooser[MessageT]):
     """Chooses runs in which events occur at any server, while a random majority is connected."""
 
-    def _phase(self) -> ChosenMoves[M]:
+    def _phase(self) -> ChosenMoves[MessageT]:
         """Connect a majority, hold an election if it has no leader, and cause `TURNS` events. After
         each event, some of the majority's messages may arrive."""
         chance, servers = self._chance, self._nodes
@@ -41,11 +41,13 @@ class ElectionChooser(PartitionChooser[M]):
             yield from self._hold_back_all()
         if not any(map(self._leads, connected)):
             yield from self._campaign(connected[0], connected[1:])
-            yield from self._deliver(connected, 3 * len(connected))
+            yield from self._deliver_with_faults(connected, 3 * len(connected))
         for _ in range(TURNS):
             possible = [(node, event) for node in servers for event in self._possible_events(node)]
-            yield from self._cause(*chance.choice(possible))
-            yield from self._deliver(connected, chance.choice((0, 1, 3)) * len(connected))
+            yield from self._trigger(*chance.choice(possible))
+            yield from self._deliver_with_faults(
+                connected, chance.choice((0, 1, 3)) * len(connected)
+            )
 
     def _possible_events(self, node: NodeId) -> Iterator[EnvironmentEvent]:
         """The events that may happen next; those that are listed twice are twice as likely."""

@@ -16,7 +16,7 @@ from model_check.drive.choosers.phases.reads import ReadChooser
 from model_check.drive.choosers.phases.snapshots import SnapshotChooser
 from model_check.drive.choosers.phases.walks import WalkChooser
 from model_check.drive.run import Run
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 
 RandomKind: TypeAlias = Literal[
     "random", "partitions", "elections", "snapshots", "reads", "membership"
@@ -42,7 +42,7 @@ class SeededRun:
     number: int
     """The position of the run among the runs with this seed."""
 
-    def chooser(self, run: Run[M]) -> PartitionChooser[M]:
+    def chooser(self, run: Run[MessageT]) -> PartitionChooser[MessageT]:
         """The seeded chooser that generates this run's moves on ``run``, which has no moves yet."""
         chance = Random(f"{self.seed}, {self.number}")  # noqa: S311 - no secret
         return _CHOOSERS[self.kind](run, chance)

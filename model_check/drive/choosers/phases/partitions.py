@@ -19,7 +19,7 @@ from typing import Generic
 
 from model_check.drive.chooser import ChosenMoves
 from model_check.drive.run import NEW_COMMAND, Run, RunMove, SentMessage, delivery_of, loss_of
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.drive.stabilize import any_message, never
 from raft_ref import (
     ContactLost,
@@ -34,16 +34,19 @@ from raft_ref import (
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of
 
-LATE, REORDERED, CRASH = 0.1, 0.2, 0.03
-"""For each delivery, the probabilities that any earlier message arrives before it, that it
-overtakes others, and that a server restarts."""
+LATE_CHANCE = 0.1
+"""The probability that some earlier message arrives before a delivery."""
+REORDER_CHANCE = 0.2
+"""The probability that a delivery overtakes other messages."""
+CRASH_CHANCE = 0.03
+"""The probability that a server restarts before a delivery."""
 EARLY_HEARTBEAT, EARLY_CRASH = 0.1, 0.05
 """The probabilities that a heartbeat, or a crash, comes before the next write completes."""
 MAX_EXCHANGE = 40
 """The limit on the moves of one exchange, per server: servers may answer each other for ever."""
 
 
-class PartitionChooser(Generic[M]):
+class PartitionChooser(Generic[MessageT]):
     """Chooses a whole run among the initial voters. It completes a write only if no message is
     in flight; the caller may complete it earlier."""
 
@@ -52,19 +55,19 @@ class PartitionChooser(Generic[M]):
     uses_spare_servers = False
     """Whether servers that are not voters at the start take part."""
 
-    def __init__(self, run: Run[M], chance: random.Random) -> None:
-        self.run: Run[M] = run
+    def __init__(self, run: Run[MessageT], chance: random.Random) -> None:
+        self.run: Run[MessageT] = run
         self._chance, self._bounds = chance, run.servers.setup.bounds
         self._nodes = [*run.nodes][: None if self.uses_spare_servers else self._bounds.voters]
         self.unsupported: list[EnvironmentEvent] = []
         """The events that were chosen, but that the servers do not support."""
 
-    def moves(self) -> ChosenMoves[M]:
+    def moves(self) -> ChosenMoves[MessageT]:
         """The moves of all phases. Take each before asking for the next."""
         for _ in range(self.phases):
             yield from self._phase()
 
-    def _phase(self) -> ChosenMoves[M]:
+    def _phase(self) -> ChosenMoves[MessageT]:
         """Elect a leader, give it commands, and let it replicate to a random subset for a while."""
         chance, count = self._chance, len(self._nodes)
         leader, others = yield from self._elect()
@@ -72,13 +75,15 @@ class PartitionChooser(Generic[M]):
             yield from self._propose(leader, chance.randint(0, 2))
             if chance.random() < 0.5:
                 yield from self._hold_back_all()
-                yield from self._cause(leader, HeartbeatTimeout())
+                yield from self._trigger(leader, HeartbeatTimeout())
             reached = chance.sample(others, chance.randrange(count))
-            yield from self._deliver({leader, *reached}, chance.randint(1, 10) * len(reached))
+            yield from self._deliver_with_faults(
+                {leader, *reached}, chance.randint(1, 10) * len(reached)
+            )
 
     def _elect(
         self, *, avoids_leader: bool = False
-    ) -> Generator[RunMove[M], None, tuple[NodeId, list[NodeId]]]:
+    ) -> Generator[RunMove[MessageT], None, tuple[NodeId, list[NodeId]]]:
         """Hold an election among a bare majority. Returns the candidate, which may have lost, and
         all other servers. With ``avoids_leader``, the old leader is left out of it if possible."""
         chance, count = self._chance, len(self._nodes)
@@ -101,25 +106,27 @@ class PartitionChooser(Generic[M]):
                 yield from self._campaign(leader, voters[: count // 2])
         return leader, others
 
-    def _propose(self, leader: NodeId, times: int) -> ChosenMoves[M]:
+    def _propose(self, leader: NodeId, times: int) -> ChosenMoves[MessageT]:
         for _ in range(times):
-            yield from self._cause(leader, NEW_COMMAND)
+            yield from self._trigger(leader, NEW_COMMAND)
 
-    def _campaign(self, candidate: NodeId, voters: Collection[NodeId]) -> ChosenMoves[M]:
+    def _campaign(self, candidate: NodeId, voters: Collection[NodeId]) -> ChosenMoves[MessageT]:
         """Time out ``candidate``, and deliver messages among it and ``voters`` until it leads."""
         yield from self._end_contacts(voters)
-        yield from self._cause(candidate, ElectionTimeout())
+        yield from self._trigger(candidate, ElectionTimeout())
         connected = {candidate, *voters}
-        yield from self._deliver(connected, 6 * len(connected), partial(self._leads, candidate))
+        yield from self._deliver_with_faults(
+            connected, 6 * len(connected), partial(self._leads, candidate)
+        )
 
-    def _end_contacts(self, voters: Iterable[NodeId]) -> ChosenMoves[M]:
+    def _end_contacts(self, voters: Iterable[NodeId]) -> ChosenMoves[MessageT]:
         """The timers after which these servers listen to a candidate, if they have them."""
         for voter in voters:
             for _ in range(2 if self._leads(voter) else 0):  # the first may still find a quorum
                 yield from self.run.moves_for(voter, QuorumCheck())
             yield from self.run.moves_for(voter, ContactLost())
 
-    def _cause(self, node: NodeId, event: EnvironmentEvent) -> ChosenMoves[M]:
+    def _trigger(self, node: NodeId, event: EnvironmentEvent) -> ChosenMoves[MessageT]:
         """The moves for an event at a server. An unsupported event has none, and is recorded."""
         if type(event) not in self.run.servers.events:
             self.unsupported.append(event)
@@ -133,33 +140,35 @@ class PartitionChooser(Generic[M]):
 
     # --- the network ---------------------------------------------------------------------------
 
-    def _settle(self, leader: NodeId, connected: Collection[NodeId]) -> ChosenMoves[M]:
+    def _heartbeat_and_settle(
+        self, leader: NodeId, connected: Collection[NodeId]
+    ) -> ChosenMoves[MessageT]:
         """A heartbeat, and all messages between the ``connected`` servers, in order."""
-        yield from self._cause(leader, HeartbeatTimeout())
+        yield from self._trigger(leader, HeartbeatTimeout())
         for _ in range(MAX_EXCHANGE * len(connected)):
             if not (found := (yield from self._work_until_deliverable(connected))):
                 return
             yield from self._arrive(found[:1])
 
-    def _deliver(
+    def _deliver_with_faults(
         self, connected: Collection[NodeId], most: int, until: Callable[[], bool] = never
-    ) -> ChosenMoves[M]:
+    ) -> ChosenMoves[MessageT]:
         """Deliver up to ``most`` messages among the ``connected`` servers, with random duplicates,
         restarts and reordering."""
         chance = self._chance
         for _ in takewhile(lambda _: not until(), range(most)):
-            if chance.random() < LATE:
+            if chance.random() < LATE_CHANCE:
                 yield from self._deliver_old(any_message, 1)
-            if chance.random() < CRASH:
-                yield from self._cause(chance.choice(self._nodes), Restart())
+            if chance.random() < CRASH_CHANCE:
+                yield from self._trigger(chance.choice(self._nodes), Restart())
             if not (found := (yield from self._work_until_deliverable(connected))):
                 return
-            is_reordered = chance.random() < REORDERED
+            is_reordered = chance.random() < REORDER_CHANCE
             yield from self._arrive([chance.choice(found)] if is_reordered else found[:1])
 
     def _work_until_deliverable(
         self, among: Collection[NodeId]
-    ) -> Generator[RunMove[M], None, list[SentMessage[M]]]:
+    ) -> Generator[RunMove[MessageT], None, list[SentMessage[MessageT]]]:
         """Yield writes and apply turns until a message can arrive ``among`` these servers.
 
         Returns the messages that can then arrive; none if the servers are quiet.
@@ -189,18 +198,18 @@ class PartitionChooser(Generic[M]):
         return disk is not None and any(write.messages for write in disk.writes)
 
     def _deliver_old(
-        self, is_wanted: Callable[[SentMessage[M]], bool], most: int
-    ) -> ChosenMoves[M]:
+        self, is_wanted: Callable[[SentMessage[MessageT]], bool], most: int
+    ) -> ChosenMoves[MessageT]:
         """Deliver up to ``most`` random wanted messages, however old, even if they arrived
         before."""
         run = self.run
         wanted = [*filter(is_wanted, (*run.delivered, *run.delayed, *run.deliverable()))]
         return self._arrive(self._chance.sample(wanted, min(most, len(wanted))))
 
-    def _arrive(self, messages: Iterable[SentMessage[M]]) -> ChosenMoves[M]:
+    def _arrive(self, messages: Iterable[SentMessage[MessageT]]) -> ChosenMoves[MessageT]:
         return map(delivery_of, messages)
 
-    def _hold_back_all(self) -> ChosenMoves[M]:
+    def _hold_back_all(self) -> ChosenMoves[MessageT]:
         """Hold all messages back; on links that keep the order, lose them if that is allowed."""
         for sent in [*self.run.pending]:
             if self.run.network != "fifo":

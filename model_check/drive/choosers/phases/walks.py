@@ -13,7 +13,7 @@ from functools import cached_property
 from model_check.drive.chooser import ChosenMoves
 from model_check.drive.choosers.phases.partitions import PartitionChooser
 from model_check.drive.run import NEW_COMMAND, RunMove, delivery_of
-from model_check.drive.servers import M
+from model_check.drive.servers import MessageT
 from model_check.raft.situations import Situation, situation_of, state_class_of
 from raft_ref import ElectionTimeout, HeartbeatTimeout, Restart
 
@@ -24,7 +24,7 @@ CONTESTED = 0.25
 random steps hardly ever produce two candidates."""
 
 
-class WalkChooser(PartitionChooser[M]):
+class WalkChooser(PartitionChooser[MessageT]):
     """Chooses a walk with one random move in each phase. A server may restart at any moment, and
     any message may arrive that the network allows."""
 
@@ -35,11 +35,11 @@ class WalkChooser(PartitionChooser[M]):
         """How often this walk has picked each situation."""
         return Counter()
 
-    def _phase(self) -> ChosenMoves[M]:
+    def _phase(self) -> ChosenMoves[MessageT]:
         run, chance, node = self.run, self._chance, self._chance.choice(self._nodes)
         leaders = [*filter(self._leads, self._nodes)]
         messages = (*run.deliverable(), *chance.sample(run.delivered, min(2, len(run.delivered))))
-        possible: list[RunMove[M]] = [
+        possible: list[RunMove[MessageT]] = [
             *(RunMove(node, event) for event in (ElectionTimeout(), Restart())),
             *(
                 RunMove(leader, event)
@@ -55,12 +55,15 @@ class WalkChooser(PartitionChooser[M]):
         move = drawn[rarest]
         if isinstance(move.event, ElectionTimeout):
             yield from self._end_contacts([voter for voter in self._nodes if chance.random() < 0.5])
-        yield from [move] if move.event is None else self._cause(move.node, move.event)
+        if move.event is None:
+            yield move
+        else:
+            yield from self._trigger(move.node, move.event)
         if isinstance(move.event, ElectionTimeout) and chance.random() < CONTESTED:
-            yield from self._cause(chance.choice(self._nodes), ElectionTimeout())
-            yield from self._deliver(self._nodes, 4 * len(self._nodes))
+            yield from self._trigger(chance.choice(self._nodes), ElectionTimeout())
+            yield from self._deliver_with_faults(self._nodes, 4 * len(self._nodes))
 
-    def _situation(self, move: RunMove[M]) -> Situation:
+    def _situation(self, move: RunMove[MessageT]) -> Situation:
         """The situation of the step that ``move`` would cause."""
         state, event = (
             self._state(move.node),
