@@ -307,9 +307,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
                 waiting[name] = run
                 search.unwanted.add(name)
         except KeyboardInterrupt as interrupt:
-            self._deadline.interrupted(
-                interrupt
-            )  # the waiting runs are confirmed, but not shortened
+            # The waiting runs are confirmed, but not shortened.
+            self._deadline.interrupted(interrupt)
             raise
         finally:
             for name in sorted(waiting, key=rank):

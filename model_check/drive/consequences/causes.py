@@ -140,9 +140,8 @@ def rules_to_blame(
     elif name in SAFETY_VIOLATIONS or (after_harm and not occurs_alone):
         safety_breaches = [breach for breach in breaches if not breach.rule.serves_liveness]
         found = [breach for breach in safety_breaches if breach.rule.id not in routine]
-        if (
-            not found and name != CLIENT_ANSWERS
-        ):  # the rules do not imply correct answers to clients
+        # The rules do not imply correct answers to clients.
+        if not found and name != CLIENT_ANSWERS:
             found = safety_breaches
         if name == "LinearizableReads":  # a broken rule on reads explains it alone
             found = [breach for breach in found if breach.rule.group == "read"] or found

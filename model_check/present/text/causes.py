@@ -90,9 +90,8 @@ def decisive_breach(
         )
 
     candidates = [breach for breach in breaches if cost is None or breach.rule.id in cost.rules]
-    if (
-        cost is None and name not in SAFETY_VIOLATIONS
-    ):  # a server can fail or stall without breaking a rule
+    # A server can fail or stall without breaking a rule.
+    if cost is None and name not in SAFETY_VIOLATIONS:
         candidates = [breach for breach in candidates if not is_unrelated(breach)]
     if (first := min(candidates or of_violated_rule, key=implausibility, default=None)) is None:
         return None

@@ -187,9 +187,8 @@ def _describe_waiting(stacks: list[GoroutineStack]) -> list[str]:
     """
     counts: Counter[tuple[str, str]] = Counter()
     for stack in stacks:
-        if (
-            stack.locations and ".park(" not in stack.text
-        ):  # the hook parks those of crashed servers
+        # The hook parks the goroutines of crashed servers.
+        if stack.locations and ".park(" not in stack.text:
             counts[_awaited_by(stack), ", from ".join(stack.locations[:2])] += 1
     for_lock, for_other = list[str](), list[str]()
     for awaited, location in sorted(counts, key=lambda wait: ("send" not in wait[0], counts[wait])):
