@@ -75,6 +75,10 @@ def test_every_part_fits_into_the_budget():
     assert [part.name for part in CHECKS if not within_budget([part], BUDGET, RECORD)] == []
 
 
+def test_no_background_part_installs_anything_while_another_part_may():
+    assert [part.name for part in PARTS if part.background and (part.debian or part.setup)] == []
+
+
 def test_every_part_has_recorded_minutes_or_an_estimate():
     assert [
         part.name for part in PARTS if RECORD.measured(part) is None and not part.estimate

@@ -1,11 +1,13 @@
 """``.ci/slow`` in a small repository: it keeps its budget, records results, and resumes."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
 import tomllib
 
+import psutil
 import pytest
 
 from slow_checks.cli import main
@@ -246,3 +248,41 @@ def test_the_printed_command_runs_exactly_the_deferred_shards(clone, capsys):
     ]
     assert clone.recorded() == {"one-2of3": "passed", "one-3of3": "passed"}
     assert clone.slow("one") == ran
+
+
+def add_background_part(clone, command):
+    """Add the part ``back``, whose command is not stubbed; and make ``one`` a benchmark."""
+    back = f"[back]\nwhat = ''\nbackground = true\ncommands = ['{command}']\n"
+    tables = TABLE.format("one") + "benchmark = true\n" + back + TABLE.format("two")
+    clone.write(".ci/parts.toml", tables)
+    clone.commit()
+    os.mkfifo(pipe := clone.root / ".git/pipe")
+    return pipe
+
+
+@pytest.mark.parametrize(("code", "result"), [(0, "passed"), (1, "failed")])
+def test_a_background_part_runs_beside_the_checks_and_before_the_benchmarks(
+    clone, code, result, capsys
+):
+    pipe = add_background_part(clone, f"echo priority $(nice) | tee .git/pipe; exit {code}")
+    before_benchmark = {}
+    clone.slow(two=pipe.read_text, one=lambda: before_benchmark.update(clone.recorded()), code=code)
+    assert before_benchmark == {"back": result, "two": "passed", "one": "unfinished"}
+    assert re.search("priority (19|20)", capsys.readouterr().out)
+
+
+def test_an_interruption_ends_the_background_part(clone):
+    pipe, processes = add_background_part(clone, "echo $$ > .git/pipe; exec sleep 600"), []
+
+    def interrupt():
+        processes.append(int(pipe.read_text()))
+        raise KeyboardInterrupt
+
+    clone.slow(two=interrupt, code=130)
+    assert clone.recorded() == {"back": "unfinished", "two": "unfinished"}
+    assert not psutil.pid_exists(*processes)
+
+
+def test_a_background_part_alone_runs_in_the_foreground(clone):
+    add_background_part(clone, "false")
+    assert clone.slow("back") == ["false"]

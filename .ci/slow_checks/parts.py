@@ -28,6 +28,7 @@ class Part:
     setup: Sequence[str] = ()
     commands: Sequence[str] = ()
     serial: bool = False
+    background: bool = False
     benchmark: bool = False
     shards: int = 1
     shard: int = 1

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import replace
 from itertools import count, islice
+from multiprocessing import get_context
 from typing import NamedTuple
 
 import click
@@ -92,7 +93,8 @@ def main(*, steps: int, seed: int, workers: int, controls: tuple[str, ...]) -> N
     """Judge so many steps of the core and its controls; exit with 1 if any is accused."""
     planned = [*islice(trials(seed, [*controls] or [None, *CONTROLS]), -(-steps // sum(STEPS)))]
     total = accused = 0
-    with ProcessPoolExecutor(workers) as pool:
+    # The processor time of a fork server's children would not count as this program's.
+    with ProcessPoolExecutor(workers, get_context("spawn")) as pool:
         for trial, (taken, names) in zip(planned, pool.map(judged, planned), strict=True):
             total, accused = total + taken, accused + bool(names)
             click.echo(f"{total:,} steps: {trial}: {', '.join(names) or 'not accused'}")
