@@ -4,6 +4,23 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from model_check.raft.system import RaftNode, change_requests, environment_events, extension_events
+from raft_ref import Appended
+from raft_ref.reconfiguration import handle_change_request
+
+
+class QuickChangesNode(RaftNode):
+    """The core with changing members. To list the changes that a leader accepts, it asks only
+    their handler. `RaftNode` takes a whole step for each request, as a mutant requires."""
+
+    def events(self, node, state):
+        yield from environment_events(self.bounds, node, state)
+        yield from extension_events(self.bounds, node, state)
+        for request in change_requests(self.bounds, state):
+            (answer,) = handle_change_request(self._configs[node], state, request).outputs
+            if isinstance(answer, Appended):
+                yield request
+
 
 class RememberedNode:
     """A node whose equal states, events and messages are one object. They are looked up by their

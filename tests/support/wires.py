@@ -23,7 +23,7 @@ from tests.support.wire_dialects import DIALECTS, PAPER
 from tests.support.wire_edits import begun_at, with_noise
 from tests.support.wire_one_way import ETCD, ONE_WAY_DIALECTS, OneWayRun
 from tests.support.wire_runs import GeneralRun, Run
-from tests.support.wire_steps import RememberedNode
+from tests.support.wire_steps import QuickChangesNode, RememberedNode
 
 BATCH = 1000
 CONTROLS = tuple(name for name, each in MUTANTS.items() if each.kind != "bug")
@@ -103,7 +103,8 @@ def runs_of(subject, seed):
     else:
         bounds = replace(widened(MUTANTS[subject].bounds), restarts=True)
         mutant = subject
-    node = RememberedNode(node_of(bounds, mutant))
+    is_changing_core = mutant is None and bounds.membership != "none"
+    node = RememberedNode(QuickChangesNode(bounds) if is_changing_core else node_of(bounds, mutant))
     return lambda kind: kind(node, bounds)
 
 

@@ -5,7 +5,16 @@ from __future__ import annotations
 import pytest
 
 from tests.support.paths import ROOT
-from tests.support.wires import BATCH, BUGS, accused_in, verdicts_with_noise, wire_of
+from tests.support.wires import (
+    BATCH,
+    BUGS,
+    accused_in,
+    node_of,
+    records_of,
+    runs_of,
+    verdicts_with_noise,
+    wire_of,
+)
 
 RUNS = 200_000
 
@@ -25,3 +34,15 @@ def test_the_bugs_that_are_found_survive_noise_and_their_number_is_published(is_
     page = (ROOT / "docs/reference/measurements.md").read_text("utf-8")
     assert words.format(len(wires)) in page
     assert f"of the {len(BUGS)} bugs" in page
+
+
+@pytest.mark.parametrize("seed", [0, 2, 4, 10])
+def test_the_quick_list_of_changes_gives_the_same_runs(seed, monkeypatch):
+    def wires():
+        start = runs_of("core", seed)
+        return [records_of("core", run, start=start) for run in range(10)]
+
+    quick = wires()
+    assert "embers" in str(quick)
+    monkeypatch.setattr("tests.support.wires.QuickChangesNode", node_of)
+    assert wires() == quick
