@@ -14,8 +14,10 @@ import sys
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from mutmut.mutation.diff_apply import get_diff_for_mutant
+
 KILLED = ("killed", "timeout")
-"""mutmut's verdicts on a mutant that made a test fail, or run 15 times as long."""
+"""mutmut's verdicts on a mutant that made a test fail, or never end (see `endless`)."""
 
 
 class Mutant(NamedTuple):
@@ -105,7 +107,7 @@ def main() -> int:
     if suspicious := [name for name, verdict in results if verdict == "suspicious"]:
         results = _run("--max-children", "1", *suspicious)
     left = [
-        Mutant(name, verdict, _mutmut("show", name))
+        Mutant(name, verdict, get_diff_for_mutant(name))
         for name, verdict in results
         if verdict not in KILLED
     ]

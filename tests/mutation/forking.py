@@ -15,6 +15,9 @@ _CONTEXT = get_context("forkserver")
 _LIBRARIES = (
     *("pytest", "xdist.plugin", "hypothesis.strategies", "hypothesis.stateful", "jsonschema"),
     *("numba", "networkx", "click", "msgspec", "psutil", "jinja2", "rich.table", "coverage"),
+    *("asyncio", "anyio.pytest_plugin", "execnet"),
+    # Each fork imports the main module again, which needs these.
+    *("libcst.matchers", "libcst.metadata", "mutmut.mutation.mutators"),
 )
 
 # A function would have to be imported, and with it the project's original.

@@ -5,7 +5,9 @@ from __future__ import annotations
 import signal
 import sys
 from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
 from pathlib import Path
+from threading import local
 
 import click
 
@@ -55,7 +57,7 @@ def main(
     try:
         if plant:
             with Workspace(ROOT).copy() as clean:
-                clean.prepare()
+                clean.prepare(() if update else record.killing_tests())
                 search = KillerSearch(clean, named, seconds, coverage, workers) if update else None
                 record.plant(clean, search, workers)
     except CannotMeasure as error:
@@ -88,22 +90,29 @@ class _Record:
         self.tests = {change: project.test(self.chosen[change]) for change in self._faults}
         """For each fault that exists: its killer, or None if that is gone or kills it no more."""
 
+    def killing_tests(self) -> list[str]:
+        """The tests that kill the chosen faults, as far as is known."""
+        return sorted(set(filter(None, self.tests.values())))
+
     def plant(self, clean: Workspace, search: KillerSearch | None, workers: int) -> None:
         """Run each killer with its fault. If it passes, ``search`` looks for another.
 
         Raises:
             CannotMeasure: if a killer fails without a fault.
         """
+        copies, of_thread = ExitStack(), local()
 
         def killer(fault: Fault, test: str | None) -> str | None:
-            with clean.copy(fault) as faulty:
+            if not hasattr(of_thread, "copy"):
+                of_thread.copy = copies.enter_context(clean.copy())
+            with of_thread.copy.planted(fault) as faulty:
                 if test is not None and faulty.first_failure([test]):
                     return test
             return search.fate(fault)[1] if search else None
 
-        if failure := clean.first_failure(sorted(set(filter(None, self.tests.values())))):
+        if failure := clean.first_failure(self.killing_tests()):
             raise CannotMeasure(f"{failure.test} fails without a fault; mend it first")
-        with threads(workers) as pool:
+        with copies, threads(workers) as pool:
             killers = pool.map(killer, self._faults.values(), self.tests.values())
             self.tests = dict(zip(self._faults, killers, strict=True))
 

@@ -94,7 +94,7 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(records, "KILLED", tmp_path)
     monkeypatch.setattr(records, "EQUIVALENT", tmp_path / "equivalent.toml")
     monkeypatch.setattr(first_run, "FIRST_RUNS", tmp_path / "first_runs")
-    monkeypatch.setattr(Workspace, "prepare", lambda _: None)
+    monkeypatch.setattr(Workspace, "prepare", lambda *_: None)
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")  # pytest then starts much sooner
     return root
 
@@ -133,6 +133,14 @@ def test_a_fault_is_tested_in_a_copy(after: str, failure: Failure | None, projec
     with Workspace(project).copy(fault_to(after)) as faulty:
         assert faulty.first_failure([TEST_FILE]) == failure
     assert (project / JUDGE).read_text() == SOURCE
+
+
+def test_a_planted_fault_leaves_neither_source_nor_bytecode_behind(project: Path) -> None:
+    with Workspace(project).planted(fault_to(SKIPPED)) as faulty:
+        assert faulty.first_failure([TEST_FILE]) == Failure(KILLER)
+        (bytecode,) = project.rglob("judge.*.pyc")
+    assert (project / JUDGE).read_text() == SOURCE
+    assert not bytecode.exists()
 
 
 def test_a_test_that_is_gone_or_ignored_kills_nothing(project: Path) -> None:

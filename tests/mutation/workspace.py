@@ -47,7 +47,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.prepared import prepare
 prepare(Deadline())
 import hypothesis.strategies, pytest
-pytest.main(["--collect-only", "{_IMPORTED_EARLY}"])
+pytest.main(["--collect-only", "{_IMPORTED_EARLY}", *files])
 hypothesis.find(hypothesis.strategies.text(), bool, settings=hypothesis.settings(database=None))
 """
 
@@ -99,9 +99,30 @@ class Workspace:
                 copy._plant(fault)
             yield copy
 
+    @contextmanager
+    def planted(self, fault: Fault) -> Iterator[Workspace]:
+        """This copy with ``fault``, which is removed afterwards. No other thread may use it.
+
+        That saves a copy, except for a fault in the engine, which discards the compiled code.
+        """
+        if fault.change.file.startswith(COMPILED):
+            with self.copy(fault) as faulty:
+                yield faulty
+            return
+        path = self.root / fault.change.file
+        original = path.read_text("utf-8")
+        self._plant(fault)
+        try:
+            yield self
+        finally:
+            self._rewrite(path, original)
+
     def _plant(self, fault: Fault) -> None:
         path = self.root / fault.change.file
-        path.write_text(fault.applied_to(path.read_text("utf-8")), "utf-8")
+        self._rewrite(path, fault.applied_to(path.read_text("utf-8")))
+
+    def _rewrite(self, path: Path, source: str) -> None:
+        path.write_text(source, "utf-8")
         # Python does not notice an edit within a second that keeps the size. Numba does not notice
         # an edit in the file of a function that it has inlined.
         stale = list(path.parent.glob(f"__pycache__/{path.stem}.*.pyc"))
@@ -110,10 +131,10 @@ class Workspace:
         for each in stale:
             each.unlink()
 
-    def prepare(self) -> None:
-        """Compile the source, the engine and the tests, so that no copy of this one has to."""
+    def prepare(self, tests: Sequence[str] = ()) -> None:
+        """Compile the source, the engine and ``tests`` (by default all), so that no copy has to."""
         import_libraries()
-        with self._python(_PREPARE) as process:
+        with self._python(f"files = {self._files(tests)!r}{_PREPARE}") as process:
             process.wait()
 
     def first_failure(self, tests: Sequence[str], ignored: Collection[str] = ()) -> Failure | None:
