@@ -89,12 +89,15 @@ class FiniteGuard:
 
     def obeys(self, step: ObservedStep) -> bool:
         """Whether a step satisfies the guard."""
-        symbols = {**self.messages, **step_symbols(step, self.undefined)}
+        return all(map(self.holds, self.interpretations(step)))
+
+    def interpretations(self, step: ObservedStep) -> list[Interpretation]:
+        """The symbols of a step, once for each output. They are the same for all guards with the
+        same servers and undefined values."""
+        symbols = step_symbols(step, self.undefined)
+        symbols.update(self.messages)
         outputs: Sequence[Output | None] = step.outputs or (None,)
-        return all(
-            self.holds({**symbols, **output_symbols(step, output, self.undefined)})
-            for output in outputs
-        )
+        return [symbols | output_symbols(step, output, self.undefined) for output in outputs]
 
 
 def majorities(servers: frozenset[NodeId]) -> list[frozenset[NodeId]]:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, fields, replace
-from itertools import product
+from itertools import islice, product
 from math import prod
 from random import Random
 from typing import Any
@@ -187,25 +187,73 @@ def outputs(bounds: Bounds) -> Iterator[tuple[Output, ...]]:
         yield (Send(odd), Apply(index, entry))
 
 
+@dataclass(frozen=True)
+class StepSpace:
+    """The values from which steps are combined. Rules that observe the same have equal spaces."""
+
+    bounds: Bounds
+    states: tuple[NodeState, ...]
+    knowledge: tuple[Evidence, ...]
+    events: tuple[Event, ...] | None
+    """None if the outputs vary instead."""
+
+    @classmethod
+    def of(cls, rule: Rule, bounds: Bounds) -> StepSpace:
+        reads_evidence = rule.allowed_by - {"arrival"}
+        varied = tuple(islice(events(rule, bounds), 9 if reads_evidence else None))
+        return cls(
+            bounds,
+            tuple(states(rule, bounds)),
+            KNOWLEDGE if reads_evidence else KNOWLEDGE[:1],
+            None if rule.observes & {"outputs", "applied"} else varied,
+        )
+
+    def steps(self) -> Iterator[ObservedStep]:
+        bounds, members = self.bounds, Members.all_voting(self.bounds.servers)
+        if self.events is None:
+            # Such rules look at the state after the step; of that before it, two values suffice.
+            for first, own, evidence, out in bounds.combinations(
+                (self.states[0], self.states[-1]), self.states, self.knowledge, outputs(bounds)
+            ):
+                before = MonitorState(1, members, first, evidence)
+                yield ObservedStep(before, HeartbeatTimeout(), replace(before, state=own), out)
+            return
+        earlier = [MonitorState(1, members, *pair) for pair in product(self.states, self.knowledge)]
+        for before, event, after in bounds.combinations(earlier, self.events, self.states):
+            yield observe(before, event, after, ())
+
+
 def steps(rule: Rule, bounds: Bounds) -> Iterator[ObservedStep]:
     """All steps that differ in what a rule observes."""
-    all_states = list(states(rule, bounds))
-    knowledge = KNOWLEDGE if rule.allowed_by - {"arrival"} else KNOWLEDGE[:1]
-    if rule.observes & {"outputs", "applied"}:
-        # Such rules look at the state after the step; of that before it, two values suffice.
-        for first, own, evidence, out in bounds.combinations(
-            (all_states[0], all_states[-1]), all_states, knowledge, outputs(bounds)
-        ):
-            before = MonitorState(1, Members.all_voting(bounds.servers), first, evidence)
-            yield ObservedStep(before, HeartbeatTimeout(), replace(before, state=own), out)
-        return
-    all_events = list(events(rule, bounds))
-    if rule.allowed_by - {"arrival"}:
-        all_events = all_events[:9]
-    members = Members.all_voting(bounds.servers)
-    earlier = [MonitorState(1, members, *each) for each in product(all_states, knowledge)]
-    for before, event, after in bounds.combinations(earlier, all_events, all_states):
-        yield observe(before, event, after, ())
+    return StepSpace.of(rule, bounds).steps()
+
+
+def first_disagreement(
+    pairs: Sequence[tuple[Rule, Guard]],
+    compared: Iterable[ObservedStep],
+    bounds: Bounds,
+    undefined: tuple[Undefined, ...],
+) -> tuple[str, ObservedStep] | None:
+    """The id of a rule, and a step that only one of the rule and its guard allows; or None.
+
+    Making a step and its symbols costs more than checking it, so all ``pairs`` share that work.
+    """
+    max_index = 2 * bounds.max_log + 1
+    by_undefined = [
+        [FiniteGuard.of(guard, bounds.servers, max_index, values) for _, guard in pairs]
+        for values in undefined
+    ]
+    for step in compared:
+        broken = {rule.id: rule for rule, _ in pairs if rule.predicate(step) is not None}
+        if broken:
+            aspects = aspects_of([step])
+            assert all(rule.concerns & aspects for rule in broken.values()), step
+        for guards in by_undefined:
+            interpretations = guards[0].interpretations(step)
+            for (rule, _), guard in zip(pairs, guards, strict=True):
+                if all(map(guard.holds, interpretations)) == (rule.id in broken):
+                    return rule.id, step
+    return None
 
 
 def disagreement(
@@ -216,15 +264,8 @@ def disagreement(
     enumerated: Callable[[Rule, Bounds], Iterator[ObservedStep]] = steps,
 ) -> ObservedStep | None:
     """A step that only one of a rule and a guard allows, if there is one."""
-    finite = [
-        FiniteGuard.of(guard, bounds.servers, 2 * bounds.max_log + 1, each) for each in undefined
-    ]
-    for step in enumerated(rule, bounds):
-        is_obeyed = rule.predicate(step) is None
-        assert is_obeyed or rule.concerns & aspects_of([step]), step
-        if any(each.obeys(step) is not is_obeyed for each in finite):
-            return step
-    return None
+    found = first_disagreement([(rule, guard)], enumerated(rule, bounds), bounds, undefined)
+    return None if found is None else found[1]
 
 
 def test_each_rule_has_a_guard_or_a_reason_to_have_none() -> None:
@@ -299,6 +340,16 @@ def test_a_guard_that_is_slightly_too_strong_or_too_weak_is_found() -> None:
     }
     for rule_id, guard in slightly_wrong.items():
         assert disagreement(RULES_BY_ID[rule_id], guard, replace(PAIR, most_steps=1000)) is not None
+
+
+def test_a_wrong_guard_is_found_among_guards_that_share_their_steps() -> None:
+    rules = [RULES_BY_ID["VOTE-ONCE"], RULES_BY_ID["VOTE-REQUESTED"]]
+    (space,) = {StepSpace.of(rule, PAIR) for rule in rules}
+    for right, wrong in (rules, rules[::-1]):
+        pairs = [(rule, GUARDS[right.id]) for rule in rules]
+        found = first_disagreement(pairs, space.steps(), PAIR, UNDEFINED[:1])
+        assert found is not None
+        assert found[0] == wrong.id
 
 
 SYMBOLS = {

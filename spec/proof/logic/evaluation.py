@@ -26,7 +26,7 @@ def compiled(
 
     def evaluate(interpretation: Interpretation) -> object:
         # Symbols are globals of the code, since the generators of quantifiers see no locals.
-        return eval(code, {**values, **interpretation})  # noqa: S307 - the code was written here
+        return eval(code, {**interpretation, **values})  # noqa: S307 - the code was written here
 
     return evaluate
 

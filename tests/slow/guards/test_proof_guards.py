@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from itertools import product
+
 import pytest
 
 from raft_ref import (
@@ -10,7 +13,16 @@ from raft_ref import (
 from spec.proof.guards import GUARDS
 from spec.proof.logic.formulas import FALSE, TRUE, Expr
 from spec.rule_forms import Rule
-from tests.spec.test_proof_guards import ALONE, BASIC, PAIR, THREE, Bounds, disagreement
+from tests.spec.test_proof_guards import (
+    ALONE,
+    BASIC,
+    PAIR,
+    THREE,
+    Bounds,
+    StepSpace,
+    disagreement,
+    first_disagreement,
+)
 from tests.support.guards import UNDEFINED
 
 WIDE = Bounds(
@@ -19,16 +31,29 @@ WIDE = Bounds(
 """`THREE` has all steps with one command; these are a sample with two."""
 
 
-@pytest.mark.parametrize("bounds", [ALONE, PAIR], ids=["one", "two"])
-@pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
-def test_a_guard_does_not_depend_on_undefined_values(rule: Rule, bounds: Bounds) -> None:
-    assert disagreement(rule, GUARDS[rule.id], bounds) is None
+def shared_spaces(**named_bounds: Bounds) -> list[object]:
+    """Test parameters: each distinct space of steps, with its rules and their guards."""
+    rules_by_space = defaultdict(list)
+    for (name, bounds), rule in product(named_bounds.items(), BASIC):
+        rules_by_space[name, StepSpace.of(rule, bounds)].append(rule)
+    return [
+        pytest.param(
+            space,
+            [(rule, GUARDS[rule.id]) for rule in rules],
+            id=f"{name}-{'+'.join(rule.id for rule in rules)}",
+        )
+        for (name, space), rules in rules_by_space.items()
+    ]
 
 
-@pytest.mark.parametrize("bounds", [THREE, WIDE], ids=["three", "two-values"])
-@pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
-def test_a_guard_is_equivalent_to_its_rule_with_longer_logs(rule: Rule, bounds: Bounds) -> None:
-    assert disagreement(rule, GUARDS[rule.id], bounds, UNDEFINED[:2]) is None
+@pytest.mark.parametrize(("space", "pairs"), shared_spaces(three=THREE, two_values=WIDE))
+def test_a_guard_is_equivalent_to_its_rule_with_longer_logs(space: StepSpace, pairs) -> None:
+    assert first_disagreement(pairs, space.steps(), space.bounds, UNDEFINED[:2]) is None
+
+
+@pytest.mark.parametrize(("space", "pairs"), shared_spaces(one=ALONE, two=PAIR))
+def test_a_guard_does_not_depend_on_undefined_values(space: StepSpace, pairs) -> None:
+    assert first_disagreement(pairs, space.steps(), space.bounds, UNDEFINED) is None
 
 
 @pytest.mark.parametrize("wrong", [TRUE, FALSE], ids=["nothing", "everything"])
