@@ -77,19 +77,22 @@ from raft_ref.messages import (
     claim_in,
 )
 from raft_ref.types import Candidate, Follower, IndexMap, Leader, NodeState, PersistentState, Role
+from spec.most_general.copies import ending_in, with_indexes, with_persistent, with_role
 from spec.most_general.dead_messages import is_dead
 from spec.most_general.events import is_enabled_by, possible_events
 from spec.most_general.logs import LogCandidates
 from spec.most_general.messages import AllowedMessages
 from spec.most_general.reads import read_outputs
 from spec.most_general.scope import Scope
+from spec.observation.changed import changed
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, NO_EVIDENCE
 from spec.observation.monitor_state import MonitorState
-from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
+from spec.observation.observed_step import BARE_ROLES, ObservedStep, becomes_leader, observe
 from spec.rule_forms import Rule
 from spec.rules import SAFETY_RULES
 from spec.rules.commit import commit_stable
+from spec.rules.election import elect_quorum
 from spec.rules.term import term_adopt
 
 GUARDS: tuple[Rule, ...] = tuple(rule for rule in SAFETY_RULES if rule is not commit_stable)
@@ -136,8 +139,12 @@ class MostGeneralServer:
             self._evidence |= {"confirmed_earlier"}  # a crash may return it to an earlier term
         self.initial_evidence = NO_EVIDENCE.recording(self._evidence, sees_answers=False)
         self._spontaneous = cache(self._find_spontaneous)
+        # If no other rule reads the votes, `_states` checks ELECT-QUORUM after all others.
+        of_votes = [rule for rule in of_states if "votes_granted" in rule.allowed_by]
+        self._counts_votes_last = of_votes == [elect_quorum]
+        staged = [rule for rule in of_states if not (self._counts_votes_last and rule in of_votes)]
         self._stages = [
-            (with_each, [rule for rule in of_states if _settled_by(rule) == number])
+            (with_each, [rule for rule in staged if _settled_by(rule) == number])
             for number, with_each in enumerate((self._terms, self._votes, self._roles, self._logs))
         ]
         self._of_commits = [rule for rule in of_states if "commit_index" in rule.observes]
@@ -145,6 +152,7 @@ class MostGeneralServer:
             *(rule.allowed_by for _, rules in self._stages for rule in rules)
         )
         self._before_commit = cache(self._find_before_commit)
+        self._staged_states = cache(self._find_staged_states)
 
     def events(self, server: MonitorState) -> Iterator[ServerEvent]:
         """The events that the environment may cause at a server in this state."""
@@ -233,33 +241,51 @@ class MostGeneralServer:
 
     def _states(self, before: MonitorState, event: Event) -> tuple[NodeState, ...]:
         """All states that the rules allow after ``event``."""
+        if not self._counts_votes_last:
+            return self._find_staged_states(before, event)
+        # Servers that differ only in the votes that they have received share the other rules' work.
+        no_votes = changed(before.evidence, votes_granted=frozenset())
+        states = self._staged_states(changed(before, evidence=no_votes), event)
+        return tuple(state for state in states if not self._lacks_votes(before, event, state))
+
+    def _lacks_votes(self, before: MonitorState, event: Event, state: NodeState) -> bool:
+        """Whether ELECT-QUORUM forbids the role in ``state``. Like every rule, it is checked with
+        the later of the `FIELDS` still unchanged."""
+        old = before.state
+        if not becomes_leader(old, state):
+            return False
+        elected = with_persistent(old, changed(state.persistent, log=old.log))
+        step = self._observe(before, event, with_role(elected, state.role), ())
+        return elect_quorum.predicate(step) is not None
+
+    def _find_staged_states(self, before: MonitorState, event: Event) -> tuple[NodeState, ...]:
+        """The states that the rules of all stages, and those on the commit index, allow."""
         # Most of the work is shared by servers that differ only in what they know to be committed.
         state = before.state
-        bare = state if self.scope.on_apply else replace(state, commit_index=0, last_applied=0)
+        bare = state if self.scope.on_apply else with_indexes(state, 0, 0)
         evidence = before.evidence.only(self._read_before_commit)
+        shared = MonitorState(before.id, before.default_members, bare, evidence, before.disk)
         found = []
-        for chosen in self._before_commit(replace(before, state=bare, evidence=evidence), event):
-            step = self._observe(
-                before, event, chosen, ()
-            )  # these rules read no evidence of a commit
+        for chosen in self._before_commit(shared, event):
+            # These rules read no evidence of a commit, so it is the same for all indexes.
+            step = self._observe(before, event, chosen, ())
             for index in range(self.scope.max_log + 1):
-                after = replace(chosen, commit_index=index, last_applied=state.last_applied)
-                tried = replace(step, after=replace(step.after, state=after))
-                if _is_allowed(self._of_commits, tried):
+                after = with_indexes(chosen, index, state.last_applied)
+                if _is_allowed(self._of_commits, ending_in(step, after, step.after.evidence)):
                     found.append(after)
         return tuple(found)
 
     def _find_before_commit(self, before: MonitorState, event: Event) -> tuple[NodeState, ...]:
         """The allowed values of all fields but the last, the commit index."""
-        states = [before.state]
-        for with_each, guards in self._stages:
-            states = [
-                state
-                for chosen in states
-                for state in with_each(chosen, before, event)
-                if _is_allowed(guards, self._observe(before, event, state, ()))
-            ]
-        return tuple(states)
+        steps = [self._observe(before, event, before.state, ())]
+        for candidates, guards in self._stages:
+            tried = (
+                step if state is step.after.state else self._observe(before, event, state, ())
+                for step in steps
+                for state in candidates(step.after.state, before, event)
+            )
+            steps = [step for step in tried if _is_allowed(guards, step)]
+        return tuple(step.after.state for step in steps)
 
     def _stored(self, before: MonitorState) -> Iterator[ObservedStep]:
         """The states of a disk that will not complete all writes before the next crash.
@@ -305,34 +331,34 @@ class MostGeneralServer:
             disk = stopped if before.disk.writes else AsyncDisk(latest)
         seen = observe(before, event, state, outputs, disk)
         evidence = seen.after.evidence.only(self._evidence)
-        if evidence is seen.after.evidence:
-            return seen
-        return replace(seen, after=replace(seen.after, evidence=evidence))
+        return ending_in(seen, state, evidence)
 
     # --- states ------------------------------------------------------------------------------
 
     def _terms(self, chosen: NodeState, before: MonitorState, _event: Event) -> Iterator[NodeState]:
         for term in self.scope.terms:
             if self.scope.may_enter(before.id, term):
-                persistent = replace(chosen.persistent, current_term=term)
-                yield replace(chosen, persistent=persistent)
+                yield with_persistent(chosen, changed(chosen.persistent, current_term=term))
 
     def _votes(self, chosen: NodeState, before: MonitorState, _event: Event) -> Iterator[NodeState]:
         may_stand = self.scope.may_stand(before.id, chosen.current_term)
         for vote in (None, *sorted(before.default_members.voters)):
             if vote != before.id or may_stand:
-                yield replace(chosen, persistent=replace(chosen.persistent, voted_for=vote))
+                yield with_persistent(chosen, changed(chosen.persistent, voted_for=vote))
 
     def _roles(self, chosen: NodeState, before: MonitorState, _event: Event) -> Iterator[NodeState]:
         may_stand = self.scope.may_stand(before.id, chosen.current_term)
         for role in ROLES if may_stand else ROLES[:1]:
-            yield replace(chosen, role=role)
+            yield with_role(chosen, role)
         if self.scope.election_extensions:
-            yield replace(chosen, role=BARE_ROLES["pre_candidate"])
+            yield with_role(chosen, BARE_ROLES["pre_candidate"])
 
     def _logs(self, chosen: NodeState, before: MonitorState, event: Event) -> Iterator[NodeState]:
         for log in self._candidates.logs(before.state.log, chosen, event):
-            yield chosen.with_log(log)
+            if log is chosen.log:
+                yield chosen
+            else:
+                yield chosen.with_log(log)
 
     # --- outputs -----------------------------------------------------------------------------
 
@@ -374,4 +400,7 @@ def _settled_by(rule: Rule) -> int:
 
 
 def _is_allowed(guards: Iterable[Rule], step: ObservedStep) -> bool:
-    return all(rule.predicate(step) is None for rule in guards)
+    for rule in guards:  # noqa: SIM110 - a generator costs more than most rules
+        if rule.predicate(step) is not None:
+            return False
+    return True

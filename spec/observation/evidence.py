@@ -15,9 +15,10 @@ See `spec.observation.variables`, and for reads `spec.extensions.reads.evidence`
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import field, fields, replace
 from functools import cache
+from operator import attrgetter, itemgetter
 from typing import Any, cast
 
 from raft_ref.messages import (
@@ -142,9 +143,9 @@ class Evidence:
     def only(self, names: frozenset[str]) -> Evidence:
         """The evidence with only these variables, the others as at first. Unknown messages are kept
         as long as a variable is that they may have changed."""
-        initial = _all_but(names).items()
-        left_out = {name: value for name, value in initial if getattr(self, name) != value}
-        return replace(self, **left_out) if left_out else self
+        own = _values_of(self)
+        kept = _selector(names)(own + _INITIAL_VALUES)
+        return self if kept == own else Evidence(*kept)
 
     def recording(self, names: frozenset[str], *, sees_answers: bool = True) -> Evidence:
         """This initial evidence, with those of ``names`` that are only recorded on demand. Unless
@@ -244,16 +245,22 @@ APPLY_EVIDENCE = frozenset(APPLY_VARIABLES)
 """The names of the variables about applied entries."""
 NO_EVIDENCE = Evidence()
 
+_FIELD_NAMES = [declared.name for declared in fields(Evidence)]
+_values_of = attrgetter(*_FIELD_NAMES)
+_INITIAL_VALUES = _values_of(NO_EVIDENCE)
+
 
 @cache
-def _all_but(names: frozenset[str]) -> dict[str, Any]:
-    """By name, the first values of the fields that are not among ``names``."""
+def _selector(names: frozenset[str]) -> Callable[[tuple[Any, ...]], tuple[Any, ...]]:
+    """A function that picks the field values of `Evidence.only` from a tuple: the values of some
+    evidence, followed by the initial values. Searches call it for every step that they try."""
     kept = names | {"unknown_messages", "replaced_log"} if names & MESSAGE_EVIDENCE else names
-    return {
-        each.name: getattr(NO_EVIDENCE, each.name)
-        for each in fields(Evidence)
-        if each.name not in kept | {"effective_index"}
-    }
+    kept |= {"effective_index"}
+    places = (
+        place if name in kept else len(_FIELD_NAMES) + place
+        for place, name in enumerate(_FIELD_NAMES)
+    )
+    return itemgetter(*places)
 
 
 def initial_evidence(state: NodeState) -> Evidence:
