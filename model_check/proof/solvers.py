@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from hashlib import sha256
 from importlib.util import find_spec
 from typing import Any, Literal, TypeAlias
 
@@ -110,6 +111,23 @@ class SolverSession:
         if "(error" in output:
             raise RuntimeError(f"the solver refuses a command: {output[:200]}")
         return output
+
+
+_ANSWERS: dict[tuple[SolverName, Attempt, bytes], str] = {}
+"""The answers of `is_unsatisfiable`, by solver, options and SHA-256 of the commands."""
+
+
+def is_unsatisfiable(solver: SolverName, commands: str, attempt: Attempt) -> bool:
+    """Whether a new `SolverSession` answers ``unsat`` after these commands.
+
+    Proofs of similar cores share most queries word for word, and a failed query comes again when
+    its goal is asked alone. So a process remembers each answer. It asks again after ``unknown``,
+    which the clock or an interrupt may have caused.
+    """
+    key = solver, attempt, sha256(commands.encode()).digest()
+    if _ANSWERS.get(key, "unknown") == "unknown":
+        _ANSWERS[key] = SolverSession(solver, attempt).check(commands)
+    return _ANSWERS[key] == "unsat"
 
 
 def _z3_commands() -> Callable[[str], str]:

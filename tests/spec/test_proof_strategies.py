@@ -176,3 +176,15 @@ def test_the_text_of_a_script(cores):
         "(assert (not (forall ((n0 Node) (i1 Int)) (<= (size n0 1) (- i1 x)))))",
         "(check-sat)",
     ]
+
+
+def test_only_the_same_query_with_a_definite_answer_is_not_asked_again(monkeypatch):
+    session = MagicMock()
+    session.return_value.check.side_effect = ["unknown", "unsat", "sat", "sat", "sat"]
+    monkeypatch.setattr(solvers, "SolverSession", session)
+    monkeypatch.setattr(solvers, "_ANSWERS", {})
+    ask, attempt = solvers.is_unsatisfiable, Attempt(0, 1)
+    assert [ask("z3", "query", attempt) for _ in range(3)] == [False, True, True]
+    assert not ask("cvc5", "query", attempt)
+    assert not ask("z3", "another query", attempt)
+    assert not ask("z3", "query", replace(attempt, seed=1))

@@ -7,7 +7,7 @@ from functools import cache, cached_property
 from typing import NamedTuple, TypeVar
 
 from model_check.proof.core.goals import CoreGoal
-from model_check.proof.solvers import Attempt, SolverName, SolverSession
+from model_check.proof.solvers import Attempt, SolverName, SolverSession, is_unsatisfiable
 from model_check.symbolic.binders import subterms
 from model_check.symbolic.laws import Laws
 from model_check.symbolic.smtlib import ScriptWriter
@@ -72,8 +72,8 @@ class GoalQueries:
             writer = ScriptWriter()
             writer.assert_all(facts)
             self.count += 1
-            session = SolverSession(self.solver, Attempt(self._seed, effort.milliseconds))
-            if session.check(writer.taken()) == "unsat":
+            attempt = Attempt(self._seed, effort.milliseconds)
+            if is_unsatisfiable(self.solver, writer.taken(), attempt):
                 return True
         if not retries or not (self._persists or len(facts) <= FEW_FACTS):
             return False
