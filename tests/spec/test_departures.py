@@ -24,7 +24,7 @@ from spec.rules.log import follower_splice_conflict
 from spec.rules.message import message_well_formed
 from spec.rules.restart import restart_vote
 from spec.rules.vote import vote_once
-from tests.support.locks import explored_scopes, implies
+from tests.support.locks import explored_scopes, implies, widest_profile
 from tests.support.markdown import FENCED
 from tests.support.observed_steps import LEADER, A, append, request_vote, server, step
 from tests.support.paths import PEERS, ROOT
@@ -104,6 +104,16 @@ def test_every_built_in_profile_was_explored(name: str) -> None:
 
 
 @pytest.mark.parametrize(
+    ("name", "widest"), [("even-quorum", "microraft"), ("microraft", "microraft"), ("ra", "ra")]
+)
+def test_the_widest_profile_is_explored_in_place_of_those_it_implies(
+    name: str, widest: str
+) -> None:
+    scope = SearchScope(restarts=False, reduced=True)
+    assert widest_profile(PROFILES[name], scope).name == widest
+
+
+@pytest.mark.parametrize(
     ("other", "profile", "scope", "is_implied"),
     [
         ("etcd", "common", SearchScope(), True),
@@ -113,6 +123,8 @@ def test_every_built_in_profile_was_explored(name: str) -> None:
         ("etcd", "read-index-commits", SearchScope(rounds=1, requests=1), False),
         ("even-quorum", "microraft", SearchScope(rounds=1), False),
         ("openraft", "etcd", SearchScope(), False),  # it was explored with a promise
+        ("tikv", "raft-rs", SearchScope(), True),  # its further promise is about read indexes
+        ("tikv", "raft-rs", SearchScope(rounds=1, requests=1), False),
         ("fixed-members", "etcd", SearchScope(), False),  # and this without VoteOncePerTerm
     ],
 )

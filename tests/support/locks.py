@@ -9,12 +9,18 @@ from __future__ import annotations
 
 import tomllib
 from collections.abc import Mapping
+from functools import cache
 
 from model_check.rules.departures import scopes_for
 from model_check.rules.necessity import SearchScope
+from spec.monitor.conditions import StepCondition
 from spec.monitor.departures import Departure
 from spec.monitor.profiles import BUILT_IN, PROFILES, Profile, lock_of
 from spec.most_general.server import matters
+from spec.observation.aspects import ASPECTS
+
+LOCKED = [profile for profile in PROFILES.values() if profile.safety_departures]
+"""The built-in profiles that need a lock."""
 
 
 def can_apply(departure: Departure, scope: SearchScope) -> bool:
@@ -26,13 +32,22 @@ def can_apply(departure: Departure, scope: SearchScope) -> bool:
     return matters(departure.rule, scope) and not (lacks_changes or lacks_replies)
 
 
+def _promises(profile: Profile, scope: SearchScope) -> set[StepCondition]:
+    """The promises that may forbid a step within ``scope``. Without requests for a read index, no
+    server sends a reply to one."""
+    aspects = ASPECTS if scope.requests else ASPECTS - {"sends_ReadIndexReply"}
+    return {
+        promise
+        for departure in profile.safety_departures
+        for promise in departure.promises.parts
+        if promise.may_apply(aspects)
+    }
+
+
 def implies(other: Profile, profile: Profile, scope: SearchScope) -> bool:
     """Whether the properties hold of ``profile`` within ``scope``, if they hold of ``other``."""
     used = {each for each in profile.safety_departures if can_apply(each, scope)}
-    own, theirs = (
-        {promise for each in it.safety_departures for promise in each.promises.parts}
-        for it in (profile, other)
-    )
+    own, theirs = _promises(profile, scope), _promises(other, scope)
     checks_as_much = other.replaced_properties <= profile.replaced_properties
     return used <= {*other.safety_departures} and theirs <= own and checks_as_much
 
@@ -55,6 +70,29 @@ def implied_scopes(profile: Profile) -> dict[SearchScope, str]:
         for scope in explored_scopes(other)
         if scope in own and implies(other, profile, scope)
     }
+
+
+def widest_profile(profile: Profile, scope: SearchScope) -> Profile:
+    """The built-in profile whose exploration of ``scope`` stands for that of ``profile``.
+
+    It implies ``profile``, and no other that has this scope allows more. Equivalent profiles give
+    the same result, so that one search serves them all.
+    """
+    wider = [
+        other
+        for other, scopes in _locked_scopes()
+        if scope in scopes and implies(other, profile, scope)
+    ]
+    return next(
+        widest
+        for widest in wider
+        if all(implies(widest, other, scope) for other in wider if implies(other, widest, scope))
+    )
+
+
+@cache
+def _locked_scopes() -> list[tuple[Profile, tuple[SearchScope, ...]]]:
+    return [(profile, explored_scopes(profile)) for profile in LOCKED]
 
 
 def built_in_lock_text(profile: Profile, implied: Mapping[SearchScope, str]) -> str:

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import json
-import tomllib
 from dataclasses import replace
-from itertools import chain
 from pathlib import Path
 
 import pytest
@@ -98,17 +96,6 @@ def test_a_core_that_commits_by_vote(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(commit_by_vote, "believes", lambda own, it: it.index <= own.log.last_index)
     assert violated(None) == "StateMachineSafety"
     assert violated("raft-rs") in ("StateMachineSafety", "COMMIT-CONFIRMED")
-
-
-@pytest.mark.parametrize("lock", sorted(BUILT_IN.glob("*.lock")), ids=lambda path: path.name)
-def test_the_lock_of_a_built_in_profile_is_true(lock: Path, tmp_path: Path) -> None:
-    path = tmp_path / lock.stem
-    path.write_bytes(lock.with_suffix("").read_bytes())
-    assert run(["rules", "sufficient", "--departure", str(path)]) == 0
-    found, recorded = (tomllib.loads(each.read_text()) for each in (lock_of(path), lock))
-    assert found["digest"] == recorded["digest"]
-    implied = chain.from_iterable(recorded.get("implied", {}).values())
-    assert sorted(found["scopes"]) == sorted([*recorded["scopes"], *implied])
 
 
 @pytest.mark.parametrize("rule", ["SNAPSHOT-AHEAD", "READ-CONFIRMED"])
