@@ -20,6 +20,7 @@ def test_all_properties_are_proved_by_both_solvers(capsys: pytest.CaptureFixture
     assert (report["core"]["verdict"], report["core"]["features"]) == ("proved", [*PROVED_FEATURES])
 
 
-@pytest.mark.parametrize("seed", [100, 200])
-def test_all_properties_are_proved_with_other_seeds(seed: int) -> None:
-    assert run(["prove", "--seed", str(seed)]) == 0
+@pytest.mark.parametrize("options", ["--seed 100", "--seed 200 --rules-only"])
+def test_all_properties_are_proved_with_other_seeds(options: str) -> None:
+    """The rules get more seeds than the core, since only their queries have quantifiers."""
+    assert run(["prove", *options.split()]) == 0

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import re
+import json
 
 import pytest
 
@@ -40,11 +40,15 @@ def test_without_a_necessary_rule_an_obligation_is_lost(rule: str) -> None:
 
 @pytest.mark.parametrize("rule", REDUNDANT)
 def test_without_a_redundant_rule_all_is_proved_but_for_changes_on_apply(rule, capsys) -> None:
-    assert run(["prove", "--without", rule]) == 0
+    """With ``--extended``, the command also asks every obligation of the basic proof."""
     # This lemma says nothing unless changes take effect on apply.
     needing = {"extended/lemma/leaders-may-count"} if rule == "COMMIT-MONOTONIC" else set()
-    assert run(["prove", "--without", rule, "--extended"]) == (4 if needing else 0)
-    assert set(re.findall(r"not proved +(\S+)/\d+, by", capsys.readouterr().out)) == needing
+    assert run(["prove", "--without", rule, "--extended", "--json", "-"]) == (4 if needing else 0)
+    assert {
+        result["name"].rpartition("/")[0]
+        for result in json.loads(capsys.readouterr().out)["obligations"]
+        if result["verdict"] != "proved"
+    } == needing
 
 
 @pytest.mark.parametrize("name", BY_INVARIANT)
