@@ -39,7 +39,7 @@ def _check_library(path: Path, stored: StoredBaseline, checked: str | None) -> s
     Raises:
         InputError: if the file names another library.
     """
-    if checked and stored.library not in (None, checked):
+    if checked and stored.library and stored.library.partition("@")[0] != checked:
         cause = f"this baseline was written for {stored.library!r}, not for {checked}"
         remedy = f"give {checked} a file of its own, and write that with --update-baseline"
         raise InputError(cause, remedy, file=str(path))
@@ -58,7 +58,7 @@ def _check_library(path: Path, stored: StoredBaseline, checked: str | None) -> s
                     f"{' or '.join(sorted(owners[condition]))} has the condition {condition!r}. "
                     "Delete such entries, since they can hide new bugs."
                 )
-    if checked and stored.entries and stored.library is None:
+    if checked and stored.entries and not stored.library:
         return (
             f"warning: {path} does not name its library, and {risk}. If it was written for "
             f'{checked}, add the line library = "{checked}" below its version.'

@@ -21,7 +21,7 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import readable
 from model_check.cli.sinks import Sinks
 from model_check.cli.verbose import verbose_option
-from model_check.libraries.catalogue import LibraryChoice
+from model_check.libraries.catalogue import LibraryChoice, libraries
 from model_check.libraries.known_bugs import shipped_schedules
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
@@ -162,6 +162,11 @@ def schedule_path(argument: Path, choice: LibraryChoice | None) -> Path:
     name = str(argument)
     shipped = {} if choice is None else shipped_schedules(choice.library)
     is_path = name == "-" or name != argument.name or os.path.lexists(name)
+    if choice is None and not is_path:
+        owners = [key for key, library in libraries().items() if name in shipped_schedules(library)]
+        if owners:
+            remedy = f"for the known bug of that name, add --library {' or '.join(owners)}"
+            raise click.ClickException(f"there is no file {name!r}; {remedy}")
     if choice is None or not shipped or is_path:
         return argument
     if name not in shipped:

@@ -10,7 +10,8 @@ from __future__ import annotations
 import re
 
 NO_ANSWER = "no answer in"
-"""Begins the description of a process that hangs. The time limit follows."""
+"""Begins the description of a process that hangs. The time limit follows, and then `SECONDS`."""
+SECONDS = "s"
 OUTPUT_CLOSED = "the process closed its standard output"
 KILLED = "the process was killed by"
 """Begins the description of a process that a signal has ended. The signal's name follows."""
@@ -22,14 +23,14 @@ HANG_KEY = "hang"
 def failure_key(words: str) -> str:
     """Return the key of a failure, given the first words of its description, without numbers.
 
-    >>> failure_key(f"{NO_ANSWER} s"), failure_key(f"{KILLED} SIGSEGV")
+    >>> failure_key(f"{NO_ANSWER} {SECONDS}"), failure_key(f"{KILLED} SIGSEGV")
     ('hang', 'killed SIGSEGV')
     >>> failure_key("panic tocommit is out of range")
     'panic tocommit is out of range'
     """
     keys = {
         "": "no-message",
-        f"{NO_ANSWER} s": HANG_KEY,
+        f"{NO_ANSWER} {SECONDS}": HANG_KEY,
         OUTPUT_CLOSED: "output-closed",
         EXITED: "exit",
     }

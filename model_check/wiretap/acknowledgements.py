@@ -105,7 +105,7 @@ class ServerActivity:
     """The entries required of it at its latest start, for the last terms in which it acknowledged
     or led."""
     newest_term: int = NO_TERM
-    """The highest term of a leader whose request has reached the server."""
+    """The highest term of a leader's request that has reached it and may replace entries."""
     acknowledged_term: int = NO_TERM
 
     def claim(self, request: TappedRequest, line: int) -> LogClaim:

@@ -276,9 +276,16 @@ class CommitChecks:
                 "COMMIT-CURRENT-TERM", line, summary, *citations, key=f"old-term/{sign}"
             )
         else:
-            reached = "no entry" if held <= self._origins.empty else f"only index {held}"
+            holds_none = held <= self._origins.empty
+            reached = "no entry" if holds_none else f"only index {held}"
             summary = f"{does}, but a majority has acknowledged {reached} to it in this term"
-            self._findings.add("COMMIT-QUORUM", line, summary, *citations, key=f"no-quorum/{sign}")
+            self._findings.add(
+                "COMMIT-QUORUM",
+                line,
+                summary,
+                *citations,
+                key=f"no-quorum/{sign}" if holds_none else f"beyond-quorum/{sign}",
+            )
 
     def _report_early_apply(
         self, known: CommitKnowledge, applied: TappedApply, index: int, started: int

@@ -1,7 +1,8 @@
 """Reads a recording of Raft messages (a *wire*) from a file, and checks it.
 
 Each record is a JSON object whose field ``e`` names an event. Other lines, such as an application's
-log output, are skipped. Invalid input gives the verdict ``malformed`` rather than an exception.
+log output, are skipped; but an object with neither ``e`` nor a logger's field makes the verdict
+``inconclusive``. Invalid input gives the verdict ``malformed`` rather than an exception.
 """
 
 from __future__ import annotations

@@ -16,7 +16,8 @@ To add a rule:
 
 1. Write a predicate with ``@rule`` here, or with its ``features`` in ``spec/extensions/``. It is
    checked only on steps with the aspects (`spec.observation.aspects`) in its ``concerns``. Facts
-   about earlier messages go into `spec.observation.evidence`. Give each `Mismatch` a ``key``.
+   about earlier messages go into `spec.observation.evidence`. Give each `Mismatch` a ``key``, and
+   list the key in ``tests/findings/pinned_keys.txt``.
 2. Add a step that breaks it to ``tests/support/observed_steps.py``, or for a feature to its
    ``tests/spec/test_*_rules.py``.
 3. Unless it ``serves_liveness``, add its formula to ``GUARDS`` in ``spec/proof/guards/``, or a

@@ -53,8 +53,12 @@ IS_A_BUG_WITH = {
 
 
 class WithAllFeatures(CoreSubject):
-    def _features(self) -> frozenset[str]:
-        others = VARIANT_FEATURES - self._variant if self._variant is not None else set()
+    def _features_to_check(self) -> frozenset[str]:
+        others = (
+            VARIANT_FEATURES - self._membership_variant
+            if self._membership_variant is not None
+            else set()
+        )
         wrong = IS_A_BUG_WITH.get(self.mutant or "", set())
         return supported(ALL_FEATURES - others - wrong)
 

@@ -64,7 +64,7 @@ def test_each_stored_entry_gets_a_released_key(name):
 @pytest.mark.parametrize(
     ("description", "stored"),
     [
-        (f"{crashes.NO_ANSWER} 0.5 s", "no answer in s"),
+        (f"{crashes.NO_ANSWER} 0.5 {crashes.SECONDS}", "no answer in s"),
         (f"{crashes.EXITED} 3", "the process ended with exit code"),
         (f"{crashes.KILLED} SIGSEGV", "the process was killed by SIGSEGV"),
         (f"{crashes.KILLED} SIGUSR1", "the process was killed by"),

@@ -37,6 +37,11 @@ def test_another_version_or_a_checkout_takes_the_file(for_raft_rs, tmp_path, cap
     assert capsys.readouterr().err == ""
 
 
+def test_the_file_may_name_a_version(for_raft_rs):
+    for_raft_rs.write_text(for_raft_rs.read_text().replace('"raft-rs"', '"raft-rs@0.6.0"'))
+    assert options(for_raft_rs).read(choose("raft-rs")) == (ENTRY,)
+
+
 def test_an_own_adapter_takes_the_file_with_a_warning(for_raft_rs, capsys):
     assert options(for_raft_rs).read(None) == (ENTRY,)
     assert "written for 'raft-rs'" in capsys.readouterr().err

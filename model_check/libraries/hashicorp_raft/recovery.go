@@ -163,15 +163,15 @@ func (c *cluster) writeAt(choose func(leader *life) int) bool {
 	var done <-chan error
 	var isWrite bool
 	var next time.Time
-	problem := "no answer" // or the library's last error; a part of the finding's key
+	key, problem := "no-answer", "no answer"
 	return c.await(func() bool {
 		select {
 		case err := <-done:
 			if err == nil && isWrite {
 				return true
 			}
-			if done, problem = nil, "no error"; err != nil {
-				problem, next = err.Error(), time.Now().Add(unit)
+			if done, key, problem = nil, "no-error", "no error"; err != nil {
+				key, problem, next = err.Error(), err.Error(), time.Now().Add(unit)
 			}
 		default:
 		}
@@ -191,9 +191,9 @@ func (c *cluster) writeAt(choose func(leader *life) int) bool {
 		case problem == raft.ErrLeadershipTransferInProgress.Error():
 			leader.reportSymptom(progress, "stuck-transfer", "stuck transfer", "leads, but answers every call with: leadership transfer in progress")
 		case isWrite:
-			leader.report(progress, "write-fails/"+problem, "leads term %d, but takes no write: "+named, leader.raft.CurrentTerm())
+			leader.report(progress, "write-fails/"+key, "leads term %d, but takes no write: "+named, leader.raft.CurrentTerm())
 		default:
-			leader.report(progress, "transfer-fails/"+problem, "cannot transfer its leadership to server %d: "+named, choose(leader))
+			leader.report(progress, "transfer-fails/"+key, "cannot transfer its leadership to server %d: "+named, choose(leader))
 		}
 	})
 }

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import IO
 
-from model_check.findings.crashes import EXITED, KILLED, NO_ANSWER, OUTPUT_CLOSED
+from model_check.findings.crashes import EXITED, KILLED, NO_ANSWER, OUTPUT_CLOSED, SECONDS
 from model_check.kernel.node import ExternalFailure
 from model_check.oracle.adapter.replies import AdapterReply, AnyReply, looks_like_reply
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
@@ -199,7 +199,9 @@ class AdapterProcess:
             ready = self._pipes.poll(1000 * min(max(deadline - time.monotonic(), 0), _LONGEST_POLL))
             if not ready and time.monotonic() >= deadline:
                 self.close()
-                raise self._unanswered(position, request, f"{NO_ANSWER} {self._timeout:g} s")
+                raise self._unanswered(
+                    position, request, f"{NO_ANSWER} {self._timeout:g} {SECONDS}"
+                )
             for pipe, _ in ready:
                 if not self._serve_pipe(pipe):
                     raise self._unanswered(position, request, self._how_it_ended())

@@ -2,8 +2,8 @@
 
 A trace is a log of the steps that real servers took; the command checks that Raft allows each step.
 The trace's first line names the servers, and may make *claims*, for example that no line is
-missing. Without the claim, a step that seems to break a rule is only a *potential violation*. The
-report also accounts for all input that was skipped or not understood.
+missing. Without claims, a step that seems to break a rule is usually only a *potential violation*.
+The report also accounts for all input that was skipped or not understood.
 """
 
 from __future__ import annotations

@@ -54,7 +54,7 @@ def _cell_text(cell: RenderableType) -> str:
 
 
 def _is_number(text: str) -> bool:
-    """Whether ``text`` is a number, perhaps with a sign or unit around it, or empty."""
+    """Whether ``text`` is an unsigned number, perhaps with ≤ or % around it, or empty."""
     return text.strip("≤ %").translate(_WITHOUT_SEPARATORS).isdigit() or not text
 
 

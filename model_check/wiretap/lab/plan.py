@@ -6,8 +6,8 @@ servers reach no agreement, ``forgetful`` if they persist nothing, ``cut`` if th
 early. A run is one of the course's tests, or is *steered*: the hook injects random faults.
 
 Before steered runs comes a *calm* run, without faults. It shows whether the Raft works at all, and
-whether its messages are understood. The plan ends at the first run that fails, or that breaks a
-rule in a way that can do harm.
+whether its messages are understood. The plan ends at the first run that fails, cannot be judged,
+or breaks a rule in a way that can do harm.
 """
 
 from __future__ import annotations

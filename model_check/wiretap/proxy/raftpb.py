@@ -13,7 +13,8 @@ from model_check.oracle.wire.parts import MOST
 MemberId = NewType("MemberId", int)
 
 MAX_REPEATED = 200_000
-"""The most entries in a message. etcd sends at most 1 MiB of them, and none is under 6 bytes."""
+"""The limit on the fields of a message, each entry being a field. etcd sends at most 1 MiB of
+entries, and no entry is under 6 bytes."""
 
 _MESSAGE_TYPES = {
     2: "MsgProp",
@@ -157,7 +158,8 @@ def _decode_metadata(data: bytes) -> SnapshotMetadata:
 
 
 class _ProtobufFields:
-    """The fields of a protocol buffer, by their numbers. Of repeated scalars, the last counts."""
+    """The fields of a protocol buffer, by their numbers. If a single-valued field occurs several
+    times, its last value counts."""
 
     def __init__(self, data: bytes) -> None:
         self._values: dict[int, list[int | bytes]] = {}

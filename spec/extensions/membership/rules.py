@@ -163,7 +163,10 @@ def members_known_committed(step: ObservedStep) -> Mismatch | None:
     role = "leader" if step.leads else "candidate"
     least = f"at least {previous}, its second to last configuration"
     return Mismatch(
-        f"the {role}'s commit index", least, str(state.commit_index), key=f"{role}-commit-index"
+        f"the {role}'s commit index",
+        least,
+        str(state.commit_index),
+        key="leader-commit-index" if step.leads else "candidate-commit-index",
     )
 
 

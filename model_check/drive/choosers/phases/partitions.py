@@ -5,8 +5,10 @@ replication need. Here each phase elects a leader among a majority, lets it reac
 servers, and ends at any moment. So logs diverge, and later leaders must repair them.
 
 The methods yield *moves*: events at servers, and deliveries or losses of messages. The caller takes
-each move before it asks for the next. A partition is implicit: only messages among the
-``connected`` servers are delivered. Subclasses override ``_phase`` to stress other parts of Raft.
+each move before it asks for the next. A partition is implicit: apart from an occasional stray
+message, only messages among the ``connected`` servers are delivered.
+
+Subclasses override ``_phase`` to stress other parts of Raft.
 """
 
 from __future__ import annotations
@@ -43,12 +45,13 @@ CRASH_CHANCE = 0.03
 EARLY_HEARTBEAT, EARLY_CRASH = 0.1, 0.05
 """The probabilities that a heartbeat, or a crash, comes before the next write completes."""
 MAX_EXCHANGE = 40
-"""The limit on the moves of one exchange, per server: servers may answer each other for ever."""
+"""The limit on the deliveries of one exchange, per server, and on the moves while waiting for a
+message: servers may go on for ever."""
 
 
 class PartitionChooser(Generic[MessageT]):
-    """Chooses a whole run among the initial voters. It completes a write only if no message is
-    in flight; the caller may complete it earlier."""
+    """Chooses a whole run among the initial voters. It completes a disk write only if no message
+    can arrive among the connected servers; the caller may complete it earlier."""
 
     phases = 5
     """The number of phases in a run."""
@@ -90,7 +93,7 @@ class PartitionChooser(Generic[MessageT]):
 
         def rank(node: NodeId) -> tuple[bool, tuple[int, ...], float]:
             """The sort key of candidates. Leaders come last, since they do not time out. Without
-            the leader's vote, only the most recent log can win."""
+            the leader's vote, the most recent log has the best chance."""
             log = self._state(node).log
             return (
                 self._leads(node),

@@ -138,7 +138,7 @@ func (node *life) watched(what string, call func()) {
 	locked(func() { delete(node.busy, &since) })
 }
 
-// invoke calls a method of the Raft, and converts the numbers among its arguments.
+// invoke calls a method of the Raft, and converts each argument to its parameter's type.
 func (node *life) invoke(method string, values ...interface{}) (results []reflect.Value) {
 	<-node.ready
 	function := node.raft.MethodByName(method)
