@@ -355,10 +355,7 @@ class MostGeneralServer:
 
     def _logs(self, chosen: NodeState, before: MonitorState, event: Event) -> Iterator[NodeState]:
         for log in self._candidates.logs(before.state.log, chosen, event):
-            if log is chosen.log:
-                yield chosen
-            else:
-                yield chosen.with_log(log)
+            yield with_persistent(chosen, changed(chosen.persistent, log=log))
 
     # --- outputs -----------------------------------------------------------------------------
 
