@@ -94,7 +94,7 @@ def test_every_part_has_recorded_minutes_or_an_estimate():
         ("model_check/libraries/raft_rs/Cargo.lock", "libraries"),
         ("model_check/kernel/distributed/driver.py", "ray"),
         ("spec/proof/guards/__init__.py", "diff_rules guards"),
-        ("docs/findings/new.md", "docs site"),
+        ("docs/new.md", "docs site"),
         ("tests/support/cluster_attack.py", "attack"),
     ],
 )

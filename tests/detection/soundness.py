@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import replace
 from itertools import count, islice
-from multiprocessing import get_context
 from typing import NamedTuple
 
 import click
@@ -29,6 +28,7 @@ from spec.monitor.profiles import VARIANT_FEATURES
 
 CONTROLS = [each.id for each in MUTANTS.values() if each.kind != "bug"]
 SHAPES = [each for each in RUNGS["core"] if each.name.startswith("random") and each.depth != "deep"]
+TOTAL_STEPS, FIRST_SEED = 5_000_000, 1000
 STEPS = 3_000, 11_000, 11_000
 """The batches of a trial. The first has three servers, and takes up departures."""
 HEALED = 5
@@ -73,6 +73,11 @@ def trials(seed: int, subjects: list[str | None]) -> Iterator[Trial]:
     return (Trial(subjects[each % len(subjects)], seed + each) for each in count())
 
 
+def plan(steps: int, seed: int, subjects: list[str | None]) -> list[Trial]:
+    """The first trials that have at least ``steps`` steps together."""
+    return [*islice(trials(seed, subjects), -(-steps // sum(STEPS)))]
+
+
 def judged(trial: Trial) -> tuple[int, list[str]]:
     """The steps of a trial, and what they were accused of."""
     control, seed = trial
@@ -89,16 +94,15 @@ def judged(trial: Trial) -> tuple[int, list[str]]:
 
 
 @click.command(context_settings={"show_default": True})
-@click.option("--steps", default=5_000_000)
-@click.option("--seed", default=1000)
+@click.option("--steps", default=TOTAL_STEPS)
+@click.option("--seed", default=FIRST_SEED)
 @click.option("--workers", type=click.IntRange(1), default=cores())
 @click.option("--control", "controls", multiple=True, type=click.Choice(CONTROLS))
 def main(*, steps: int, seed: int, workers: int, controls: tuple[str, ...]) -> None:
     """Judge so many steps of the core and its controls; exit with 1 if any is accused."""
-    planned = [*islice(trials(seed, [*controls] or [None, *CONTROLS]), -(-steps // sum(STEPS)))]
+    planned = plan(steps, seed, [*controls] or [None, *CONTROLS])
     total = accused = 0
-    # The processor time of a fork server's children would not count as this program's.
-    with ProcessPoolExecutor(workers, get_context("spawn")) as pool:
+    with ProcessPoolExecutor(workers) as pool:
         for trial, (taken, names) in zip(planned, pool.map(judged, planned), strict=True):
             total, accused = total + taken, accused + bool(names)
             click.echo(f"{total:,} steps: {trial}: {', '.join(names) or 'not accused'}")
