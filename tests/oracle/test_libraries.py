@@ -215,3 +215,8 @@ def test_a_new_schedule_causes_no_build(compiled):
     first = of_fork()
     mirror({"new.txt": b"timeout 1\n"}, Path("shipped/toy/findings"))
     assert of_fork() == first
+
+
+def test_a_known_bug_without_its_library_names_the_library(capsys):
+    assert run(["conform", "replay", "sole-voter-reads"]) == 2
+    assert "add --library etcd-raft" in capsys.readouterr().err
