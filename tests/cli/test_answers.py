@@ -97,7 +97,7 @@ def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
 def test_a_pass_of_the_plan_begins_with_the_work_that_was_done(answer, monkeypatch):
     first = replace(next(rung for rung in RUNGS["core"] if rung.steps), steps=20)
     monkeypatch.setattr(ladder, "ladder", lambda *_: (first,))
-    monkeypatch.setattr(PlanResult, "doubt", None)
+    monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
     text = answer(0, "check --workers 1")
     assert re.match(r"holds: no violation found in [1-9]\d* random runs\n", text)
     assert "not a proof" in text

@@ -14,6 +14,7 @@ import pytest
 import model_check
 import raft_ref
 import spec
+from model_check.oracle.traces.steps import Place
 
 SAMPLES: dict[str, object] = {
     "str": "a reason",
@@ -25,6 +26,8 @@ SAMPLES: dict[str, object] = {
     "FinalVerdict | None": "removed",
     "Literal['refused', 'unknown']": "unknown",
     "bool": True,
+    "Place | None": Place(file="trace.ndjson", number=3),
+    "Sequence[str]": ["a line"],
     "tuple[str, ...]": ("a line", "another"),
 }
 """A value for each type that a constructor asks for."""

@@ -109,7 +109,7 @@ def test_a_stall_or_failure_after_harm_has_all_culprits_of_the_harm(name):
 
 def test_a_range_of_rungs_includes_none_that_is_missing():
     rungs = [rung_named("adapter", f"random-{number}") for number in (1, 2, 3, 5, 6, 7, 8, 10)]
-    assert text._names(rungs) == "random-1 to random-3, random-5 to random-8, random-10"
+    assert text._rung_names(rungs) == "random-1 to random-3, random-5 to random-8, random-10"
 
 
 def test_a_long_run_is_shown_at_both_ends():

@@ -414,7 +414,7 @@ def test_a_shortcut_is_the_shortest_way_that_was_seen():
 @pytest.mark.parametrize(("small_steps", "has_burst"), [(0, True), (10**6, False)])
 def test_later_runs_draw_the_size_of_a_burst(small_steps, has_burst, monkeypatch):
     monkeypatch.setattr("model_check.drive.guided.search.SMALL_STEPS", small_steps)
-    monkeypatch.setattr("model_check.drive.guided.search.WITH_BURST", 1)
+    monkeypatch.setattr("model_check.drive.guided.search.BURST_SHARE", 1)
     monkeypatch.setattr("model_check.drive.guided.search.draw_size", lambda *_: 65)
     search = GuidedSearch(core(()), "0")
     assert search.violating_run(700) is None
