@@ -2,32 +2,26 @@
 
 from __future__ import annotations
 
-import json
 import tomllib
 from collections.abc import Iterable
-from functools import cache
 from pathlib import Path
 
-from model_check.libraries.checkout import Files, mirror, read_files
-from tests.support.libraries import LIBRARIES, project
+from model_check.libraries.checkout import mirror
+from model_check.libraries.release import release_files
+from tests.support.libraries import LIBRARIES, require_tools
 
 NAME = "hashicorp-raft"
-RELEASE = f"{NAME}@1.7.3"
+VERSION = "1.7.3"
+RELEASE = f"{NAME}@{VERSION}"
 FILES = LIBRARIES / "hashicorp_raft"
 FIXES = tomllib.loads((FILES / "fixes.toml").read_text("utf-8"))
 MUTANTS = tomllib.loads((FILES / "mutants.toml").read_text("utf-8"))
 
 
-@cache
-def _release() -> Files:
-    with project(RELEASE, {}) as tools:
-        printed = tools.run("go", "mod", "download", "-json", "github.com/hashicorp/raft@v1.7.3")
-    return read_files(Path(json.loads(printed[printed.index("{") :])["Dir"]))
-
-
 def edited_copy(directory: Path, names: Iterable[str]) -> Path:
     """Write the release to ``directory``, with these fixes and mutants."""
-    files = dict(_release())
+    require_tools(NAME)
+    files = dict(release_files(NAME, VERSION))
     for name in names:
         for edit in FIXES.get(name) or [MUTANTS[name]]:
             text = files[edit["file"]].decode()

@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
-import json
 import re
 import tomllib
 from pathlib import Path
 
 from model_check.libraries.build import adapter_variants
 from model_check.libraries.catalogue import choose, libraries
-from model_check.libraries.checkout import mirror, read_files
-from tests.support.libraries import LIBRARIES, adapter_command, project, report_on, run_on
+from model_check.libraries.checkout import mirror
+from model_check.libraries.release import release_files
+from tests.support.libraries import (
+    LIBRARIES,
+    adapter_command,
+    project,
+    report_on,
+    require_tools,
+    run_on,
+)
 
 PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
 BUILT_ON_EACH_COMMIT = ("etcd-raft", "raft-rs")
@@ -20,28 +27,21 @@ STEPPED = tuple(name for name, library in libraries().items() if not library.has
 EDITED = b"edited in the fork"
 
 
-def fork_of(name: str, directory: Path) -> dict[str, bytes]:
+def fork_of(name: str) -> dict[str, bytes]:
     """The source of the default release, with another name and one edited message."""
     library = choose(name).library
     package, version = library.package, library.versions[0]
     settings = (LIBRARIES / library.directory.name / "fork.toml").read_text("utf-8")
     message = tomllib.loads(settings)["message"].encode()
-    with project(name, {}) as tools:
-        if library.language == "go":
-            root = json.loads(tools.run("go", "mod", "download", "-json", package))["Dir"]
-            old, new = f'(?<=[ "]){package}', "example.test/fork"  # not in protobuf's descriptors
-        elif library.language == "rust":
-            *_, printed = tools.run("cargo", "metadata", "--format-version=1").splitlines()
-            (crate,) = (it for it in json.loads(printed)["packages"] if it["name"] == package)
-            root = Path(crate["manifest_path"]).parent
-            old, new = f'"{package}"\nversion = "{version}"', '"fork"\nversion = "9.0.0"'
-        else:
-            root, old, new = directory, "", ""
-            jar = f"-Dartifact={package}:{version}:jar:sources"
-            tools.run("mvn", f"{PLUGIN}:unpack", jar, f"-DoutputDirectory={root}/src/main/java")
+    require_tools(name)
+    old, new = {
+        "go": (f'(?<=[ "]){package}', "example.test/fork"),  # not in protobuf's descriptors
+        "rust": (f'"{package}"\nversion = "{version}"', '"fork"\nversion = "9.0.0"'),
+        "java": ("", ""),
+    }[library.language]
     return {
         path: re.sub(old.encode(), new.encode(), content).replace(message, EDITED)
-        for path, content in read_files(Path(root)).items()
+        for path, content in release_files(name, version).items()
     }
 
 
@@ -72,7 +72,7 @@ class BuildTests:
 
     def test_a_fork_is_built_and_left_unchanged(self, name, tmp_path, monkeypatch):
         source = tmp_path / "my fork"
-        mirror(fork_of(name, tmp_path / "release"), source / "module")
+        mirror(fork_of(name), source / "module")
         monkeypatch.setenv("GOFLAGS", "-mod=vendor")
         monkeypatch.setenv("GOWORK", str(source / "go.work"))
         monkeypatch.setenv("CARGO_TARGET_DIR", str(source / "target"))
