@@ -5,6 +5,7 @@
 - `on_ray`: one search on threads and on Ray's actors;
 - `installations`: runs and times this installation, or another one;
 - `conform`: how fast ``raft-ref conform`` finds bugs;
+- `real_bugs`: how many of the libraries' historical bugs it finds;
 - `traces`: how fast ``raft-ref trace`` judges those of `recordings`;
 - `wires`: how fast ``raft-ref wire`` is, and in how much memory;
 - `histories`: how fast ``raft-ref linearizable`` is;

@@ -13,8 +13,10 @@ from model_check.bench.engines import Comparison, Measurement, Size
 from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
+from model_check.bench.real_bugs.measure import BugResult
 from model_check.bench.traces import TraceSpeed
 from model_check.bench.wires import WireSpeed
+from model_check.ladder.rungs import Depth
 from model_check.present.json.report import Report
 
 
@@ -42,6 +44,15 @@ class ConformBenchReport(MeasuredReport, frozen=True, kw_only=True):
     """The function of the core that each bug is in."""
     installations: Annotated[Sequence[OracleSpeed], Meta(min_length=1)]
     """This one, and then that of `--against`."""
+
+
+class BugsBenchReport(MeasuredReport, frozen=True, kw_only=True):
+    """The results of `raft-ref conform` on bugs that the libraries really had."""
+
+    command: Literal["bench bugs"] = "bench bugs"
+    depth: Depth
+    seed: int
+    results: Sequence[BugResult]
 
 
 class TraceBenchReport(MeasuredReport, frozen=True, kw_only=True):

@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import click
 
@@ -15,8 +16,12 @@ from model_check.bench.histories import measure_histories
 from model_check.bench.installations import THIS, BenchFailed
 from model_check.bench.on_ray import compare_with_threads
 from model_check.bench.profile import profile_engine
+from model_check.bench.real_bugs.corpus import select_bugs
+from model_check.bench.real_bugs.measure import measure_bugs
+from model_check.bench.real_bugs.text import corpus_table, results_table, totals_table
 from model_check.bench.report import (
     BenchReport,
+    BugsBenchReport,
     ConformBenchReport,
     HistoryBenchReport,
     RayBenchReport,
@@ -37,7 +42,9 @@ from model_check.bench.tlc import TlcMissing, require_tlc
 from model_check.bench.traces import measure_traces
 from model_check.bench.wires import measure_wires
 from model_check.cli.cluster.errors import complaining
+from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
 from model_check.cli.options.common import json_option
+from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import POSITIVE
 from model_check.cli.output import (
     STARTING,
@@ -45,9 +52,12 @@ from model_check.cli.output import (
     live_status,
     prepare_explorer,
     require_writable,
+    usable,
     write_json,
 )
 from model_check.cli.subcommands import subcommand_follows
+from model_check.ladder.rungs import DEPTHS, Depth
+from model_check.libraries.catalogue import LibraryError
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
 
@@ -200,10 +210,10 @@ def conform_command(
     return 0
 
 
-def _subjects(given: Sequence[str], count: int) -> list[list[str]]:
+def _subjects(texts: Sequence[str], count: int) -> list[list[str]]:
     """The arguments for each of so many installations."""
     try:
-        subjects = [*map(shlex.split, given)]
+        subjects = [*map(shlex.split, texts)]
     except ValueError as error:
         raise click.BadParameter(str(error), param_hint="--subject") from None
     if len(subjects) > count or not all(subjects):
@@ -211,6 +221,59 @@ def _subjects(given: Sequence[str], count: int) -> list[list[str]]:
             "give arguments of conform, at most once for each installation", param_hint="--subject"
         )
     return (subjects * count)[:count]
+
+
+@bench_command.command("bugs")
+@click.argument("names", nargs=-1, metavar="[LIBRARY|COMMIT]...")
+@click.option("--list", "only_lists", is_flag=True, help="List the bugs, and check nothing.")
+@click.option(
+    "--depth", type=click.Choice(DEPTHS), default="quick", help="The depth of each check."
+)
+@click.option("--seed", type=click.IntRange(0), default=0, help="The seed of each check.")
+@click.option(
+    "--keep",
+    type=click.Path(file_okay=False, path_type=Path),
+    help="Keep the edited sources, the baselines and the reports in this new directory.",
+)
+@json_option
+def bugs_command(
+    *,
+    names: tuple[str, ...],
+    only_lists: bool,
+    depth: Depth,
+    seed: int,
+    keep: Path | None,
+    json_path: Path | None,
+) -> int:
+    """Measure how many of the libraries' real bugs conform finds.
+
+    Each bug is an upstream fix that is undone in a copy of a release. It is found if conform has a
+    finding that the unchanged release does not show. Each bug takes a build and a whole check; name
+    libraries or commits to try only some.
+
+    Exit codes: 0 measured; 2 usage; 4 a check was inconclusive, or a build failed.
+    """
+    try:
+        bugs = select_bugs(names)
+    except LibraryError as error:
+        raise click.ClickException(str(error)) from None
+    if only_lists:
+        refuse(given("depth", "seed", "keep", "json_path"), "does not apply to --list")
+        show_table(corpus_table(bugs))
+        return 0
+    require("adapters")
+    require_writable(json_path)
+    if keep is not None and keep.exists():  # its old baselines would hide findings
+        raise click.BadParameter(f"{keep} exists: name a new directory", param_hint="--keep")
+    with TemporaryDirectory() as temporary, _measuring() as on_progress:
+        work, options = keep or Path(temporary), [f"--depth={depth}", f"--seed={seed}"]
+        with usable(work):
+            results = list(measure_bugs(bugs, options, work, on_progress))
+    if write_json(BugsBenchReport(depth=depth, seed=seed, results=results), json_path):
+        show_table(results_table(results))
+        show_table(totals_table(results))
+    is_decided = all(result.outcome in ("found", "missed") for result in results)
+    return 0 if is_decided else EXIT_INCONCLUSIVE
 
 
 @bench_command.command("trace")

@@ -25,6 +25,7 @@ from msgspec.inspect import DataclassType, StructType, multi_type_info
 from model_check.bench.cluster_report import ClusterBenchReport
 from model_check.bench.report import (
     BenchReport,
+    BugsBenchReport,
     ConformBenchReport,
     HistoryBenchReport,
     RayBenchReport,
@@ -157,6 +158,7 @@ SCHEMAS: Mapping[str, Schema] = {
     "bench_cluster_report": Schema("Report of raft-ref bench cluster", (ClusterBenchReport,)),
     "bench_trace_report": Schema("Report of raft-ref bench trace", (TraceBenchReport,)),
     "bench_wire_report": Schema("Report of raft-ref bench wire", (WireBenchReport,)),
+    "bench_bugs_report": Schema("Report of raft-ref bench bugs", (BugsBenchReport,)),
     "bench_conform_report": Schema("Report of raft-ref bench conform", (ConformBenchReport,)),
     "bench_linearizable_report": Schema(
         "Report of raft-ref bench linearizable", (HistoryBenchReport,)

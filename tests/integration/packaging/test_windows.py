@@ -55,6 +55,7 @@ REFUSED = {
     "explore --replay run.txt": "adapters",
     "explore -- adapter": "adapters",
     "adapter test -- adapter": "adapters",
+    "bench bugs": "adapters",
     "bench conform": "adapters",
     "maelstrom -- node": "maelstrom",
     "cluster demo": "cluster",

@@ -1,0 +1,4 @@
+"""Measures how many of the Raft libraries' real, historical bugs ``raft-ref conform`` finds.
+
+`corpus` reads the bugs, and puts one into the sources of a release. `measure` checks the result.
+"""

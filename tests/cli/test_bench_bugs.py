@@ -1,0 +1,164 @@
+"""``raft-ref bench bugs`` and its corpus. The registry, the builds and the checks are faked."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from model_check.bench.installations import TimedProcess
+from model_check.bench.real_bugs import corpus, measure
+from model_check.bench.real_bugs.corpus import LineEdit, apply_edits, bugs_of, select_bugs
+from model_check.cli.main import run
+from model_check.libraries import catalogue
+from model_check.libraries.build import adapter_variants
+from model_check.libraries.catalogue import LibraryError, libraries
+
+GRAVE, MINOR, THREADED = "06c21e9", "3189a66", "0f31a01"
+RELEASE = {"raft.go": b"line\n" * 2000}
+FINDING = {"property": "Totality", "explanation": "S1 panics", "schedule": {"actions": [1]}}
+CLEAN = {"verdict": "conforms", "reason": None, "findings": [], "causes": [], "plan": {"left": []}}
+VIOLATES = CLEAN | {"verdict": "violates", "findings": [FINDING]}
+STOPPED = CLEAN | {"verdict": "inconclusive", "reason": "no leader"}
+PASSED = {"verdict": "not_reproduced", "finding": None, "not_enabled": None}
+DIVERGED = PASSED | {"verdict": "inconclusive", "not_enabled": {"action": "deliver"}}
+REPEATED = PASSED | {"verdict": "violates", "finding": FINDING}
+
+
+def test_the_corpus_covers_all_libraries_and_leaves_the_blind_sample():
+    bugs = select_bugs()
+    assert {library for library, _ in bugs} == set(libraries())
+    assert len({bug.commit for _, bug in bugs}) == len(bugs) >= 45
+    for library, bug in bugs:
+        assert bug.commit[0] in "01234567"
+        assert {bug.release, bug.affected or bug.release} <= {*libraries()[library].versions}
+
+
+@pytest.mark.parametrize("library", libraries().values(), ids=libraries())
+def test_the_corpus_is_no_part_of_a_build(library):
+    assert not [name for files in adapter_variants(library) for name in files if "bugs" in name]
+
+
+def test_a_bug_without_a_change_is_refused(tmp_path, monkeypatch):
+    library = libraries()["microraft"]
+    text = (library.directory / "history/bugs.toml").read_text("utf-8")
+    monkeypatch.setattr(catalogue, "SHIPPED", tmp_path)
+    (library.directory / "history").mkdir(parents=True)
+    (library.directory / "history/bugs.toml").write_text(text.partition("edits =")[0])
+    with pytest.raises(
+        LibraryError, match=r"bugs.toml: bug \w+ needs either `edits` or `affected`"
+    ):
+        bugs_of(library)
+
+
+def test_edits_count_the_lines_of_the_release():
+    edits = [
+        LineEdit(file="a", lines=(1, 1), new="x\ny"),
+        LineEdit(file="a", lines=(2, 3), new="z"),
+    ]
+    assert apply_edits({"a": b"1\n2\n3\n4\n"}, edits) == {"a": b"x\ny\nz\n\n4\n"}
+
+
+@pytest.mark.parametrize("ranges", [[(0, 1)], [(2, 1)], [(3, 4)], [(1, 2), (2, 3)]])
+def test_an_edit_that_does_not_fit_is_refused(ranges):
+    edits = [LineEdit(file="a", lines=lines, new="") for lines in ranges]
+    with pytest.raises(LibraryError, match="of a are missing or edited twice"):
+        apply_edits({"a": b"1\n2\n3\n"}, edits)
+
+
+@pytest.fixture
+def reports(monkeypatch):
+    """The reports of a fake ``conform``, which requires the right sources and baseline."""
+    reports = {"baseline": CLEAN, "check": VIOLATES, "replay": PASSED}
+
+    def conform(words):
+        def path_after(word):
+            return Path(words[words.index(word) + 1])
+
+        if "replay" in words:
+            step = "replay"
+            assert json.loads(path_after("replay").read_bytes()) == FINDING["schedule"]
+        elif "--update-baseline" in words:
+            step = "baseline"
+            path_after("--baseline").touch(exist_ok=False)
+        else:
+            step = "check"
+            assert path_after("--baseline").exists()
+        is_edited = (path_after("--source") / "raft.go").read_bytes() != RELEASE["raft.go"]
+        assert is_edited == (step == "check")
+        output = json.dumps(reports[step]).encode() if reports[step] else b""
+        return TimedProcess(int(reports[step] != CLEAN), output, "killed", 0, 0)
+
+    monkeypatch.setattr(measure, "timed", conform)
+    monkeypatch.setattr(measure, "built", lambda _: ())
+    for module in (corpus, measure):
+        monkeypatch.setattr(module, "release_files", lambda *_: RELEASE)
+    return reports
+
+
+@pytest.mark.parametrize(
+    ("bug", "changes", "outcome", "detail"),
+    [
+        (GRAVE, {}, "found", "Totality: S1 panics"),
+        (GRAVE, {"replay": DIVERGED}, "found", "Totality: S1 panics"),
+        (GRAVE, {"check": VIOLATES | {"plan": {"left": ["reads"]}}}, "found", "S1 panics"),
+        (GRAVE, {"check": CLEAN}, "missed", ""),
+        (GRAVE, {"replay": REPEATED}, "missed", "the release violates Totality, too"),
+        (
+            GRAVE,
+            {"replay": REPEATED | {"finding": {"property": "X"}}},
+            "inconclusive",
+            "violates X",
+        ),
+        (GRAVE, {"check": CLEAN | {"plan": {"left": ["reads"]}}}, "inconclusive", "reads"),
+        (GRAVE, {"check": STOPPED | {"verdict": "adapter-failed"}}, "inconclusive", "adapter"),
+        (GRAVE, {"check": None}, "inconclusive", "killed"),
+        (GRAVE, {"baseline": VIOLATES}, "inconclusive", "the baseline of 3.6.0 is incomplete"),
+        (THREADED, {"check": CLEAN | {"causes": [{"name": "A", "summary": "b"}]}}, "found", "A: b"),
+        (THREADED, {"check": CLEAN}, "missed", ""),
+        (THREADED, {"check": STOPPED}, "inconclusive", "no leader"),
+    ],
+)
+def test_only_a_new_finding_counts(*, bug, changes, outcome, detail, reports, capsys):
+    reports.update(changes)
+    assert run(["bench", "bugs", bug, "--json", "-"]) == (4 if outcome == "inconclusive" else 0)
+    (result,) = json.loads(capsys.readouterr().out)["results"]
+    assert result["outcome"] == outcome
+    assert detail in "".join(result["details"])
+
+
+@pytest.mark.usefixtures("reports")
+def test_a_failed_build_is_counted_apart(monkeypatch, capsys, tmp_path):
+    def built(choice):
+        if GRAVE in choice.source:
+            raise LibraryError("syntax error")
+
+    monkeypatch.setattr(measure, "built", built)
+    monkeypatch.setenv("COLUMNS", "200")
+    assert run(["bench", "bugs", GRAVE, MINOR, "--keep", str(tmp_path / "kept")]) == 4
+    words = re.sub(r"\W+", " ", capsys.readouterr().out)
+    assert "crash not built syntax error" in words
+    assert "minor found Totality S1 panics" in words
+    assert "tried found missed inconclusive not built grave 1 0 0 0 1 all 2 1 0 0 1" in words
+    assert json.loads((tmp_path / "kept" / MINOR / "report.json").read_bytes()) == VIOLATES
+
+
+def test_the_list_has_the_named_bugs(capsys):
+    assert run(["bench", "bugs", "--list", "hashicorp-raft", GRAVE]) == 0
+    printed = capsys.readouterr().out
+    assert [name in printed for name in (THREADED, GRAVE, MINOR)] == [True, True, False]
+
+
+@pytest.mark.parametrize(
+    ("words", "complaint"),
+    [
+        (["etcd"], "'etcd' names no bug"),
+        (["--keep", "."], "name a new directory"),
+        (["--list", "--seed=1"], "does not apply to --list"),
+    ],
+)
+def test_bad_arguments_are_refused(words, complaint, capsys):
+    assert run(["bench", "bugs", *words]) == 2
+    assert complaint in capsys.readouterr().err
