@@ -30,6 +30,9 @@ def differ(file, old, new):
         ("a.py", '@lru_cache(1)\ndef f(): "Old."', '@lru_cache(1)\ndef f(): "New."'),
         ("a.py", "class A(B):\n x: int", 'class A(B):\n "Class."\n x: int\n "Field."'),
         ("a.toml", "a = [1]", "# why\na = [\n  1,\n]"),
+        ("a.go", "f('\"')\ng()", "// It's new.\nf('\"') // \"why\"\n\n\tg()\n"),
+        ("a.rs", "fn f<'a>(x: &'a str)", "/// New.\nfn f<'a>(x: &'a str) // it's new"),
+        ("a.java", "class A {}", "/**\n * New.\n */\nclass A {}"),
     ],
 )
 def test_an_edit_that_selects_nothing(file, old, new):
@@ -50,6 +53,12 @@ def test_an_edit_that_selects_nothing(file, old, new):
         ("a.toml", "a = 1", "a = true"),
         ("a.toml", "[a]\n[b]", "[b]\n[a]"),
         ("a.go", "//go:build old", "//go:build new"),
+        ("a.go", 'f("\\"// old")', 'f("\\"// new")'),
+        ("a.go", "f(`\n// old`)", "f(`\n// new`)"),
+        ("a.go", "return x", "return\nx"),
+        ("a.go", '// old\nimport "C"', '// new\nimport "C"'),
+        ("a.rs", 'r#"" // old"#', 'r#"" // new"#'),
+        ("a.java", '"""\n" // old"""', '"""\n" // new"""'),
     ],
 )
 def test_an_edit_that_counts(file, old, new):

@@ -1,7 +1,8 @@
 """Reduces a file to the content that can change the result of a check.
 
-Python and TOML are parsed, which drops comments and formatting. Other languages are compared byte
-by byte: the standard library cannot parse them, and a comment such as ``//go:build`` is code.
+Python and TOML are parsed, which drops comments and formatting. Go, Rust and Java are split into
+literals, comments and the rest, since this script runs before any package is installed. Other files
+are compared byte by byte.
 
 A docstring is dropped unless the product reads it. The docstrings of reports need no exception:
 they are copied into ``spec/formats/schemas``, where a test requires the same change.
@@ -10,8 +11,10 @@ they are copied into ``spec/formats/schemas``, where a test requires the same ch
 from __future__ import annotations
 
 import ast
+import re
 import tomllib
 from contextlib import suppress
+from itertools import groupby
 
 _PRINTED_FILES = ("raft_ref/examples/toy.py", "model_check/oracle/skeletons/")
 """The paths of the files that the product prints whole, with their comments."""
@@ -28,6 +31,15 @@ _PLAIN_DECORATORS = frozenset(
 """The decorators that are known to make no use of a docstring. Any other is assumed to read it, as
 those of rules, invariants, mutants and commands do."""
 
+_LITERALS = {
+    "go": r"`[^`]*`|//(?:go:|line |export | \+build)[^\n]*",  # these directives are code
+    "rs": r'\b[bc]?r(?P<hashes>#*)".*?"(?P=hashes)',
+    "java": r'"{3}(?:\\.|[^\\])*?"{3}',
+}
+"""By the suffix of a file, the language's own forms of text in which ``//`` begins no comment."""
+_QUOTED = r'"(?:\\.|[^"\\])*"' + r"|'(?:\\.\w*|[^'\\])'"
+_BLANK = r"(?P<blank>\s+|//[^\n]*|/\*.*?\*/)"
+
 
 def normal_form(file: str, content: bytes) -> str | bytes:
     """A value that two versions of ``file`` share if they differ only in comments or layout."""
@@ -38,7 +50,21 @@ def normal_form(file: str, content: bytes) -> str | bytes:
                 return repr(shebang) + _syntax_tree(content)
             if file.endswith(".toml"):
                 return repr(tomllib.loads(content.decode()))  # unlike ==, it keeps order and types
+            literals = _LITERALS.get(file.rpartition(".")[2])
+            if literals and b'import "C"' not in content:  # cgo compiles a comment
+                return _without_comments(content.decode(), literals)
     return content
+
+
+def _without_comments(source: str, literals: str) -> str:
+    """The source with one blank for each stretch of comments and white space. A line break stays,
+    since it ends a statement in Go."""
+    tokens = re.finditer(f"{literals}|{_QUOTED}|{_BLANK}|\\w+|.", source, re.DOTALL)
+    parts = []
+    for is_blank, stretch in groupby(tokens, key=lambda token: bool(token["blank"])):
+        text = "".join(token[0] for token in stretch)
+        parts.append(("\n" if "\n" in text else " ") if is_blank else text)
+    return "".join(parts).strip()
 
 
 def _syntax_tree(source: bytes) -> str:

@@ -12,9 +12,14 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Sequence
+from contextlib import chdir
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from mutmut.mutation.diff_apply import get_diff_for_mutant
+
+from tests.support.paths import ROOT
 
 KILLED = ("killed", "timeout")
 """mutmut's verdicts on a mutant that made a test fail, or never end (see `endless`)."""
@@ -101,7 +106,24 @@ EXPLANATIONS = (
 
 def main() -> int:
     """Run mutmut, and print the score and the mutants that were not killed."""
-    shutil.rmtree("mutants", ignore_errors=True)  # mutmut would keep the verdicts of older tests
+    with TemporaryDirectory() as directory, chdir(directory):
+        copy_for_mutmut(Path(directory))
+        return _score()
+
+
+def copy_for_mutmut(directory: Path) -> None:
+    """Copy the project, without the decorators by which the core accepts deprecated calls.
+
+    mutmut skips decorated functions, and ``tests/core`` makes no such call.
+    """
+    for name in ("pyproject.toml", "README.md", "spec", "model_check", "tests"):
+        (directory / name).symlink_to(ROOT / name)
+    shutil.copytree(ROOT / "raft_ref", directory / "raft_ref")
+    for path in (directory / "raft_ref").glob("*.py"):
+        path.write_text(re.sub(r"(?m)^@also_with.*\n", "", path.read_text("utf-8")), "utf-8")
+
+
+def _score() -> int:
     results = _run()
     # pytest itself has raised an exception, so the tests have given no verdict.
     if suspicious := [name for name, verdict in results if verdict == "suspicious"]:
