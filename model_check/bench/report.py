@@ -16,7 +16,6 @@ from model_check.bench.profile import ProfiledSearch
 from model_check.bench.real_bugs.measure import BugResult
 from model_check.bench.traces import TraceSpeed
 from model_check.bench.wires import WireSpeed
-from model_check.ladder.rungs import Depth
 from model_check.present.json.report import Report
 
 
@@ -50,7 +49,7 @@ class BugsBenchReport(MeasuredReport, frozen=True, kw_only=True):
     """The results of `raft-ref conform` on bugs that the libraries really had."""
 
     command: Literal["bench bugs"] = "bench bugs"
-    depth: Depth
+    depth: str
     seed: int
     results: Sequence[BugResult]
 

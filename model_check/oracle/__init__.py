@@ -32,8 +32,8 @@ bounds follows the known runs in which breaking the same rule violates a propert
 
 **Without exhaustive exploration**, `play` takes known and random runs on the implementation, and
 `guided` lets the searches of `model_check.drive` run on it. Both check every step. So does
-`stateful`, in which hypothesis chooses the runs. A `baseline_file` lists known findings.
-`libraries` builds the adapters that are shipped for real libraries, and `skeletons`
+`stateful`, in which hypothesis chooses the runs.
+`model_check.libraries` has the adapters that are shipped for real libraries, and `skeletons`
 has those from which users start.
 
 Read `setup`, then the packages `adapter`, `foreign`, `learn` and `play`, whose docstrings give the

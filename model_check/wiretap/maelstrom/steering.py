@@ -146,7 +146,7 @@ class FaultSteering:
             return AT_ONCE
 
         network.fate = fate
-        # Wait for a reply after two later requests, or for so many that no reply is needed.
+        # Wait for a reply after two later requests, or for enough requests to need no reply.
         is_overtaken = yield from self._wait(lambda: is_acknowledged or later >= 100, 3)
         self._cut_off(follower)
         network.release(self._now())
