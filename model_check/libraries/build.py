@@ -113,7 +113,7 @@ def _compile_first_variant(toolchain: Toolchain, variants: Sequence[Files]) -> P
     choice, output, log = toolchain.choice, toolchain.work / "output", toolchain.work / "build.log"
     for tool in toolchain.tools:
         toolchain.find_tool(tool)
-    release = f"{choice.library.package} {choice.version} and " if choice.version else ""
+    release = f"{choice.package} {choice.version} and " if choice.version else ""
     toolchain.say(
         f"building the adapter for {choice}; {toolchain.tools[0]} downloads {release}the "
         "dependencies, unless it has them"

@@ -33,6 +33,8 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     language: Literal["go", "rust", "java"]
     package: str
     """The name in the registry: a Go module, a crate, or Maven's ``group:artifact``."""
+    former_packages: dict[str, str] = {}
+    """The name under which a series of releases, such as ``3.5``, was published instead."""
     marker: str = ""
     """A file of the package, by which it is found in a checkout that gives it another name."""
     versions: tuple[str, ...]
@@ -91,6 +93,12 @@ class LibraryChoice(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     def library(self) -> Library:
         """The manifest."""
         return libraries()[self.name]
+
+    @property
+    def package(self) -> str:
+        """The name of this release in the registry."""
+        series = ".".join((self.version or "").split(".")[:2])
+        return self.library.former_packages.get(series, self.library.package)
 
     @property
     def arguments(self) -> tuple[str, ...]:

@@ -166,19 +166,19 @@ class Go(Toolchain):
 
     def compile(self, files: Files, output: Path) -> None:
         """Point ``go.mod`` at the release or the checkout, and build."""
-        package = self.choice.library.package
-        if self.checkout is None:
-            mirror(files, self.work / "adapter")
-            self.run("go", "mod", "edit", f"-require={package}@v{self.choice.version}")
-        else:
+        package, module = self.choice.library.package, self.choice.package
+        if self.checkout is not None:
             module = self.package_in(self.work / "source" / self.checkout.package) or package
-            old, new = f'"{package}'.encode(), f'"{module}'.encode()  # the imports of a fork
-            mirror(
-                {name: content.replace(old, new) for name, content in files.items()},
-                self.work / "adapter",
-            )
-            edits = self._replacements(module, Path("../source", self.checkout.package))
-            self.run("go", "mod", "edit", f"-droprequire={package}", *edits)
+        old, new = f'"{package}'.encode(), f'"{module}'.encode()  # a fork, or a former name
+        mirror(
+            {name: content.replace(old, new) for name, content in files.items()},
+            self.work / "adapter",
+        )
+        if self.checkout is None:
+            edits = [f"-require={module}@v{self.choice.version}"]
+        else:
+            edits = [*self._replacements(module, Path("../source", self.checkout.package))]
+        self.run("go", "mod", "edit", f"-droprequire={package}", *edits)
         target = "-o", output / self.program, "."
         if not self.choice.library.has_threads:
             self.run("go", "build", *target)

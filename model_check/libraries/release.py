@@ -43,7 +43,8 @@ def _download(tools: Toolchain) -> Path:
     library, version = tools.choice.library, tools.choice.version
     match library.language:
         case "go":
-            printed = tools.run("go", "mod", "download", "-json", f"{library.package}@v{version}")
+            release = f"{tools.choice.package}@v{version}"
+            printed = tools.run("go", "mod", "download", "-json", release)
             return Path(json.loads(printed[printed.index("{") :])["Dir"])
         case "rust":
             if version != library.versions[0]:  # the adapter's project requires the default

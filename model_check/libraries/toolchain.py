@@ -192,10 +192,10 @@ class Toolchain(ABC):
                 f"proxy and offline settings of {tool}. Only the first build downloads"
             )
         tested = ", ".join(library.versions)
-        no_version = patterns.no_version.replace("PACKAGE", re.escape(library.package))
+        no_version = patterns.no_version.replace("PACKAGE", re.escape(choice.package))
         if choice.version and first_line_with(no_version):
             return LibraryError(
-                f"{tool} finds no version {choice.version} of {library.package}: choose a "
+                f"{tool} finds no version {choice.version} of {choice.package}: choose a "
                 f"release, such as {tested}, or a checkout with --source DIR"
             )
         remedy = "the checkout must compile, and have" if choice.source else "choose a release with"
