@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 import time
+from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -22,6 +23,8 @@ from model_check.libraries.catalogue import (
 )
 from model_check.libraries.known_bugs import shipped_schedules
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.settings import BASE
 from model_check.present.text.summary import as_rows
 from raft_ref.entry.systems import require
 from spec.monitor.profiles import PAPER, Profile, profile_named
@@ -115,12 +118,27 @@ def library_adapter(choice: LibraryChoice, settings: Adapter) -> LibraryAdapter:
             f"{choice.name} owns its threads, so no adapter can step it: check it with raft-ref "
             f"conform {shlex.join(choice.arguments)}"
         )
-    known = choice.library.options
-    for name, _ in settings.options:
-        if name not in known:
-            raise click.UsageError(f"{choice.name} has no option {name}, only {', '.join(known)}")
     command = library_command(choice)
-    return LibraryAdapter(**vars(replace(settings, command=command)), choice=choice)
+    adapter = LibraryAdapter(**vars(replace(settings, command=command)), choice=choice)
+    _require_known_options(adapter)
+    return adapter
+
+
+def _require_known_options(adapter: LibraryAdapter) -> None:
+    """Refuse an option that is neither in the manifest nor a setting that the adapter declares."""
+    library = adapter.choice.library
+    if not (others := [name for name, _ in adapter.options if name not in library.options]):
+        return
+    listed = tuple(option for option in adapter.options if option[0] in library.options)
+    try:
+        with closing(replace(adapter, options=listed).start()) as cluster:
+            declared = [setting.option for setting in cluster.init.settings]
+    except AdapterFailed:
+        return  # the check starts the adapter, too, and reports a failure in full
+    known = [*library.options, *([BASE] if declared else []), *declared]
+    for name in others:
+        if name not in known:
+            raise click.UsageError(f"{library.name} has no option {name}, only {', '.join(known)}")
 
 
 def library_command(choice: LibraryChoice) -> tuple[str, ...]:

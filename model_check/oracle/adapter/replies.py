@@ -21,6 +21,7 @@ from model_check.oracle.adapter.declarations import (
     StateField,
     check_features,
 )
+from model_check.oracle.adapter.settings import SettingPart, check_settings
 from model_check.oracle.adapter.states import StatePart
 from model_check.oracle.wire.events import (
     published_stem,
@@ -128,6 +129,7 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     features: list[_DeclaredName] = []
     requires: list[_RequiredName] = []
     harmless_kinds: list[str] = []
+    settings: list[SettingPart] = []
     states: list[InitialState]
 
     def __post_init__(self) -> None:
@@ -150,6 +152,7 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
                 "only kinds of your own"
             )
         check_features(frozenset(self.features), self.provided)
+        check_settings(self.settings, len(self.states))
 
     @property
     def provided(self) -> frozenset[str]:

@@ -33,6 +33,37 @@ type Cluster struct {
 	Options       map[string]string
 }
 
+// Setting is an option that raft-ref may choose anew for each run. Values have no commas or spaces.
+type Setting struct {
+	Option string `json:"option"`
+	// Name is the library's own; empty for a choice of the application.
+	Name    string `json:"name,omitempty"`
+	About   string `json:"about,omitempty"`
+	Default string `json:"default"`
+	// Draw has the values to draw from. Repeat one to draw it more often.
+	Draw []string `json:"draw,omitempty"`
+	// PerServer is whether the servers of one cluster may differ.
+	PerServer bool `json:"per_server,omitempty"`
+	// Presets has the value in each named configuration that does not use the default.
+	Presets map[string]string `json:"presets,omitempty"`
+	// Fixed replaces the default in runs that draw no settings. The servers take its values in turn.
+	Fixed []string `json:"-"`
+}
+
+// Value returns the value of a setting at a server.
+func (c Cluster) Value(s Setting, id uint64) string {
+	values := []string{s.Default}
+	base, hasBase := c.Options["settings"]
+	if given, isGiven := c.Options[s.Option]; isGiven {
+		values = strings.Split(given, ",")
+	} else if preset, isPreset := s.Presets[base]; isPreset {
+		return preset
+	} else if !hasBase && len(s.Fixed) > 0 {
+		values = s.Fixed
+	}
+	return values[int(id-1)%len(values)]
+}
+
 // Adapter says what the servers provide, and makes them.
 type Adapter struct {
 	Name          string   `json:"name"`
@@ -42,6 +73,8 @@ type Adapter struct {
 	Features      []string `json:"features,omitempty"`
 	Requires      []string `json:"requires,omitempty"`
 	HarmlessKinds []string `json:"harmless_kinds,omitempty"`
+	// With Settings, Serve calls its start again whenever they change.
+	Settings []Setting `json:"-"`
 	// NewServer returns a server whose disk has only the snapshot and its term. Both numbers are 0,
 	// unless Reports lists "initial_snapshot".
 	NewServer func(id uint64, snapshot Position) Server `json:"-"`
@@ -316,7 +349,13 @@ type errorReply struct {
 type initReply struct {
 	replyHeader
 	Adapter
-	States []json.RawMessage `json:"states"`
+	InForce []settingInForce  `json:"settings,omitempty"`
+	States  []json.RawMessage `json:"states"`
+}
+
+type settingInForce struct {
+	Setting
+	Values []string `json:"values"`
 }
 
 type eventReply struct {
@@ -405,6 +444,13 @@ func (d *dispatcher) init(r *request) []byte {
 	adapter.Reports = append(adapter.Reports, "repeat")
 	d.adapter, d.provided, d.servers = adapter, adapter.provided(), map[uint64]Server{}
 	reply := initReply{replyHeader: r.ok(), Adapter: adapter}
+	for _, setting := range adapter.Settings {
+		var values []string
+		for _, id := range r.Nodes {
+			values = append(values, r.Cluster.Value(setting, id))
+		}
+		reply.InForce = append(reply.InForce, settingInForce{setting, values})
+	}
 	for _, id := range r.Nodes {
 		d.servers[id] = adapter.NewServer(id, Position{})
 		reply.States = append(reply.States, d.withState(Fields{"node": id}, id))

@@ -36,7 +36,76 @@ final class Protocol {
   }
 
   /** The request "init". */
-  record Cluster(List<Integer> nodes, List<Integer> voters, Map<String, String> options) {}
+  record Cluster(List<Integer> nodes, List<Integer> voters, Map<String, String> options) {
+    /** Returns the value of a setting at a server. */
+    String value(Setting setting, int id) {
+      String given = options.get(setting.option), base = options.get("settings");
+      if (given == null && base != null) return setting.presets.getOrDefault(base, setting.usual);
+      List<String> values = given == null ? setting.fixed : List.of(given.split(",", -1));
+      return values.get((id - 1) % values.size());
+    }
+  }
+
+  /** An option that raft-ref may choose anew for each run. Values have no commas or spaces. */
+  static final class Setting {
+    final String option;
+    private final String usual;
+    private final Map<String, String> presets = new LinkedHashMap<>();
+    private final Map<String, Object> declared;
+    private List<String> fixed;
+
+    Setting(String option, Object defaultValue) {
+      this.option = option;
+      usual = defaultValue.toString();
+      fixed = List.of(usual);
+      declared = fields("option", option, "default", usual, "presets", presets);
+    }
+
+    /** Sets the library's own name. A choice of the application has none. */
+    Setting name(String name) {
+      return with("name", name);
+    }
+
+    Setting about(String about) {
+      return with("about", about);
+    }
+
+    /** Sets the values to draw from. Repeat one to draw it more often. */
+    Setting draw(Object... values) {
+      return with("draw", texts(values));
+    }
+
+    /** Lets the servers of one cluster differ. */
+    Setting perServer() {
+      return with("per_server", true);
+    }
+
+    /** Sets the value in a named configuration. */
+    Setting preset(String name, Object value) {
+      presets.put(name, value.toString());
+      return this;
+    }
+
+    /** Replaces the default in runs that draw no settings. The servers take the values in turn. */
+    Setting fixed(Object... values) {
+      fixed = texts(values);
+      return this;
+    }
+
+    private Setting with(String field, Object value) {
+      declared.put(field, value);
+      return this;
+    }
+
+    private Map<String, Object> inForce(Cluster cluster) {
+      var values = cluster.nodes.stream().map(id -> cluster.value(this, id)).toList();
+      return with("values", values).declared;
+    }
+
+    private static List<String> texts(Object... values) {
+      return Arrays.stream(values).map(Object::toString).toList();
+    }
+  }
 
   /** Says what the servers provide, and makes them. */
   static final class Description {
@@ -46,6 +115,8 @@ final class Protocol {
     final List<String> features = new ArrayList<>();
     final List<String> requires = new ArrayList<>();
     final List<String> harmlessKinds = new ArrayList<>();
+    /** With settings, serve calls its start again whenever they change. */
+    final List<Setting> settings = new ArrayList<>();
     private final String name;
     private final BiFunction<Integer, Position, Server> newServer;
 
@@ -197,8 +268,7 @@ final class Protocol {
   private final Function<Cluster, Description> start;
   private final Map<Integer, Server> servers = new HashMap<>();
   /** The names of the adapter's events and optional fields. */
-  private final Set<String> provided = new HashSet<>(
-      List.of("election_timeout", "heartbeat_timeout", "propose", "deliver", "restart"));
+  private final Set<String> provided = new HashSet<>();
   /** The unsent replies. They are written directly: Gson would take longer than the steps. */
   private final StringBuilder json = new StringBuilder();
   private Description adapter;
@@ -257,8 +327,12 @@ final class Protocol {
           Failure.NOT_SUPPORTED, "unknown version of the protocol: " + request.protocolVersion);
     }
     var voters = request.voters == null ? request.nodes : request.voters;
-    adapter = start.apply(new Cluster(request.nodes, voters, request.options));
+    var cluster = new Cluster(request.nodes, voters, new HashMap<>(request.options));
+    adapter = start.apply(cluster);
     adapter.reports.add("repeat");
+    provided.clear();
+    provided.addAll(
+        List.of("election_timeout", "heartbeat_timeout", "propose", "deliver", "restart"));
     provided.addAll(adapter.reports);
     provided.removeAll(adapter.unsupported);
     if (provided.contains("disk")) provided.add("persist");
@@ -266,6 +340,9 @@ final class Protocol {
         "unsupported", adapter.unsupported, "reports", adapter.reports,
         "features", adapter.features, "requires", adapter.requires,
         "harmless_kinds", adapter.harmlessKinds).forEach(this::put);
+    if (!adapter.settings.isEmpty()) {
+      put("settings", adapter.settings.stream().map(each -> each.inForce(cluster)).toList());
+    }
     next().append("\"states\":[");
     for (int node : request.nodes) {
       servers.put(node, adapter.newServer.apply(node, request.snapshot));

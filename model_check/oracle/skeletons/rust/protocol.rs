@@ -38,6 +38,8 @@ pub struct Init {
     options: BTreeMap<String, String>,
     #[serde(skip)]
     known_options: BTreeSet<&'static str>,
+    #[serde(skip)]
+    settings: Vec<Setting>,
 }
 
 impl Init {
@@ -54,6 +56,95 @@ impl Init {
         self.known_options.insert(name);
         let parse = |text: &String| text.parse().map_err(|e| format!("option {name}={text}: {e}"));
         self.options.get(name).map(parse).transpose()
+    }
+
+    /// Overwrites an option, such as a setting that another option implies.
+    pub fn set_option(&mut self, name: &str, value: impl ToString) {
+        self.options.insert(name.into(), value.to_string());
+    }
+
+    /// Declares a setting, and returns its values. `configure` is called again when they change.
+    pub fn setting<T>(&mut self, mut setting: Setting) -> Result<PerServer<T>, String>
+    where
+        T: std::str::FromStr,
+        T::Err: std::fmt::Display,
+    {
+        let name = setting.option;
+        let values = match (self.option::<String>(name)?, self.option::<String>("settings")?) {
+            (Some(given), _) => texts(given.split(',')),
+            (_, Some(base)) => texts([setting.presets.get(&*base).unwrap_or(&setting.default)]),
+            _ if setting.fixed.is_empty() => texts([&setting.default]),
+            _ => setting.fixed.clone(),
+        };
+        setting.values = texts(values.iter().cycle().take(self.nodes.len()));
+        self.settings.push(setting);
+        let parse = |text: &String| text.parse().map_err(|e| format!("option {name}={text}: {e}"));
+        values.iter().map(parse).collect::<Result<_, _>>().map(PerServer)
+    }
+}
+
+/// An option that raft-ref may choose anew for each run. Values have no commas or spaces.
+#[derive(Debug, Default, Serialize)]
+pub struct Setting {
+    option: &'static str,
+    name: &'static str,
+    about: &'static str,
+    default: String,
+    draw: Vec<String>,
+    per_server: bool,
+    presets: BTreeMap<&'static str, String>,
+    #[serde(skip)]
+    fixed: Vec<String>,
+    values: Vec<String>,
+}
+
+impl Setting {
+    pub fn new(option: &'static str, default: impl ToString) -> Self {
+        Self { option, default: default.to_string(), ..Self::default() }
+    }
+
+    /// Sets the library's own name. A choice of the application has none.
+    pub fn name(self, name: &'static str) -> Self {
+        Self { name, ..self }
+    }
+
+    pub fn about(self, about: &'static str) -> Self {
+        Self { about, ..self }
+    }
+
+    /// Sets the values to draw from. Repeat one to draw it more often.
+    pub fn draw(self, values: impl IntoIterator<Item = impl ToString>) -> Self {
+        Self { draw: texts(values), ..self }
+    }
+
+    /// Lets the servers of one cluster differ.
+    pub fn per_server(self) -> Self {
+        Self { per_server: true, ..self }
+    }
+
+    /// Sets the value in a named configuration.
+    pub fn preset(mut self, name: &'static str, value: impl ToString) -> Self {
+        self.presets.insert(name, value.to_string());
+        self
+    }
+
+    /// Replaces the default in runs that draw no settings. The servers take the values in turn.
+    pub fn fixed(self, values: impl IntoIterator<Item = impl ToString>) -> Self {
+        Self { fixed: texts(values), ..self }
+    }
+}
+
+fn texts(values: impl IntoIterator<Item = impl ToString>) -> Vec<String> {
+    values.into_iter().map(|value| value.to_string()).collect()
+}
+
+/// The values of a setting, which the servers take in turn.
+#[derive(Clone, Debug)]
+pub struct PerServer<T>(Vec<T>);
+
+impl<T: Clone> PerServer<T> {
+    pub fn at(&self, id: Id) -> T {
+        self.0[(id - 1) as usize % self.0.len()].clone()
     }
 }
 
@@ -505,6 +596,7 @@ impl<S: Server> Cluster<S> {
         for (name, value) in json!(about).as_object().into_iter().flatten() {
             line.field(name, value);
         }
+        line.field_if(!init.settings.is_empty(), "settings", &init.settings);
         line.objects("states", &servers, |line, (id, server)| {
             line.field("node", id);
             line.server(server);

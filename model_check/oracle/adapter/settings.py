@@ -1,0 +1,64 @@
+"""The settings that an adapter declares: options that raft-ref may choose anew for each run.
+
+See ``spec/formats/adapter_settings.md``.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from msgspec import field
+
+from model_check.oracle.wire.values import ProtocolPart
+
+BASE = "settings"
+"""The option that gives a value to all settings without an option of their own."""
+DEFAULTS = "default"
+"""The value of `BASE` that stands for the defaults. Any other is the name of a preset."""
+_WORD = re.compile(r"[^\s,]+")
+
+
+class SettingPart(ProtocolPart, frozen=True, kw_only=True):
+    """A setting of the library, or a choice of the application around it."""
+
+    option: str
+    name: str = ""
+    """The library's own name for it; empty for a choice of the application."""
+    about: str = ""
+    default: str
+    draw: tuple[str, ...] = ()
+    """The values to draw from. A repeated value is drawn more often."""
+    per_server: bool = False
+    """Whether the servers of one cluster may differ in it."""
+    presets: dict[str, str] = field(default_factory=dict)
+    """Its value in each named configuration that does not use the default."""
+    values: tuple[str, ...]
+    """The value that is now in force at each server."""
+
+
+def check_settings(settings: Sequence[SettingPart], servers: int) -> None:
+    """Check the ``settings`` of an ``init_ok`` with so many ``servers``.
+
+    Raises:
+        ValueError: with the setting, and what to do.
+    """
+    taken = {BASE}
+    for setting in settings:
+        if fault := _fault(setting, servers, taken):
+            raise ValueError(f"in init_ok, the setting {setting.option!r} {fault}")
+        taken.add(setting.option)
+
+
+def _fault(setting: SettingPart, servers: int, taken: set[str]) -> str | None:
+    if setting.option in taken or "=" in setting.option:
+        return f"needs another option: each is unique, has no '=', and is not {BASE!r}"
+    if len(setting.values) != servers:
+        return f"must have one of its values for each of the {servers} servers"
+    if DEFAULTS in setting.presets:
+        return f"has a preset named {DEFAULTS!r}: give that value as its default"
+    presets = *setting.presets, *setting.presets.values()
+    for word in (setting.option, setting.default, *setting.draw, *setting.values, *presets):
+        if not _WORD.fullmatch(word):
+            return f"has {word!r}: use a word without spaces or commas"
+    return None
