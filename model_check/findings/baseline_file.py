@@ -104,14 +104,19 @@ def read_baseline(path: Path, conditions: Collection[str] = ()) -> StoredBaselin
         stored = msgspec.convert(tables, _BaselineFile)
         for number, table in enumerate(stored.finding, start=1):
             where = f"[[finding]] number {number}"
-            entries.append(_signature(msgspec.convert(table, _Entry), conditions))
+            entries.append(signature_in(table, conditions))
     except msgspec.ValidationError as error:
         raise InputError(f"{where} is damaged: {error}", _REMEDY, file=file) from None
     return StoredBaseline(tuple(entries), stored.library)
 
 
-def _signature(entry: _Entry, conditions: Collection[str]) -> Signature:
-    """Check the names in an entry, and return the entry as a signature."""
+def signature_in(table: dict[str, object], conditions: Collection[str]) -> Signature:
+    """Return the entry in a ``[[finding]]`` table. For ``conditions``, see `read_baseline`.
+
+    Raises:
+        msgspec.ValidationError: if it is malformed, or has an unknown name.
+    """
+    entry = msgspec.convert(table, _Entry)
     if (key := entry.key) is None:
         if entry.detail is None:
             raise msgspec.ValidationError("Object missing required field `key`")

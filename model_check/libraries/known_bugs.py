@@ -1,14 +1,84 @@
-"""The shipped schedules that reproduce the known bugs of a library.
+"""The named findings in the releases of a library, and the shipped schedules that reproduce them.
 
-A schedule is a text file with the steps of one run. ``raft-ref conform replay NAME --library
-LIBRARY`` plays the file ``findings/NAME.txt`` in the library's folder.
+Each library's folder declares them in ``findings/known.toml``, with one ``[[bug]]`` table for each
+`KnownBug`. A schedule is a text file with the steps of one run. ``raft-ref conform replay NAME
+--library LIBRARY`` plays the file ``findings/NAME.txt``.
 """
 
 from __future__ import annotations
 
+from collections import Counter
+from functools import cached_property
 from pathlib import Path
+from typing import Annotated, Literal, TypeAlias
 
-from model_check.libraries.catalogue import Library
+import msgspec
+
+from model_check.findings.baseline_file import signature_in
+from model_check.findings.signature import Signature
+from model_check.libraries.catalogue import Library, LibraryError, harness_conditions
+
+KnownKind: TypeAlias = Literal[
+    "bug", "documented behaviour", "duty of the application", "harmless deviation"
+]
+
+
+class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=True):
+    """A finding in an unchanged release whose cause is understood. Its texts are Markdown."""
+
+    name: Annotated[str, msgspec.Meta(pattern="^[a-z0-9]+(-[a-z0-9]+)*$")]
+    kind: KnownKind
+    summary: str
+    versions: Annotated[tuple[str, ...], msgspec.Meta(min_length=1)]
+    """The tested releases that have it."""
+    settings: tuple[Annotated[str, msgspec.Meta(pattern="^[^=]+=[^=]+$")], ...] = ()
+    """The settings that some server must have, as a finding prints them: ``NAME=VALUE``."""
+    harm: str
+    """The worst that one of its runs shows."""
+    upstream: str
+    """Reports and fixes in the library's own project."""
+    page: str | None = None
+    """The name of its page in ``docs/findings/``."""
+    found_by: Literal["search", "reading", "both"] = "search"
+    """`reading`: it was first found in the source or in a report. `both`: a search finds the broken
+    rule, and the run to the harm was written from the source."""
+    more_schedules: tuple[str, ...] = ()
+    """The names of its schedules besides the one of its own name."""
+    seeds: dict[str, int] = {}
+    """For a library with threads, which has no schedules: a run that shows it, by version."""
+    finding: Annotated[list[dict[str, object]], msgspec.Meta(min_length=1)]
+    """The violations that it causes, as entries of a baseline with optional `step` and `needs`."""
+
+    @cached_property
+    def signatures(self) -> list[Signature]:
+        """The entries of `finding`."""
+        conditions = harness_conditions()
+        return [
+            signature_in({"step": {}, "needs": [], **table}, conditions) for table in self.finding
+        ]
+
+
+class _KnownBugsFile(msgspec.Struct, forbid_unknown_fields=True):
+    bug: list[KnownBug]
+
+
+def known_bugs_of(library: Library) -> list[KnownBug]:
+    """Return the library's known bugs, in the order of its file.
+
+    Raises:
+        LibraryError: if the file is malformed.
+    """
+    path = library.directory / "findings" / "known.toml"
+    if not path.exists():
+        return []
+    try:
+        bugs = msgspec.toml.decode(path.read_bytes(), type=_KnownBugsFile).bug
+        names = Counter(bug.name for bug in bugs if bug.signatures)
+    except msgspec.DecodeError as error:
+        raise LibraryError(f"{path}: {error}; correct it") from None
+    if repeated := [name for name, count in names.items() if count > 1]:
+        raise LibraryError(f"{path}: two bugs are called {repeated[0]}; rename one")
+    return bugs
 
 
 def shipped_schedules(library: Library) -> dict[str, Path]:

@@ -18,6 +18,8 @@ import click
 from model_check.cli.help import CommandHelp, command_helps
 from model_check.cli.main import cli
 from model_check.ladder.plan import RUNGS
+from model_check.libraries.catalogue import libraries
+from model_check.libraries.known_bugs import KnownBug, known_bugs_of
 from model_check.liveness.mutants import LIVENESS_BUGS, NEEDED_FOR_LIVENESS
 from model_check.liveness.step_bugs import STEP_BUGS
 from model_check.oracle.vectors.bugs import bugs_within
@@ -195,6 +197,27 @@ def searches(table: str) -> Rows:
         yield f"`{row.options}`", *(getattr(row, name) or "" for name in fields)
 
 
+_OF_KNOWN = "versions", "needed settings", "harm", "upstream"
+
+
+def _known_cells(bug: KnownBug) -> tuple[str, ...]:
+    name = f"[`{bug.name}`](../findings/{bug.page}.md)" if bug.page else f"`{bug.name}`"
+    summary = bug.summary + {"search": "", "reading": " †", "both": " ‡"}[bug.found_by]
+    return name, summary, ", ".join(bug.versions), _code(bug.settings), bug.harm, bug.upstream
+
+
+def library_bugs(name: str) -> Rows:
+    yield "name", "bug", *_OF_KNOWN
+    yield from (_known_cells(bug) for bug in known_bugs_of(libraries()[name]) if bug.kind == "bug")
+
+
+def other_library_findings() -> Rows:
+    yield "library", "kind", "name", "finding", *_OF_KNOWN
+    for name, library in libraries().items():
+        others = (known for known in known_bugs_of(library) if known.kind != "bug")
+        yield from ((name, known.kind, *_known_cells(known)) for known in others)
+
+
 def _summaries(group: click.Group, prefix: str = "") -> Iterator[tuple[str, str]]:
     for name, command in group.commands.items():
         entry = command_helps().get(words := prefix + name, CommandHelp())
@@ -225,6 +248,8 @@ TABLES: Mapping[str, Callable[[], Rows]] = {
     "bugs of liveness": liveness_bugs,
     "bugs of liveness in one step": step_bugs,
     "pairs": pairs,
+    **{f"known bugs of {name}": partial(library_bugs, name) for name in libraries()},
+    "known findings that are no bugs": other_library_findings,
     **{f"searches, {table}": partial(searches, table) for table in SEARCHES},
 }
 
