@@ -134,8 +134,8 @@ impl Server for Peer {
             },
             members: Members::of(&raft.prs().conf().to_conf_state()),
             backlog: self.backlog.len(),
-            shut_down: false,
             skips_pre_vote: self.settings.has("pre_vote") && !raft.pre_vote,
+            ..State::default()
         }
     }
 

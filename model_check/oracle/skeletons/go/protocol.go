@@ -75,9 +75,52 @@ type Adapter struct {
 	HarmlessKinds []string `json:"harmless_kinds,omitempty"`
 	// With Settings, Serve calls its start again whenever they change.
 	Settings []Setting `json:"-"`
+
+	Events   []CustomEvent `json:"events,omitempty"`
+	Promises []Promise     `json:"promises,omitempty"`
+
 	// NewServer returns a server whose disk has only the snapshot and its term. Both numbers are 0,
 	// unless Reports lists "initial_snapshot".
 	NewServer func(id uint64, snapshot Position) Server `json:"-"`
+}
+
+// CustomEvent declares an event of your own. It arrives as an Event of the Type "custom".
+type CustomEvent struct {
+	Name        string   `json:"name"`
+	Description string   `json:"description"`
+	Like        string   `json:"like,omitempty"`     // the standard event whose rules apply
+	Argument    string   `json:"argument,omitempty"` // "server", or "number" from 0 to Max
+	Max         uint64   `json:"max,omitempty"`
+	Roles       []string `json:"roles,omitempty"`       // where searches cause it; by default, in all roles
+	Weight      float64  `json:"weight,omitempty"`      // relative to your other events; by default, 1
+	Arms        bool     `json:"arms,omitempty"`        // it takes effect in a later step of the server
+	ListedOnly  bool     `json:"listed_only,omitempty"` // searched only in State.Due and State.Offered
+}
+
+// ListedEvent is a CustomEvent in a State.
+type ListedEvent struct {
+	Name     string `json:"name"`
+	Argument uint64 `json:"argument,omitempty"`
+}
+
+// Promise declares something that the library's documentation guarantees, and the adapter checks.
+type Promise struct {
+	Name   string `json:"name"`
+	Text   string `json:"text"`
+	Source string `json:"source"`
+	Harm   string `json:"harm"` // "safety", "progress" or "minor"
+}
+
+// BrokenPromise says how a step broke the Promise of that name.
+type BrokenPromise struct {
+	Promise string `json:"promise"`
+	Details string `json:"details"`
+}
+
+// OpenCall is a call or future that must end, by the Promise of that name.
+type OpenCall struct {
+	Promise string `json:"promise"`
+	Call    string `json:"call"`
 }
 
 // Event is a request to one server. Each other field belongs to one Type.
@@ -91,6 +134,10 @@ type Event struct {
 	Read    uint64  // read
 	Round   uint64  // lease_expired
 	Members Members // change
+
+	Name     string // custom
+	Argument uint64 // custom
+	Like     *Event // custom, if it is declared like a standard event
 }
 
 // Outputs are the effects of an event outside the server.
@@ -101,6 +148,7 @@ type Outputs struct {
 	ReadReady []AnsweredRead
 	Redirect  OptionalID
 	Answers   []Answer
+	Broken    []BrokenPromise
 }
 
 // Answer is the reply to the client of a command. Without one, the outcome is unknown.
@@ -245,6 +293,10 @@ type State struct {
 	Reads        *Reads      `json:"reads,omitempty"`
 	Members      *Members    `json:"members,omitempty"`
 	ShutDown     bool        `json:"shut_down,omitempty"`
+
+	Due       []ListedEvent `json:"due,omitempty"`     // work that the application owes
+	Offered   []ListedEvent `json:"offered,omitempty"` // events that matter in this state
+	OpenCalls []OpenCall    `json:"open_calls,omitempty"`
 }
 
 // Disk has the state that a crash keeps, and the outstanding writes. Writes must not be nil.
@@ -360,12 +412,13 @@ type settingInForce struct {
 
 type eventReply struct {
 	replyHeader
-	Messages  []Message      `json:"messages"`
-	Applied   *[]Applied     `json:"applied,omitempty"`
-	Restored  *Position      `json:"restored,omitempty"`
-	ReadReady []AnsweredRead `json:"read_ready,omitempty"`
-	Redirect  *OptionalID    `json:"redirect,omitempty"`
-	Answers   []Answer       `json:"answers,omitempty"`
+	Messages  []Message       `json:"messages"`
+	Applied   *[]Applied      `json:"applied,omitempty"`
+	Restored  *Position       `json:"restored,omitempty"`
+	ReadReady []AnsweredRead  `json:"read_ready,omitempty"`
+	Redirect  *OptionalID     `json:"redirect,omitempty"`
+	Answers   []Answer        `json:"answers,omitempty"`
+	Broken    []BrokenPromise `json:"broken,omitempty"`
 }
 
 func (r *request) ok() replyHeader { return replyHeader{r.Type + "_ok", r.MsgID} }
@@ -470,11 +523,12 @@ func (a Adapter) provided() map[string]bool {
 		delete(names, name)
 	}
 	names["persist"] = names["disk"]
+	names["custom"] = len(a.Events) > 0
 	return names
 }
 
 func (d *dispatcher) report(r *request, out Outputs) []byte {
-	reply := eventReply{replyHeader: r.ok(), Answers: out.Answers,
+	reply := eventReply{replyHeader: r.ok(), Answers: out.Answers, Broken: out.Broken,
 		Messages: orEmpty(out.Messages), Restored: out.Restored, ReadReady: out.ReadReady}
 	if applied := orEmpty(out.Applied); d.provided["applied"] {
 		reply.Applied = &applied

@@ -117,6 +117,8 @@ final class Protocol {
     final List<String> harmlessKinds = new ArrayList<>();
     /** With settings, serve calls its start again whenever they change. */
     final List<Setting> settings = new ArrayList<>();
+    final List<CustomEvent> events = new ArrayList<>();
+    final List<Promise> promises = new ArrayList<>();
     private final String name;
     private final BiFunction<Integer, Position, Server> newServer;
 
@@ -130,6 +132,36 @@ final class Protocol {
     }
   }
 
+  /** Declares an event of your own. It arrives as an Event of the type "custom". */
+  static final class CustomEvent {
+    final String name;
+    final String description;
+    String like; // the standard event whose rules apply
+    String argument; // "server", or "number" from 0 to max
+    long max;
+    List<String> roles; // where searches cause it; by default, in all roles
+    double weight = 1; // relative to your other events
+    boolean arms; // it takes effect in a later step of the server
+    boolean listedOnly; // searched only in State.due and State.offered
+
+    CustomEvent(String name, String description) {
+      this.name = name;
+      this.description = description;
+    }
+  }
+
+  /** A CustomEvent in a State. If it takes no argument, give 0. */
+  record ListedEvent(String name, long argument) {}
+
+  /** A guarantee of the library's documentation. The harm is "safety", "progress" or "minor". */
+  record Promise(String name, String text, String source, String harm) {}
+
+  /** Says how a step broke the Promise of that name. */
+  record BrokenPromise(String promise, String details) {}
+
+  /** A call or future that must end, by the Promise of that name. */
+  record OpenCall(String promise, String call) {}
+
   /** A request to one server. Each other field belongs to one type. */
   static class Event {
     String type;
@@ -141,6 +173,9 @@ final class Protocol {
     long read; // read
     long round; // lease_expired
     Members members; // change
+    String name; // custom
+    long argument; // custom
+    Event like; // custom, if it is declared like a standard event
   }
 
   /** The effects of an event outside the server. */
@@ -149,6 +184,7 @@ final class Protocol {
     final List<Applied> applied = new ArrayList<>();
     final List<AnsweredRead> readReady = new ArrayList<>();
     final List<Answer> answers = new ArrayList<>();
+    final List<BrokenPromise> broken = new ArrayList<>();
     Position restored;
     Integer redirect;
   }
@@ -205,6 +241,9 @@ final class Protocol {
     Reads reads;
     Members members;
     boolean shutDown;
+    List<ListedEvent> due = List.of(); // work that the application owes
+    List<ListedEvent> offered = List.of(); // events that matter in this state
+    List<OpenCall> openCalls = List.of();
 
     State(Stored stored, String role, long commitIndex) {
       this.stored = stored;
@@ -336,6 +375,9 @@ final class Protocol {
     provided.addAll(adapter.reports);
     provided.removeAll(adapter.unsupported);
     if (provided.contains("disk")) provided.add("persist");
+    if (!adapter.events.isEmpty()) provided.add("custom");
+    putIfAny("events", adapter.events);
+    putIfAny("promises", adapter.promises);
     fields("name", adapter.name, "unobservable", adapter.unobservable,
         "unsupported", adapter.unsupported, "reports", adapter.reports,
         "features", adapter.features, "requires", adapter.requires,
@@ -373,8 +415,9 @@ final class Protocol {
     putIfProvided("applied", out.applied);
     if (request.type.equals("propose")) putIfProvided("redirect", out.redirect);
     if (out.restored != null) put("restored", out.restored);
-    if (!out.readReady.isEmpty()) put("read_ready", out.readReady);
-    if (!out.answers.isEmpty()) put("answers", out.answers);
+    putIfAny("read_ready", out.readReady);
+    putIfAny("answers", out.answers);
+    putIfAny("broken", out.broken);
   }
 
   private void putView(Server server) {
@@ -390,6 +433,9 @@ final class Protocol {
     if (provided.contains("apply_turn")) put("backlog", state.backlog);
     if (provided.contains("read")) put("reads", state.reads);
     if (state.shutDown) put("shut_down", true);
+    putIfAny("due", state.due);
+    putIfAny("offered", state.offered);
+    putIfAny("open_calls", state.openCalls);
     json.append('}');
     put("fingerprint", server.fingerprint());
   }
@@ -440,6 +486,10 @@ final class Protocol {
       ranges.add(List.of(numbers.get(start), numbers.get(end - 1)));
     }
     return ranges;
+  }
+
+  private void putIfAny(String name, List<?> items) {
+    if (!items.isEmpty()) put(name, items);
   }
 
   private void putIfProvided(String name, Object value) {

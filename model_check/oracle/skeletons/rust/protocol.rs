@@ -159,6 +159,84 @@ pub struct About {
     pub requires: Vec<&'static str>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub harmless_kinds: Vec<&'static str>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub events: Vec<CustomEvent>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub promises: Vec<Promise>,
+}
+
+/// Declares an event of your own. It arrives as `Event::Custom`.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct CustomEvent {
+    pub name: &'static str,
+    pub description: &'static str,
+    /// The standard event whose rules apply, such as `election_timeout`.
+    pub like: Option<&'static str>,
+    /// `server`, or `number` from 0 to `max`.
+    pub argument: Option<&'static str>,
+    pub max: u64,
+    /// Where searches cause it; if empty, in all roles.
+    pub roles: &'static [Role],
+    /// Relative to your other events.
+    pub weight: f64,
+    /// Whether it takes effect in a later step of the server.
+    pub arms: bool,
+    /// Whether it is searched only in `State::due` and `State::offered`.
+    pub listed_only: bool,
+}
+
+impl CustomEvent {
+    pub const fn new(name: &'static str, description: &'static str) -> Self {
+        Self {
+            name,
+            description,
+            like: None,
+            argument: None,
+            max: 0,
+            roles: &[],
+            weight: 1.0,
+            arms: false,
+            listed_only: false,
+        }
+    }
+}
+
+/// A `CustomEvent` in a `State`. If it takes no argument, give 0.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct ListedEvent {
+    pub name: &'static str,
+    pub argument: u64,
+}
+
+/// Declares something that the library's documentation guarantees, and the adapter checks.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct Promise {
+    pub name: &'static str,
+    pub text: &'static str,
+    pub source: &'static str,
+    pub harm: Harm,
+}
+
+#[derive(Clone, Copy, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Harm {
+    Safety,
+    Progress,
+    Minor,
+}
+
+/// Says how a step broke the `Promise` of that name.
+#[derive(Clone, Debug, Serialize)]
+pub struct BrokenPromise {
+    pub promise: &'static str,
+    pub details: String,
+}
+
+/// A call or future that must end, by the `Promise` of that name.
+#[derive(Clone, Debug, Serialize)]
+pub struct OpenCall {
+    pub promise: &'static str,
+    pub call: String,
 }
 
 /// `Restart` includes the crash before it: the server keeps only what is on its disk.
@@ -181,6 +259,8 @@ pub enum Event {
     Read { read: u64 },
     LeaseExpired { round: u64 },
     Change { members: Members },
+    // One of `About::events`.
+    Custom { name: String, argument: u64, like: Option<Box<Event>> },
 }
 
 /// The outputs of a server in one event.
@@ -192,6 +272,7 @@ pub struct Effects {
     pub restored: Option<Position>,
     pub read_ready: Vec<AnsweredRead>,
     pub answers: Vec<Answer>,
+    pub broken: Vec<BrokenPromise>,
 }
 
 /// The reply to the client of a command. Without one, the outcome is unknown.
@@ -406,6 +487,11 @@ pub struct State {
     pub backlog: usize,
     pub shut_down: bool,
     pub skips_pre_vote: bool,
+    /// Work that the application owes.
+    pub due: Vec<ListedEvent>,
+    /// Events that matter in this state.
+    pub offered: Vec<ListedEvent>,
+    pub open_calls: Vec<OpenCall>,
 }
 
 #[derive(Debug, Default)]
@@ -524,6 +610,9 @@ impl Line {
         self.field("backlog", &it.backlog);
         self.field_if(it.shut_down, "shut_down", &true);
         self.field_if(it.skips_pre_vote, "skips_pre_vote", &true);
+        self.field_if(!it.due.is_empty(), "due", &it.due);
+        self.field_if(!it.offered.is_empty(), "offered", &it.offered);
+        self.field_if(!it.open_calls.is_empty(), "open_calls", &it.open_calls);
     }
 
     fn server(&mut self, server: &impl Server) {
@@ -541,6 +630,7 @@ impl Line {
         self.field_if(it.restored.is_some(), "restored", &it.restored);
         self.field_if(!it.read_ready.is_empty(), "read_ready", &it.read_ready);
         self.field_if(!it.answers.is_empty(), "answers", &it.answers);
+        self.field_if(!it.broken.is_empty(), "broken", &it.broken);
     }
 }
 
