@@ -117,8 +117,10 @@ func (c *cluster) drawConfig(node *life) *raft.Config {
 }
 
 func main() {
-	rand.Seed(seed) // for the library's timeouts
+	rand.Seed(seed)               // for the library's timeouts
+	random.Seed(seed % (1 << 40)) // the higher bits vary only the schedule
 	c := newCluster(drawFeatures())
+	random.Seed(seed)
 	c.bootstrap()
 	go c.monitor()
 	for phase := 0; phase < c.phases && !isClosed(); phase++ {

@@ -18,7 +18,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from threading import Event
 from typing import Any, Literal, TypeAlias
@@ -65,6 +65,8 @@ _HISTORY_BUDGET = SearchBudget(max_states=200_000)
 _FRAME = re.compile(r"^(\S+)\(.*\)\n\t(?!runtime/|harness/)\S*/(\w+\.go):(\d+)", re.MULTILINE)
 """Matches a frame of the library in a Go traceback. The groups are function, file and line."""
 _MOST_FRAMES = 5
+_SETTINGS_BITS = 40
+"""The number of low bits of a seed from which a harness draws its settings."""
 _GOAL = "After the faults have ended, each member catches up, and each voter can commit as leader."
 """The requirement that is shown with a finding of no progress."""
 
@@ -106,6 +108,8 @@ class HarnessRun:
     """The wire, the history if there is one, and what the harness has printed."""
     unusual: frozenset[str]
     """All unusual conditions of the library; see `model_check.findings.races`."""
+    options: Mapping[str, str] = field(default_factory=dict)
+    """The options with which its seed repeats it."""
 
     def discard(self) -> None:
         """Delete its files."""
@@ -130,16 +134,31 @@ class _NotedFinding(msgspec.Struct):
     symptom: str
 
 
+def varied(seed: int, variation: int) -> int:
+    """Return a seed with the settings and kinds of faults of ``seed``, but another schedule.
+
+    >>> varied(7, 0), varied(7, 1) - 2**40
+    (7, 7)
+    """
+    return seed ^ (variation << _SETTINGS_BITS)
+
+
 def run_and_check(
-    harness: Path, seed: int, work_directory: Path, unusual: frozenset[str]
+    harness: Path,
+    seed: int,
+    work_directory: Path,
+    unusual: frozenset[str],
+    options: Mapping[str, str] | None = None,
 ) -> HarnessRun:
-    """Make and check the run of this seed, with its files in ``work_directory``.
+    """Make and check the run of this seed, with its files in ``work_directory``. The ``options``
+    pin settings that the seed would otherwise choose.
 
     Raises:
         LibraryError: if the harness cannot work.
     """
     program = ClusterProgram(binary=harness, root=work_directory, is_virtual=True)
-    ended = run_once(program, RunSpec(seed=seed), {}, work_directory, Event())
+    pinned = {"OPTIONS": msgspec.json.encode(options or {}).decode()}
+    ended = run_once(program, RunSpec(seed=seed), pinned, work_directory, Event())
     files: dict[FindingSource, Path] = {"wire": ended.wire, "harness": ended.printed}
     wire = check_wire_file(ended.wire)
     found = [
@@ -176,6 +195,7 @@ def run_and_check(
         reached=reached,
         files=files,
         unusual=unusual,
+        options=options or {},
     )
 
 
