@@ -15,7 +15,7 @@ import os
 import sys
 import traceback
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, TypeAlias, TypeVar
 
 Json: TypeAlias = dict[str, Any]
@@ -206,15 +206,35 @@ def sent(to: int, kind: str, payload: str, /, **fields: object) -> Json:
     return {"to": to, "kind": kind, "fields": fields, "payload": payload}
 
 
-def serve(name: str, start: StartServer) -> None:
+def settings_in_force(settings: Sequence[Json], options: dict[str, str], count: int) -> list[Json]:
+    """The ``settings`` of `serve`, each with its ``values`` at so many servers.
+
+    >>> settings_in_force([{"option": "batch", "default": "64"}], {"batch": "1,2"}, 3)
+    [{'option': 'batch', 'default': '64', 'values': ['1', '2', '1']}]
+    """
+    reported = [{**setting} for setting in settings]
+    for setting in reported:
+        values = setting.pop("fixed", None) or [setting["default"]]
+        if setting["option"] in options:
+            values = options[setting["option"]].split(",")
+        elif "settings" in options:
+            values = [setting.get("presets", {}).get(options["settings"], setting["default"])]
+        setting["values"] = (values * count)[:count]
+    return reported
+
+
+def serve(name: str, start: StartServer, settings: Sequence[Json] = ()) -> None:
     """Answer the requests on standard input until it ends.
+
+    raft-ref draws the ``settings`` for each run. Each has an ``option``, a ``default``, and further
+    fields of ``spec/formats/adapter_settings.md``. ``start`` gets a server's values as options.
 
     Everything else that the process prints goes to standard error, also from libraries in C.
     """
     with open(os.dup(1), "w", encoding="utf-8") as replies:
         os.dup2(2, 1)
         sys.stdout = sys.stderr
-        host = _AdapterHost(name, start)
+        host = _AdapterHost(name, start, settings)
         for line in sys.stdin.buffer:
             print(host.reply(json.loads(line)), file=replies, flush=True)
 
@@ -222,8 +242,9 @@ def serve(name: str, start: StartServer) -> None:
 class _AdapterHost:
     """All servers of an adapter."""
 
-    def __init__(self, name: str, start: StartServer) -> None:
-        self._name, self._start = name, start
+    def __init__(self, name: str, start: StartServer, settings: Sequence[Json] = ()) -> None:
+        self._name, self._start, self._declared = name, start, settings
+        self._in_force: list[Json] = []
         self._servers: dict[int, AdapterServer] = {}
         self._settings: Json = {}
         """The request ``init``."""
@@ -251,7 +272,10 @@ class _AdapterHost:
         if request["protocol_version"] != 1:
             raise Unsupported(f"version {request['protocol_version']} of the protocol")
         nodes, self._settings = request["nodes"], request
-        self._servers = {each: self._new(each) for each in nodes}
+        self._in_force = settings_in_force(self._declared, request["options"], len(nodes))
+        while self._servers:  # those of an earlier init
+            self._servers.popitem()[1].close()
+        self._servers.update((each, self._new(each)) for each in nodes)
         states: list[Json] = [{"node": node, **self._view(node)} for node in nodes]
         server, state = self._servers[nodes[0]], states[0]["state"]
         of_features = _marked_events(type(server))
@@ -270,11 +294,13 @@ class _AdapterHost:
             **({"features": server.features()} if server.features() else {}),
             **({"requires": required} if (required := server.requires()) else {}),
             **({"harmless_kinds": kinds} if (kinds := server.harmless_kinds()) else {}),
+            **({"settings": self._in_force} if self._in_force else {}),
             "states": states,
         }
 
     def _new(self, node: int) -> AdapterServer:
-        server = self._start(node, [*self._settings["nodes"]], {**self._settings["options"]})
+        own = {setting["option"]: setting["values"][node - 1] for setting in self._in_force}
+        server = self._start(node, [*self._settings["nodes"]], self._settings["options"] | own)
         if "voters" in self._settings:
             server.bootstrap([*self._settings["voters"]])
         return server

@@ -170,7 +170,7 @@ class MoveRemoval(Generic[MessageT]):
                 run, moves[position].node, position
             ):
                 return None  # say, 500 commands for a server that no longer leads
-            adapted = _literal_moves if is_literal or position < first_change else _adapted_moves
+            adapted = _literal_moves if is_literal or position < first_change else adapted_moves
             for move in adapted(run, moves[position], sent):
                 record.add(run, has_checkpoint=_has_checkpoint(position, len(moves)))
                 run.take(move)
@@ -213,7 +213,7 @@ def _has_checkpoint(position: int, length: int) -> bool:
     return position % (length // SPREAD_CHECKPOINTS) == 0
 
 
-def _adapted_moves(
+def adapted_moves(
     run: Run[MessageT], move: RunMove[MessageT], sent: _Sent[MessageT]
 ) -> Iterator[RunMove[MessageT]]:
     """The moves that stand in for ``move`` of the old run, adapted to the state of ``run``."""
@@ -241,7 +241,7 @@ def _literal_moves(
     elif isinstance(event, ReadRequest):
         if event.id not in run.servers.reads(run.states[node - 1]).pending:
             yield move
-    elif next(_adapted_moves(run, move, sent), None) == move:
+    elif next(adapted_moves(run, move, sent), None) == move:
         yield move
 
 

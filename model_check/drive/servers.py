@@ -13,8 +13,9 @@ from collections.abc import Hashable, Iterable, Sequence, Set
 from dataclasses import dataclass, replace
 from itertools import count, filterfalse
 from random import Random
-from typing import Generic, NamedTuple, Protocol, TypeVar
+from typing import Generic, Literal, NamedTuple, Protocol, TypeVar
 
+from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Baseline
 from model_check.kernel.actions import Action
 from model_check.raft.age import ClusterAge
@@ -124,6 +125,8 @@ class Servers(ABC, Generic[MessageT]):
     """Whether a server that was removed must never be added again."""
     is_white_box = False
     """Whether this is a core: its states hide nothing, and it leaves no work to an application."""
+    settings: tuple[SettingValue, ...] = ()
+    """The settings of an adapter that `with_settings` can change."""
 
     @property
     def waste(self) -> int:
@@ -132,7 +135,7 @@ class Servers(ABC, Generic[MessageT]):
         return 0
 
     def drawn(self, chance: Random) -> Servers[MessageT]:
-        """The servers for a new run, with random features and age if these can be chosen."""
+        """The servers for a new run, with random features, settings and age if they can vary."""
         return self
 
     def scaled(self, scale: Scale) -> Servers[MessageT]:
@@ -145,6 +148,13 @@ class Servers(ABC, Generic[MessageT]):
         The result is closed together with ``self``. Afterwards, a run on either must be resumed.
         """
         return self if age == self.setup.age else None
+
+    def with_settings(
+        self, settings: Sequence[SettingValue], *, others: Literal["default", "fixed"] = "default"
+    ) -> Servers[MessageT] | None:
+        """The same servers with these ``settings``; None if they do not go together. The ``others``
+        get the library's defaults, or the adapter's fixed values. Otherwise as `aged`."""
+        return self
 
     def simpler(self) -> Sequence[Servers[MessageT]]:
         """The variants of these servers with one feature turned off, if features can be chosen."""

@@ -3,6 +3,7 @@
 This module decides which *moves* (events and deliveries) to try leaving out, from large pieces to
 single moves. `MoveRemoval` replays each attempt, which succeeds if the same violation remains.
 Features are turned off too, and `AgeReduction` lowers the run's *age*, its starting term and index.
+`SettingsReduction` returns a library's settings to their defaults.
 
 The result is *1-minimal*: without any one move the violation is gone, whether the later moves are
 replayed literally or adapted to the gap (a delivery then takes the most similar message). A
@@ -25,6 +26,7 @@ from model_check.drive.failures import HANG_COST
 from model_check.drive.move_removal import MoveRemoval, moves_before_healing
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT
+from model_check.drive.settings_reduction import SettingsReduction
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import ExternalFailure
 from model_check.kernel.shortening import Shortening, shorten
@@ -51,10 +53,28 @@ def shortened(run: Run[MessageT], deadline: Deadline | None = None) -> Run[Messa
     lack of progress in a final fault-free phase, only moves before that phase are left out, and the
     phase is run again for each attempt.
     """
-    return shortened_within(run, deadline or Deadline())[0]
+    return _with_same_settings(run, deadline or Deadline())[0]
 
 
 def shortened_within(run: Run[MessageT], deadline: Deadline) -> tuple[Run[MessageT], bool]:
+    """`shortened` with the simplest settings, too, and whether that was completed."""
+    run, is_minimal = _with_same_settings(run, deadline)
+    while not deadline.ended:
+        reduction = SettingsReduction(run, deadline.check)
+        try:
+            reduction.reduce()
+        except KeyboardInterrupt as interrupt:
+            deadline.interrupted(interrupt)
+            return reduction.run, False
+        if reduction.run is run or not is_minimal:
+            return reduction.run, is_minimal
+        run, is_minimal = _with_same_settings(reduction.run, deadline)
+        if _length(run) == _length(reduction.run):
+            break
+    return run, is_minimal
+
+
+def _with_same_settings(run: Run[MessageT], deadline: Deadline) -> tuple[Run[MessageT], bool]:
     """`shortened`, and whether it was completed."""
     younger = AgeReduction[MessageT](deadline.check)
     try:

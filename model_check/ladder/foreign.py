@@ -19,7 +19,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Self, cast
+from typing import Any, Self, cast
 
 from model_check.drive.consequences.guides import ClusterShape, shape_of
 from model_check.drive.guided.variants import VariantRun
@@ -38,7 +38,6 @@ from model_check.ladder.rungs import Rung, SchedulesToPlay
 from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.ladder.subject import ObservedRun, RungFinding, RungResult, Subject
 from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS, WIDE_LIMITS
-from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.foreign.fallbacks import first_breach, is_cleared
@@ -60,6 +59,7 @@ from model_check.raft.bounds import ASYNC_DISK, Bounds
 from raft_ref import ClientRequest, ContactLost, Leader, NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.milestones import RaftMilestone, reachable_milestones
+from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
 from spec.properties import PROPERTY_NAMES
 
@@ -141,7 +141,7 @@ class ForeignSubject(Subject[Finding]):
         """
         counterexample = finding.counterexample
         while (first := first_breach(counterexample)) and self.clears(rung_finding(first)):
-            checker = self.setup.checker(self.tested.hidden)
+            checker = self._checker_of(counterexample)
             if counterexample.violation.property in self.profile.weakened:
                 return None
             counterexample = Finding(
@@ -190,12 +190,32 @@ class ForeignSubject(Subject[Finding]):
         """Return the run of ``counterexample`` with its steps, and a checker of the observable
         rules."""
         steps = [*monitored_steps(counterexample.run)]
-        return ObservedRun(counterexample.run, steps, self.setup.checker(self.tested.hidden))
+        return ObservedRun(counterexample.run, steps, self._checker_of(counterexample))
+
+    def _checker_of(self, finding: Finding) -> RuleChecker:
+        return self.setup.checker_of(finding.run, self.tested.hidden)
+
+    def shortest(self, finding: RungFinding[Finding], deadline: Deadline) -> RungFinding[Finding]:
+        """Return ``finding`` with the simplest settings, if it has the adapter's fixed ones."""
+        found = finding.counterexample
+        settings = found.run.initial[0].settings
+        if settings is None or settings.chosen or self.accepting_entries(finding):
+            return finding
+        name, actions = found.violation.property, [moment.action for moment in found.run.moments]
+        variant = VariantRun(
+            Signature(violates=name),
+            frozenset(),
+            found.run.initial,
+            cast("list[Any]", actions),
+            None,
+        )
+        simpler = self.finding_of(variant, (), deadline)
+        return simpler if simpler and simpler.labels == finding.labels else finding
 
     def with_signatures(self, finding: RungFinding[Finding]) -> RungFinding[Finding]:
         """Return ``finding`` with its signatures. The broken rule that it names as its explanation
         becomes the first that the baseline does not accept."""
-        signatures = signatures_of(finding.counterexample, self.setup.checker(self.tested.hidden))
+        signatures = signatures_of(finding.counterexample, self._checker_of(finding.counterexample))
         if self.baseline and finding.counterexample.breach is not None:
             new = (
                 breach
@@ -245,13 +265,13 @@ class ForeignSubject(Subject[Finding]):
         return rung_finding(confirmed(self._setup_like(shape_of(initial), initial), run))
 
     def _setup_like(self, shape: ClusterShape, like: Sequence[NodeState]) -> ForeignSetup:
-        """Return a setup with the initial term, index and size limits of the states ``like``.
+        """Return a setup with the initial term, index and settings of the states ``like``.
 
         It checks all properties, even client redirection, for which the rungs check only a rule.
         """
         voters = shape.voters if shape.voters < shape.servers else None
         setup = self._setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
-        setup = setup.widened(cast(ObservedState, like[0]).has_wide_limits).aged(age_of(like))
+        setup = setup.configured_like(like).aged(age_of(like))
         return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
 
     def _setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> ForeignSetup:

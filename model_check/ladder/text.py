@@ -31,6 +31,7 @@ from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import CounterexampleT, RungResult
 from model_check.ladder.verdict import PlanResult, duration_text
+from model_check.oracle.adapter.settings import free_settings, preset_names
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
 from model_check.present.text.advice import advice_after_stop
@@ -321,6 +322,7 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
     setup, findings = subject.setup, tuple(finding.counterexample for finding in result.findings)
     rows = (
         *describe_adapter(subject.init.name, setup),
+        ("settings", _describe_drawn_settings(subject)),
         *_verbose_rows(result),
         ("network", setup.space.network),
         ("rules", describe_rules(setup, result.unjudged)),
@@ -342,6 +344,15 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
         advice=_advice_after_pass(result),
         advice_if_undecided=advice_after_stop(result.stopped_by, CHECK_ADAPTER),
     )
+
+
+def _describe_drawn_settings(subject: ForeignSubject) -> str:
+    """Return the settings and presets that guided runs draw from; empty if there are none."""
+    free = free_settings(subject.init.settings, dict(subject.setup.adapter.options))
+    names = ", ".join(setting.name or setting.option for setting in free if setting.draw)
+    presets = ", ".join(preset_names(free))
+    parts = names and f"drawn for each guided run: {names}", presets and f"presets: {presets}"
+    return "; ".join(filter(None, parts))
 
 
 def rungs_table(kind: SubjectKind, depth: Depth) -> Table:

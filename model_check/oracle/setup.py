@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias
+from typing import Literal, TypeAlias, cast
 
 from model_check.drive.configurations import voters_at_start
 from model_check.findings.signature import Baseline
 from model_check.findings.stall import Stall
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.declarations import WIDE_LIMITS
-from model_check.oracle.adapter.observed import ForeignReplay
+from model_check.oracle.adapter.observed import ForeignReplay, ObservedState
 from model_check.oracle.adapter.schedule import HealPart, NetworkPart, Schedule
 from model_check.raft.age import ClusterAge, age_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS, settings_for
 from model_check.raft.vacuity import unexercised
+from raft_ref import NodeState
 from spec.describe import DISCARDED
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PAPER, Profile
@@ -79,6 +80,15 @@ class ForeignSetup:
         options = *self.adapter.options, (WIDE_LIMITS, "true")
         return replace(self, adapter=replace(self.adapter, options=options))
 
+    def configured_like(self, initial: Sequence[NodeState]) -> ForeignSetup:
+        """With the limits, settings and features of the run that begins in these states."""
+        first = cast(ObservedState, initial[0])
+        setup = self.widened(first.has_wide_limits)
+        if first.settings is None:
+            return setup
+        adapter = replace(setup.adapter, settings=first.settings.chosen)
+        return replace(setup, adapter=adapter).declaring(first.settings.features)
+
     def declaring(self, features: Collection[str]) -> ForeignSetup:
         """The setup once the adapter has started, and has declared these features."""
         bounds = with_features(self.space.bounds, features)
@@ -92,6 +102,12 @@ class ForeignSetup:
     def checker(self, hidden: frozenset[str]) -> RuleChecker:
         """Checks the rules that bind the implementation, as far as nothing is ``hidden``."""
         return foreign_checker(self.space, self.profile, hidden)
+
+    def checker_of(self, run: ForeignReplay, hidden: frozenset[str]) -> RuleChecker:
+        """`checker` for a ``run`` that may have its own settings, and so other rules."""
+        if (settings := run.initial[0].settings) is None:
+            return self.checker(hidden)
+        return self.declaring(settings.features).checker(settings.hidden)
 
 
 def foreign_checker(space: Setup, profile: Profile, hidden: frozenset[str]) -> RuleChecker:
@@ -124,7 +140,7 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
         servers=len(run.initial),
         voters=voters_at_start(run.initial),
         age=space.age or age_of(run.initial),
-        options=dict(setup.widened(run.initial[0].has_wide_limits).adapter.options),
+        options=setup.configured_like(run.initial).adapter.all_options,
         network=NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss),
         finding="" if violation is None else f"{violation.property}: {violation.explanation}",
         actions=tuple(moment.action for moment in run.moments[: stall.begins if stall else None]),

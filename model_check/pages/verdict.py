@@ -8,7 +8,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import cast
 
-from model_check.oracle.adapter.observed import ForeignReplay
+from model_check.findings.settings import settings_phrase
+from model_check.oracle.adapter.observed import ForeignReplay, settings_of
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.pages.captions import alarms_of
 from model_check.pages.diagram import folded_diagram
@@ -47,6 +48,7 @@ def write_verdict(text: VerdictText, path: Path) -> None:
         ),
         actions_of=lambda finding: _actions(finding, text.hidden),
         schedule_of=lambda finding: schedule_text(text.setup, finding.run),
+        settings_in=lambda run: settings_phrase(settings_of(run.initial)),
         link_to=_link_to,
         command_with=lambda file: shlex.join(replay_command(text.setup, file)),
         explorer_with=lambda file: shlex.join(explore_command(text.setup, file)),

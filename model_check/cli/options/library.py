@@ -53,6 +53,9 @@ def _described(library: Library) -> str:
     else:
         rows += ("profile", library.profile), ("network", library.network)
         rows += (("--option", f"{name}: {values}") for name, values in library.options.items())
+        rows.append(
+            ("settings", f"further options: raft-ref adapter test --library {library.name}")
+        )
         if schedules := shipped_schedules(library):
             rows.append(("known bugs", ", ".join(schedules)))
         rows.append(("adapter", str(library.directory)))

@@ -38,6 +38,7 @@ from model_check.drive.healing.healed import Healed, RunHealer
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import MessageT, Servers
 from model_check.findings.cost import DATA_DAMAGE
+from model_check.findings.settings import changed_settings
 from model_check.findings.signature import Baseline
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
@@ -102,6 +103,7 @@ class ConsequenceSearch(Generic[MessageT]):
         """The classes of the steps that have shown the bug, so that strategies can repeat them."""
         self._buckets: dict[tuple[int, RiskScores], _Bucket[MessageT]] = {}
         self._found: list[Run[MessageT]] = []
+        self._further: dict[Servers[MessageT], Servers[MessageT]] = {}
         self._healed = Healed()
         self._healer: RunHealer[MessageT] = RunHealer(seed, self._healed, before_each)
         self._taken = self._step_limit = 0
@@ -159,6 +161,8 @@ class ConsequenceSearch(Generic[MessageT]):
             shape = ClusterShape(count, count - shape.servers + shape.voters)
         if (servers := self._servers_of(shape)) is None:
             return
+        if is_varied and servers.settings and chance.random() < 0.5:
+            servers = self._with_further_settings(servers)
         if is_varied and (age := servers.setup.age) and chance.random() < 0.5:
             # The cluster starts near a boundary such as term 2**32. The harm may need a leader or
             # an entry from before that boundary.
@@ -184,6 +188,14 @@ class ConsequenceSearch(Generic[MessageT]):
                 self._keep(driver)
         self._keep(driver)
         self._play_strategies(driver, strategies, chance.randrange(3))
+
+    def _with_further_settings(self, servers: Servers[MessageT]) -> Servers[MessageT]:
+        """Return ``servers`` with the adapter's fixed values in place of the defaults. The harm may
+        need a setting that the finding does not, such as a slow disk."""
+        if servers not in self._further:
+            kept = changed_settings(servers.settings)
+            self._further[servers] = servers.with_settings(kept, others="fixed") or servers
+        return self._further[servers]
 
     def _extend(self) -> None:
         """Resume a kept run, preferably from a bucket of high weight with few visits."""

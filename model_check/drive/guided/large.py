@@ -76,6 +76,8 @@ class LargeRuns(Generic[MessageT]):
         caller must take each run before it asks for the next."""
         for stratum in strata:
             servers = self._servers.drawn(self._chance).scaled(self._scale(stratum))
+            if stratum.is_unlimited or stratum.load.needs not in servers.events:
+                servers = servers.with_settings((), others="fixed") or servers
             if stratum.is_unlimited:
                 servers = servers.aged(None) or servers
             if stratum.load.needs not in servers.events:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import shutil
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import count
 from pathlib import Path
@@ -49,6 +49,7 @@ from model_check.oracle.adapter.requests import (
     RepeatRequest,
     ResetRequest,
 )
+from model_check.oracle.adapter.settings import ChosenSettings, unmet_options
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.values import age_part
 from model_check.raft.age import ClusterAge
@@ -72,6 +73,13 @@ class Adapter:
     """How many of the servers are members at the start; by default, all."""
     age: ClusterAge | None = None
     """That of the cluster at the start; by default, it is new."""
+    settings: ChosenSettings = ()
+    """The options that a search has chosen. The user's `options` overrule them."""
+
+    @property
+    def all_options(self) -> dict[str, str]:
+        """The options that the adapter gets."""
+        return dict((*self.settings, *self.options))
 
     @property
     def initial_voters(self) -> frozenset[NodeId]:
@@ -100,7 +108,7 @@ class Adapter:
             "contents": " ".join(digests),
             "servers": str(self.servers),
             "voters": str(len(self.initial_voters)),
-            "options": " ".join(f"{name}={value}" for name, value in sorted(self.options)),
+            "options": " ".join(map("=".join, sorted(self.all_options.items()))),
             **({"age": str(self.age)} if self.age else {}),
         }
 
@@ -162,6 +170,10 @@ class StepFailed(Exception):
         return AdapterFailed(reason, self.request, stderr=self.stderr)
 
 
+class OptionsRefused(AdapterFailed):
+    """The adapter does not support the options of ``init``."""
+
+
 class Cluster(AdapterProcess):
     """An adapter process, and its servers.
 
@@ -174,21 +186,36 @@ class Cluster(AdapterProcess):
         self._msg_ids = count(1)
         self.age: ClusterAge | None = None
         """The age to which a reset returns a server."""
-        nodes, voters = list(range(1, adapter.servers + 1)), sorted(adapter.initial_voters)
-        init = InitRequest(
-            msg_id=next(self._msg_ids),
-            protocol_version=PROTOCOL_VERSION,
-            nodes=nodes,
-            options=dict(adapter.options),
-            voters=UNSET if voters == nodes else voters,
-        )
+        self._adapter = adapter
+        self.settings: ChosenSettings | None = None
+        """Those that were chosen for the present servers; None after a refusal."""
         try:
-            self.init = self._start_servers(init)
+            self.configure(adapter.settings)
             if adapter.age is not None and not starts_at(self.init.states[0].state, adapter.age):
                 self.begin_at(adapter.age)
         except BaseException:
             self.close()
             raise
+
+    def configure(self, settings: ChosenSettings) -> None:
+        """Send ``init``, which replaces all servers by new ones with these ``settings``.
+
+        Raises:
+            OptionsRefused: if the adapter does not support them. It may be given others.
+            AdapterFailed: if it fails, or violates the protocol.
+        """
+        adapter = replace(self._adapter, settings=settings)
+        nodes, voters = list(range(1, adapter.servers + 1)), sorted(adapter.initial_voters)
+        init = InitRequest(
+            msg_id=next(self._msg_ids),
+            protocol_version=PROTOCOL_VERSION,
+            nodes=nodes,
+            options=adapter.all_options,
+            voters=UNSET if voters == nodes else voters,
+        )
+        self.settings = None
+        self.init = self._start_servers(init)
+        self.settings = settings
 
     def _start_servers(self, init: InitRequest) -> InitOk:
         try:
@@ -198,8 +225,11 @@ class Cluster(AdapterProcess):
                 f"{unanswered.how}, at init", unanswered.request, stderr=unanswered.stderr
             ) from None
         if isinstance(reply, ErrorReply):
-            raise self.failed(f"error {reply.code} at init: {reply.text}", reply)
+            fault = self.failed(f"error {reply.code} at init: {reply.text}", reply)
+            raise OptionsRefused(*fault.args) if reply.code == ErrorReply.NOT_SUPPORTED else fault
         assert isinstance(reply, InitOk)
+        if fault_of_options := unmet_options(reply.settings, init.options):
+            raise AdapterFailed(fault_of_options)
         if [each.node for each in reply.states] != init.nodes:
             raise self.failed(f"init_ok must give the states of {init.nodes}, in this order", reply)
         if init.voters is not UNSET and MEMBERSHIP.isdisjoint(reply.features):

@@ -7,13 +7,14 @@ run of one is displayed like a run of the other.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Literal, TypeAlias, cast
 
 import msgspec
 from msgspec import UNSET, UnsetType
 
+from model_check.findings.settings import SettingValue
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
 from model_check.oracle.adapter.declarations import (
@@ -29,6 +30,7 @@ from model_check.oracle.adapter.replies import (
     RepeatOk,
     ResetOk,
 )
+from model_check.oracle.adapter.settings import RunSettings
 from model_check.oracle.adapter.states import (
     DiskPart,
     ReadProgress,
@@ -99,6 +101,8 @@ class ObservedState(ReportedState):
     """As the adapter declares them in `InitOk`."""
     has_wide_limits: bool = False
     """Whether the adapter was started with the option `WIDE_LIMITS`."""
+    settings: RunSettings | None = field(default=None, compare=False, repr=False)
+    """Those of the run, if this is an initial state of an adapter that declares settings."""
 
     @property
     def outstanding_writes(self) -> int:
@@ -107,6 +111,12 @@ class ObservedState(ReportedState):
 
     def __hash__(self) -> int:
         return hash(self.fingerprint)
+
+
+def settings_of(initial: Sequence[NodeState]) -> tuple[SettingValue, ...]:
+    """The settings of the run that begins in these states; none unless its adapter declares any."""
+    first = initial[0]
+    return first.settings.values if isinstance(first, ObservedState) and first.settings else ()
 
 
 def allows_sole_voter(state: NodeState) -> bool:

@@ -6,10 +6,12 @@ See ``spec/formats/adapter_settings.md``.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import NamedTuple, TypeAlias
 
 from msgspec import field
 
+from model_check.findings.settings import SettingValue, changed_settings
 from model_check.oracle.wire.values import ProtocolPart
 
 BASE = "settings"
@@ -35,6 +37,51 @@ class SettingPart(ProtocolPart, frozen=True, kw_only=True):
     """Its value in each named configuration that does not use the default."""
     values: tuple[str, ...]
     """The value that is now in force at each server."""
+
+    @property
+    def in_force(self) -> SettingValue:
+        """Its names and present values."""
+        return SettingValue(self.option, self.name, self.default, self.values)
+
+
+ChosenSettings: TypeAlias = tuple[tuple[str, str], ...]
+"""The options by which raft-ref chooses settings. Without any, an adapter has its fixed values."""
+
+
+class RunSettings(NamedTuple):
+    """The settings of a run, and the declarations that decide which rules bind it."""
+
+    chosen: ChosenSettings
+    values: tuple[SettingValue, ...]
+    features: frozenset[str]
+    hidden: frozenset[str]
+    """The fields and events that the adapter does not provide with these settings."""
+
+
+def options_for(settings: Iterable[SettingValue]) -> ChosenSettings:
+    """Return the options that choose these values, and the defaults of all other settings."""
+    return (BASE, DEFAULTS), *(setting.as_option for setting in changed_settings(settings))
+
+
+def preset_names(settings: Iterable[SettingPart]) -> list[str]:
+    """Return the names of all presets."""
+    return sorted({name for setting in settings for name in setting.presets})
+
+
+def free_settings(settings: Iterable[SettingPart], given: Collection[str]) -> list[SettingPart]:
+    """Return the ``settings`` that the user has not pinned by the ``given`` options."""
+    return [] if BASE in given else [each for each in settings if each.option not in given]
+
+
+def unmet_options(settings: Sequence[SettingPart], options: Mapping[str, str]) -> str | None:
+    """Return why the ``options`` do not fit an adapter with these ``settings``, if they do not."""
+    bases = DEFAULTS, *preset_names(settings)
+    if settings and options.get(BASE, DEFAULTS) not in bases:
+        return f"the option {BASE} must be {' or '.join(bases)}, not {options[BASE]!r}"
+    for setting in settings:
+        if not setting.per_server and "," in options.get(setting.option, ""):
+            return f"the servers cannot differ in the option {setting.option}: give one value"
+    return None
 
 
 def check_settings(settings: Sequence[SettingPart], servers: int) -> None:

@@ -20,6 +20,7 @@ from model_check.oracle.adapter.observed import (
     reported_outputs,
 )
 from model_check.oracle.adapter.replies import EventReply, InitOk
+from model_check.oracle.adapter.settings import ChosenSettings, RunSettings
 from model_check.oracle.describe import describe_log
 from model_check.oracle.foreign.step import ForeignStep, monitored_step, outcome_of
 from model_check.oracle.wire.cache import BoundedCache
@@ -43,7 +44,7 @@ _TAKEN: BoundedCache[Hashable, tuple[tuple[ForeignOutcome, MonitoredStep], objec
 class StepReader:
     """Reads the replies of an adapter that has answered ``init``, from any of its processes."""
 
-    def __init__(self, init: InitOk) -> None:
+    def __init__(self, init: InitOk, chosen: ChosenSettings = ()) -> None:
         self.init = init
         self.servers = len(init.states)
         self._provided = init.provided
@@ -56,6 +57,10 @@ class StepReader:
             observed_state(each.state, each.fingerprint, self._provided, self._harmless)
             for each in init.states
         )
+        if init.settings:
+            values = tuple(setting.in_force for setting in init.settings)
+            settings = RunSettings(chosen, values, frozenset(init.features), self.hidden)
+            self.initial = tuple(replace(state, settings=settings) for state in self.initial)
         self._forget()
 
     def _forget(self) -> None:
@@ -72,7 +77,7 @@ class StepReader:
             AdapterFailed: if the adapter has violated the protocol at ``init``.
         """
         try:
-            reader = StepReader(cluster.init)
+            reader = StepReader(cluster.init, cluster.settings or ())
             if not MEMBERSHIP.isdisjoint(cluster.init.features):
                 require_initial_voters(
                     [each.log for each in reader.initial], adapter.initial_voters

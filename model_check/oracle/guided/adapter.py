@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
 from copy import copy
 from dataclasses import replace
 from functools import partial
 from random import Random
-from typing import Self, cast
+from typing import Literal, Self, cast
 
 from model_check.drive.ages import OLD_SHARE, draw_age, without_snapshot
 from model_check.drive.run import Run
 from model_check.drive.servers import Checks, Servers, Stepped
+from model_check.findings.settings import SettingValue
 from model_check.kernel.actions import Action
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter import core as core_adapter
@@ -30,6 +31,7 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import EventReply, InitOk, ResetOk
 from model_check.oracle.adapter.schedule import local_event
+from model_check.oracle.adapter.settings import ChosenSettings, free_settings, options_for
 from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.difference import difference
@@ -41,6 +43,7 @@ from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.recheck import recheck
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.guided.process import SharedProcess
+from model_check.oracle.guided.settings import draw_settings
 from model_check.oracle.guided.shortcuts import Shortcuts
 from model_check.oracle.setup import ForeignSetup, judgeable
 from model_check.oracle.wire.messages import ForeignMessage
@@ -51,6 +54,7 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.milestones import reachable_milestones
+from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ProfileError
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
@@ -60,6 +64,8 @@ from spec.rules import RULES_BY_ID
 
 MOST_DRAWS = 4
 """A run is new if the adapter has refused so many ages for it."""
+MOST_REFUSED_SETTINGS = 12
+"""A run has the adapter's fixed settings if the adapter has refused so many others for it."""
 
 
 def provided_events(init: InitOk) -> frozenset[type]:
@@ -74,7 +80,8 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     Raises:
         AdapterFailed: if it does not.
     """
-    name, setup = run.violated or "", setup.aged(run.servers.setup.age)
+    name = run.violated or ""
+    setup = setup.configured_like(run.servers.initial).aged(run.servers.setup.age)
     # In a shortened run, something else may be violated first.
     space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
     baseline = setup.baseline if name in RULES_BY_ID else ()
@@ -108,7 +115,7 @@ def _ends_in(replay: ForeignReplay, run: Run[ForeignMessage]) -> bool:
 
 
 class AdapterServers(Servers[ForeignMessage]):
-    """The servers of one adapter process, whose features are fixed. Call `close` at the end.
+    """The servers of one adapter process, with one age and settings. Call `close` at the end.
 
     With ``shortcuts``, runs are restored by `Shortcuts`. A failure may then be due to fingerprints
     that omit something, so try again without.
@@ -122,17 +129,25 @@ class AdapterServers(Servers[ForeignMessage]):
         self.process = SharedProcess(self._adapter)
         self._memoized: list[MemoizedServers] = []
         """The last that were asked for, if any. Servers of all ages share the list."""
+        self._checkers: dict[tuple[frozenset[str], frozenset[str]], RuleChecker] = {}
+        """By features and hidden fields. They are shared, since each has caches."""
         reader = StepReader.of(self._adapter, self._cluster)
         try:
-            setup = setup.declaring(reader.init.features)
-            checker = setup.checker(reader.hidden)
+            self._declare(reader)
         except ProfileError:
             self._cluster.close()
             raise
         self.outcome: ForeignOutcome | None = None
         """The outcome of the last step that the process has taken."""
-        self.setup = setup.space
         self._begin(reader, shortcuts=shortcuts)
+
+    def _declare(self, reader: StepReader) -> None:
+        """Set all that depends on the adapter's declarations, and so on its settings."""
+        setup = self._given.declaring(reader.init.features)
+        if (checker := self._checkers.get(key := (setup.features, reader.hidden))) is None:
+            checker = self._checkers[key] = setup.checker(reader.hidden)
+        self._free = free_settings(reader.init.settings, dict(self._adapter.options))
+        self.setup, self.settings = setup.space, tuple(it.in_force for it in self._free)
         self.checks = Checks(
             checker=checker,
             properties=judgeable(setup.space.run_properties, reader.hidden)[0],
@@ -166,7 +181,18 @@ class AdapterServers(Servers[ForeignMessage]):
             each.close()
 
     def drawn(self, chance: Random) -> Self:
-        """Some are old, if the adapter offers that. After a refusal, another age is drawn."""
+        """With settings and an age, if the adapter offers them. What it refuses is drawn again."""
+        return self._with_drawn_settings(chance)._with_drawn_age(chance)
+
+    def _with_drawn_settings(self, chance: Random) -> Self:
+        for _ in range(MOST_REFUSED_SETTINGS if self._free else 0):
+            if (settings := draw_settings(self._free, chance)) is None:
+                break
+            if servers := self.with_settings(settings):
+                return servers
+        return self
+
+    def _with_drawn_age(self, chance: Random) -> Self:
         if INITIAL_SNAPSHOT not in self.reader.init.provided or chance.random() >= OLD_SHARE:
             return self
         for _ in range(MOST_DRAWS):
@@ -177,22 +203,51 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def aged(self, age: ClusterAge | None) -> Self | None:
         """In the same process."""
-        if age == self.setup.age:
+        return self._started(age, self._chosen)
+
+    def with_settings(
+        self, settings: Sequence[SettingValue], *, others: Literal["default", "fixed"] = "default"
+    ) -> Self | None:
+        """In the same process."""
+        if others == "default":
+            return self._started(self.setup.age, options_for(settings))
+        return self._started(self.setup.age, tuple(setting.as_option for setting in settings))
+
+    @property
+    def _chosen(self) -> ChosenSettings:
+        return self._given.adapter.settings
+
+    def _started(self, age: ClusterAge | None, chosen: ChosenSettings) -> Self | None:
+        """Servers of this age and these settings in the same process, if they can begin so."""
+        if (age, chosen) == (self.setup.age, self._chosen):
             return self
-        if (reader := self.process.begin_at(age)) is None:
+        if (reader := self.process.begin_at(age, chosen)) is None:
             return None
         other = copy(self)
         other._given, other.setup = self._given.aged(age), replace(self.setup, age=age)
+        if chosen != self._chosen:
+            if len(self._adapter.initial_voters) == 1 and not allows_sole_voter(reader.initial[0]):
+                return None
+            try:
+                other._given = other._given.configured_like(reader.initial)
+                other._declare(reader)
+            except ProfileError as error:
+                self.process.note_failed_start(str(error), chosen)
+                return None
         other._begin(reader, shortcuts=self._shortcuts is not None)
         return other
 
+    def _resetting(self, work: Callable[[], None]) -> None:
+        """Do ``work`` on a process whose resets give the initial states of these servers."""
+        self.process.resetting(self._age, self._chosen, work)
+
     def memoized(self) -> Servers[ForeignMessage] | None:
-        """In a process of their own, until those of another age are asked for; None once they were
-        misled."""
+        """In a process of their own, until those of another age or other settings are asked for;
+        None once they were misled."""
         if not self._memoized:
             self._memoized.append(MemoizedServers(self._given))
         (last,) = self._memoized
-        if last.is_misled or (servers := last.aged(self.setup.age)) is None:
+        if last.is_misled or (servers := last._started(self.setup.age, self._chosen)) is None:
             last.is_misled = True
             return None
         self._memoized[0] = servers
@@ -212,7 +267,7 @@ class AdapterServers(Servers[ForeignMessage]):
                 for node, state in enumerate(cast("Sequence[ObservedState]", states), start=1)
                 for each in self._shortcuts.to(node, state.fingerprint)
             ]
-        self.process.resetting(self._age, partial(self._repeat, events, states))
+        self._resetting(partial(self._repeat, events, states))
 
     def _repeat(
         self, events: Sequence[tuple[NodeId, ForeignEvent]], states: Sequence[NodeState]
@@ -316,7 +371,7 @@ class MemoizedServers(AdapterServers):
             return stepped
         try:
             if self._ahead.get(node) != (before, ()):
-                self.process.resetting(self._age, partial(self._catch_up, node, state))
+                self._resetting(partial(self._catch_up, node, state))
             stepped = self._known[key] = super()._step(node, state, event)
         except AdapterFailed:
             self.is_misled = True

@@ -1,12 +1,13 @@
-"""The process that the runs of all ages share."""
+"""The process that the runs of all ages and settings share."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
-from model_check.oracle.adapter.cluster import Adapter, StepFailed
+from model_check.oracle.adapter.cluster import Adapter, OptionsRefused, StepFailed
 from model_check.oracle.adapter.old_start import AgeRefused
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.settings import ChosenSettings
 from model_check.oracle.foreign.reader import StepReader
 from model_check.raft.age import ClusterAge
 
@@ -21,37 +22,55 @@ class SharedProcess:
         self.waste = 0
         """See `model_check.drive.servers.Servers.waste`."""
         self.failed_start: str | None = None
-        """How the servers have first failed to begin at an age that the adapter did not refuse."""
+        """How the servers have first failed to begin in a way that the adapter did not refuse."""
+        self.generation = 0
+        """The number of times that all servers were replaced."""
 
-    def resetting(self, age: ClusterAge | None, work: Callable[[], None]) -> None:
-        """Do ``work`` on a sound process, whose resets return a server to this ``age``."""
+    def resetting(
+        self, age: ClusterAge | None, settings: ChosenSettings, work: Callable[[], None]
+    ) -> None:
+        """Do ``work`` on a sound process, whose servers have these ``settings``, and are reset to
+        this ``age``."""
         if self.failed is None or self.failed.is_alive:
-            self.cluster.age = age
             try:
+                self._prepare(age, settings)
                 return work()
-            except AdapterFailed:
-                if self.failed is None:
+            except AdapterFailed as failed:
+                if self.failed is None or isinstance(failed, OptionsRefused):
                     raise
         # A server that has failed may have damaged a process that still runs.
         self._replace()
-        self.cluster.age = age
+        self._prepare(age, settings)
         return work()
 
-    def begin_at(self, age: ClusterAge | None) -> StepReader | None:
-        """The reader for runs from this ``age``; None if the servers do not begin there."""
+    def _prepare(self, age: ClusterAge | None, settings: ChosenSettings) -> None:
+        self.cluster.age = age
+        if settings != self.cluster.settings:
+            self.generation += 1
+            self.cluster.configure(settings)
+
+    def begin_at(self, age: ClusterAge | None, settings: ChosenSettings) -> StepReader | None:
+        """The reader for runs of this ``age`` and these ``settings``; None if they cannot begin."""
+        self.generation += 1
         try:
-            self.resetting(age, lambda: self.cluster.begin_at(age))
+            self.resetting(age, settings, lambda: self.cluster.begin_at(age))
             return StepReader.of(self._adapter, self.cluster)
-        except AgeRefused:
+        except (AgeRefused, OptionsRefused):
             return None
         except AdapterFailed as failed:
-            if age is None:
+            if age is None and not settings:
                 raise
             # The Raft may be at fault, and a run from a lower age may show how.
-            self.failed_start = self.failed_start or failed.reason
+            self.note_failed_start(failed.reason, settings)
             self._replace()
             return None
 
+    def note_failed_start(self, reason: str, settings: ChosenSettings) -> None:
+        """Set `failed_start`, unless it is set."""
+        options = f" (with the options {' '.join(map('='.join, settings))})" if settings else ""
+        self.failed_start = self.failed_start or reason + options
+
     def _replace(self) -> None:
+        self.generation += 1
         self.cluster.close()
         self.cluster, self.failed = self._adapter.start(), None

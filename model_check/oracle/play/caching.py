@@ -50,6 +50,8 @@ class CachingServers(AdapterServers):
         """The history of each server in the current run."""
         self._in_adapter: dict[NodeId, _EventTree] = {}
         """The history that each server has really executed in the adapter, where that is known."""
+        self._generation = self.process.generation
+        """That of the servers which `_in_adapter` describes."""
 
     def restore(
         self,
@@ -69,9 +71,8 @@ class CachingServers(AdapterServers):
         history = self._histories[node]
         if (cached := history.steps.get(event)) is None:
             others, self._in_adapter = self._in_adapter, {}  # unknown after a failure or an error
-            cluster = self._cluster
-            if others.get(node) is not history:
-                self.process.resetting(self._age, partial(self._catch_up, node, state))
+            if others.get(node) is not history or self._generation != self.process.generation:
+                self._resetting(partial(self._catch_up, node, state))
             stepped = super()._step(node, state, event)
             cached = history.steps[event] = (
                 _EventTree((*history.events, event)),
@@ -79,7 +80,8 @@ class CachingServers(AdapterServers):
                 self.outcome,
             )
             if stepped.failure is None:
-                self._in_adapter = others if cluster is self._cluster else {}
+                self._in_adapter = others if self._generation == self.process.generation else {}
+                self._generation = self.process.generation
                 self._in_adapter[node] = cached[0]
         self._histories[node], stepped, self.outcome = cached
         return stepped

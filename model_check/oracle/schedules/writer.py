@@ -54,8 +54,8 @@ from spec.extensions.disk.evidence import disk_of
 
 def schedule_text(setup: ForeignSetup, run: ForeignReplay) -> str:
     """A run of an implementation as a schedule."""
-    adapter = setup.widened(run.initial[0].has_wide_limits).adapter
-    options = (f"option {_word(name)}={_word(value)}" for name, value in adapter.options)
+    given = setup.configured_like(run.initial).adapter.all_options
+    options = (f"option {_word(name)}={_word(value)}" for name, value in given.items())
     return _text(setup.space, options, run)
 
 

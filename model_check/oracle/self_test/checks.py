@@ -15,11 +15,12 @@ from typing import Literal, TypeAlias
 
 from model_check.drive.configurations import last_members
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
+from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, OptionsRefused, StepFailed
 from model_check.oracle.adapter.declarations import EVENT_TYPES, REPEAT
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import AdapterReply, InitOk
+from model_check.oracle.adapter.settings import BASE, DEFAULTS, preset_names
 from model_check.oracle.describe import describe_event
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.reader import StepReader
@@ -134,9 +135,10 @@ def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
         with closing(adapter.start()) as cluster:
             reader = StepReader.of(adapter, cluster)
             result = replace(result, init=reader.init, hidden=reader.hidden)
+            refused = _refused_presets(adapter, cluster)
             runs, failed = _record(cluster, reader.initial, check_time)
         result = replace(result, steps=tuple(chain(*runs)), passed=("protocol",))
-        result = replace(result, shortfalls=failed or tuple(_shortfalls(result)))
+        result = replace(result, shortfalls=failed or (*_shortfalls(result), *refused))
         with closing(adapter.start()) as cluster:
             repeater = _Repeater(cluster, reader.initial, check_time)
             for name in repeater.checks(adapter, runs):
@@ -147,6 +149,24 @@ def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
         return replace(result, failure=failure)
     except StepFailed as failure:
         return replace(result, failure=failure.as_adapters_fault())
+
+
+def _refused_presets(adapter: Adapter, cluster: Cluster) -> list[str]:
+    """Start the defaults and each preset, and return a shortfall for each refusal: searches would
+    draw again in silence. Afterwards, the servers are new and have their first settings."""
+    declared, refused = cluster.init.settings, []
+    if not declared:
+        return []
+    for name in (DEFAULTS, *preset_names(declared)):
+        try:
+            cluster.configure(((BASE, name),))
+        except OptionsRefused as refusal:
+            if not adapter.options:  # which may rule a preset out
+                refused.append(f"the adapter refuses {BASE}={name}: {refusal}")
+    cluster.configure(adapter.settings)
+    if cluster.age is not None:
+        cluster.begin_at(cluster.age)
+    return refused
 
 
 def _record(

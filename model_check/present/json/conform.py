@@ -18,8 +18,10 @@ from typing import Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
+from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.signature import Baseline
 from model_check.libraries.catalogue import LibraryChoice, choice_of
+from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import (
     ScheduledAction,
@@ -114,6 +116,9 @@ class FindingPart(ReportPart, frozen=True, kw_only=True):
     """The fault-free phase in which the cluster stalled; null unless the property is Progress."""
     schedule: SchedulePart | UnsetType = UNSET
     """The whole run with its setup: as a file, `raft-ref conform replay` takes it."""
+    settings: Sequence[SettingValue] | UnsetType = UNSET
+    """The settings of the run that are not the library's defaults. Only if the adapter declares
+    settings."""
 
 
 class KnownPart(ReportPart, frozen=True, kw_only=True):
@@ -361,7 +366,7 @@ def failure_report(command: str, failed: AdapterFailed) -> FailureReport:
 
 def finding_part(setup: ForeignSetup, finding: Finding) -> FindingPart:
     """Return a finding as a part of a report, with a schedule that replays it."""
-    moments = finding.run.moments
+    moments, settings = finding.run.moments, settings_of(finding.run.initial)
     return FindingPart(
         property=finding.violation.property,
         explanation=finding.violation.explanation,
@@ -370,6 +375,7 @@ def finding_part(setup: ForeignSetup, finding: Finding) -> FindingPart:
         actions=[encode_action(moment.action) for moment in moments],
         healing=stall_part(finding.violation),
         schedule=schedule_part(schedule_of(setup, finding.run)),
+        settings=changed_settings(settings) if settings else UNSET,
     )
 
 

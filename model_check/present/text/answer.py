@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
+    from model_check.findings.settings import SettingValue
     from model_check.findings.severity import Severity
 
 AnswerRow: TypeAlias = tuple[str, str]
@@ -51,6 +52,8 @@ class AnswerCause:
     """Wordings for a summary that is too long."""
     rows: Sequence[AnswerRow] = ()
     steps: Sequence[KeyStep] = ()
+    settings: Sequence[SettingValue] = ()
+    """All settings of the library in its run. Those that are not the default are shown."""
 
 
 @dataclass(frozen=True, kw_only=True)

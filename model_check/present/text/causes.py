@@ -20,6 +20,7 @@ from model_check.findings.severity import severity_of
 from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
+from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.describe import AnyMoment, AnyReplay
 from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.causality import needs_crash, next_restart
@@ -162,6 +163,7 @@ class ExplainedRun:
             summary=f"{lead}{seen_with}: {details}",
             briefer=briefer,
             rows=[*self._rows(), ("seen with", conditions), ("harm", search)],
+            settings=settings_of(self.run.initial),
             steps=story(self.run, self.breach, self._marks()),
         )
 

@@ -89,7 +89,7 @@ def explained_finding(text: VerdictText, finding: Finding, cost: Cost | None) ->
     """Return the run of ``finding`` together with the step to blame for it."""
     run, breaches = finding.run, [finding.breach] if finding.breach else []
     if breaches and not finding.is_broken_rule:
-        checker = text.setup.checker(text.hidden)
+        checker = text.setup.checker_of(run, text.hidden)
         breaches += rule_violations(run.initial, monitored_steps(run), checker)
     return ExplainedRun(run, decisive_breach(run, breaches, cost), cost, harmful_rules(text.costs))
 

@@ -15,6 +15,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from model_check.findings.settings import settings_phrase
 from model_check.present.text.answer import AnswerCause, Caveat, KeyStep, ShortAnswer
 from model_check.present.text.paragraph import INDENT, WIDTH, Paragraph
 
@@ -79,13 +80,14 @@ class _Page:
         self._headline = Paragraph("", [[answer.headline]], indent=2)
         self._worst, self._steps = list[Paragraph](), list[KeyStep]()
         for worst in answer.causes[:1]:
-            rows = (row.cut(4) for row in _row_paragraphs(worst.rows))
+            settings = "run", settings_phrase(worst.settings)
+            rows = (row.cut(4) for row in _row_paragraphs([settings, *worst.rows]))
             self._worst = [Paragraph(""), _cause_title(1, worst, [worst.title]).cut(4), *rows]
             self._steps = key_steps(worst.steps, MOST_STEPS)
         self._step_paragraphs = {step: [*_paragraphs_of_step(step)] for step in self._steps}
         self._others = answer.causes[1:]
         self._further = [
-            _cause_title(number, cause, [cause.summary or cause.title, *cause.briefer]).cut(2)
+            _cause_title(number, cause, [*_summaries(cause)]).cut(2)
             for number, cause in enumerate(self._others[:MOST_FURTHER], start=2)
         ]
         checked = "checked", answer.checked + answer.effort, answer.checked
@@ -195,6 +197,17 @@ def _row_paragraphs(rows: Iterable[Caveat]) -> list[Paragraph]:
         if wordings[0]:
             by_label.setdefault(label, []).append(wordings)
     return [Paragraph(_label(label), items) for label, items in by_label.items()]
+
+
+def _summaries(cause: AnswerCause) -> Iterator[str]:
+    """Yield the wordings of a further cause, the fullest first. The settings begin each of them, so
+    that a cut never hides whom the cause affects."""
+    wordings = [cause.summary or cause.title, *cause.briefer]
+    if not cause.settings:
+        yield from wordings
+        return
+    yield from (f"{settings_phrase(cause.settings, 3)}: {wording}" for wording in wordings)
+    yield f"{settings_phrase(cause.settings, 1)}: {wordings[-1]}"
 
 
 def _cause_title(number: int, cause: AnswerCause, wordings: Sequence[str]) -> Paragraph:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from model_check.oracle.adapter.settings import SettingPart
 from model_check.oracle.self_test.checks import CHECKS, SelfTest
 from model_check.oracle.self_test.visibility import Visibility
 from model_check.present.text.rows import as_line
@@ -37,6 +38,8 @@ def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
     command = describe_command(result.adapter)
     yield "adapter", command if result.init is None else f"{result.init.name} ({command})"
     yield "features", ", ".join(sorted(result.init.features)) if result.init else ""
+    for setting in result.init.settings if result.init else ():
+        yield "setting", _describe_setting(setting)
     yield "events", ", ".join(f"{name} ({count})" for name, count in result.events.items())
     yield "messages", ", ".join(kind for kind, is_read in result.kinds.items() if is_read)
     unread = ", ".join(kind for kind, is_read in result.kinds.items() if not is_read)
@@ -48,6 +51,14 @@ def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
         yield "request", result.failure.request
         yield "reply", result.failure.reply
         yield from (("stderr", line) for line in result.failure.stderr)
+
+
+def _describe_setting(setting: SettingPart) -> str:
+    """Return the option of a setting, its meaning, and its values."""
+    meaning = ": ".join(filter(None, (setting.name, setting.about)))
+    values = [f"default {setting.default}", *map(" ".join, setting.presets.items())]
+    values += [f"drawn from {', '.join(dict.fromkeys(setting.draw))}"] if setting.draw else []
+    return f"{setting.option}{meaning and f' ({meaning})'}: {'; '.join(values)}"
 
 
 def _visibility_rows(visible: Visibility) -> Iterator[tuple[str, str]]:

@@ -18,9 +18,11 @@ from itertools import repeat
 import click
 
 from model_check.findings.cost import Cost
+from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.libraries.catalogue import arguments_of, choice_of
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import server_name
 from model_check.oracle.foreign.finding import Finding
@@ -205,6 +207,7 @@ def _finding_details(finding: Finding, cost: Cost | None) -> str:
         if cost is None and severity_of(finding.labels) == "minor":
             lines += as_rows([("safe", risk_of(finding.labels))])
     lines += describe_cost(cost)
+    lines += as_rows([("run", settings_phrase(settings_of(finding.run.initial)))])
     if breach is not None and not finding.is_broken_rule:
         lines += [
             f"  {'broken first':<12} {breach.rule.id} by action {breach.action}: "
