@@ -14,6 +14,7 @@ from msgspec import structs
 
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
+from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.ladder import (
     LADDER_OPTIONS,
@@ -167,6 +168,12 @@ class PlayOptions(_SearchOptions):
 @dataclass(frozen=True, kw_only=True)
 class _ConformOptions(PlayOptions):
     ladder: LadderOptions = group_field(LadderOptions)
+    coverage_path: Path | None = option_field(
+        "--coverage",
+        type=click.Path(dir_okay=False, path_type=Path),
+        help="With --library: write the lines of its protocol code that the check has run to this "
+        "file: a cover profile for Go, LCOV for Rust, or JaCoCo's XML for Java.",
+    )
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -268,13 +275,15 @@ def conform_command(options: _ConformOptions, /) -> int:
     of_play = ["schedules", "walks", "servers", "voters", "properties", "rules"]
     of_play += [] if given("library_name", *LADDER_OPTIONS) else ["seed"]
     of_play += [] if options.plan.engine == "ray" else ["engine"]
-    if not is_ladder(of_play, LADDER_OPTIONS):
+    if not is_ladder(of_play, [*LADDER_OPTIONS, "coverage_path"]):
         return _play(options)
-    known = options.known_findings(options.ladder.junit_path)
+    known = options.known_findings(options.ladder.junit_path, options.coverage_path)
+    coverage = options.coverage_path and CoverageRecorder(library, options.coverage_path)
     setup, sinks, write_junit = _prepared(options), options.sinks, options.ladder.write_junit
     require_writable(options.ladder.junit_path)
+    adapter = replace(setup.adapter, command=coverage.command) if coverage else setup.adapter
     try:
-        result, subject = _ladder(options, replace(setup, baseline=known))
+        result, subject = _ladder(options, replace(setup, adapter=adapter, baseline=known))
     except KeyboardInterrupt:  # also at the deadline
         write_junit(error_as_junit("stopped while the adapter was being tested"))
         raise
@@ -289,6 +298,11 @@ def conform_command(options: _ConformOptions, /) -> int:
         return adapter_failed(failure, setup, sinks, github=options.github)
     text = text_of_foreign_ladder(result, subject)
     text = with_baseline(text, result.known, known, is_complete=not result.unfinished_rungs)
+    if coverage:
+        unmeasured = replace(text.setup.adapter, command=setup.adapter.command)
+        text = replace(
+            text, setup=replace(text.setup, adapter=unmeasured), code_coverage=coverage.write()
+        )
     sinks.show(partial(foreign_ladder_report, result, text), text)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)

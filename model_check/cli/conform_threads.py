@@ -9,9 +9,11 @@ from pathlib import Path
 from typing import Protocol
 
 import click
+from msgspec import structs
 
 from model_check.cli.answers import show_lines
 from model_check.cli.baseline import BaselineOptions
+from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.exit_codes import exit_code
 from model_check.cli.ladder import MOST_WORKERS, LadderOptions
 from model_check.cli.options.budget import deadline_of
@@ -35,7 +37,7 @@ _APPLICABLE = frozenset(
     {
         *("library_name", "source", "baseline_path", "update_baseline", "depth", "seed"),
         *("max_seconds", "workers", "stop_at_first", "verbose", "json_path", "junit_path"),
-        *("github", "schedule_path"),
+        *("github", "schedule_path", "coverage_path"),
     }
 )
 """The parameters of ``raft-ref conform`` that apply to such a library. All others are refused."""
@@ -56,6 +58,8 @@ class _Options(Protocol):
     @property
     def schedule_path(self) -> str | None: ...
     @property
+    def coverage_path(self) -> Path | None: ...
+    @property
     def github(self) -> bool: ...
 
 
@@ -65,12 +69,13 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
     json_path, keep = options.sinks.json_path, options.schedule_path
     _require_applicable(library, plan)
     require_writable(json_path, ladder.junit_path)
-    known = baseline.read(library, json_path, ladder.junit_path)
+    known = baseline.read(library, json_path, ladder.junit_path, options.coverage_path)
+    coverage = options.coverage_path and CoverageRecorder(library, options.coverage_path)
     if keep is not None:
         with usable(Path(keep)):
             Path(keep).mkdir(parents=True, exist_ok=True)
     runs = ThreadedPlan(
-        harness=Path(library_command(library)[0]),
+        harness=Path((coverage.command if coverage else library_command(library))[0]),
         unusual=frozenset(library.library.unusual_conditions),
         runs=RUNS[ladder.depth],
         seed=plan.seed,
@@ -91,6 +96,8 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
                 shutil.rmtree(place)
         outcome = _update_baseline(outcome, baseline, library)
     report = threaded_report(outcome, library)
+    if coverage:
+        report = structs.replace(report, code_coverage=coverage.write())
     has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]
     inconclusive_reason = report.reason if report.verdict == "inconclusive" else None
     ladder.write_junit(causes_as_junit(texts, inconclusive_reason))

@@ -28,6 +28,7 @@ from model_check.ladder.subject import CounterexampleT, RungResult
 from model_check.ladder.text import CORE_VERDICTS, milestone_names, notes_on_ladder
 from model_check.ladder.verdict import PlanResult
 from model_check.libraries.catalogue import choice_of
+from model_check.libraries.coverage.meter import CodeCoverage
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
@@ -228,6 +229,7 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
     played: PlayedPart
     baseline: Sequence[KnownPart] = ()
+    code_coverage: CodeCoverage | None = None
 
 
 def core_ladder_report(result: PlanResult[CheckResult]) -> CoreLadderReport:

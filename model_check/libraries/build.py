@@ -14,23 +14,33 @@ import platform
 import re
 import shutil
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
-from model_check.libraries import go_runtime
+from msgspec import structs
+
+from model_check.libraries import go_runtime, source_code
+from model_check.libraries.build_errors import build_error, is_in_adapter
 from model_check.libraries.cache import BuildCache, cache_directory
 from model_check.libraries.cargo import Cargo
 from model_check.libraries.catalogue import MANIFEST, Library, LibraryChoice, LibraryError
 from model_check.libraries.checkout import Checkout, Files, mirror, read_files
 from model_check.libraries.go import Go
 from model_check.libraries.maven import Maven
-from model_check.libraries.toolchain import CompileError, Toolchain
+from model_check.libraries.probes.braces import library_sources, with_probes
+from model_check.libraries.probes.table import RUNTIMES, ProbeTable
+from model_check.libraries.toolchain import CompileError, Instrumentation, Toolchain
 from model_check.oracle.skeletons import skeleton_files
 
 TOOLCHAINS: Mapping[str, type[Toolchain]] = {"go": Go, "rust": Cargo, "java": Maven}
 """The toolchain for each language that a library's manifest can name."""
 
 
-def built(choice: LibraryChoice, say: Callable[[str], None] = lambda _: None) -> tuple[str, ...]:
+def built(
+    choice: LibraryChoice,
+    say: Callable[[str], None] = lambda _: None,
+    instrumentation: Instrumentation = "probes",
+) -> tuple[str, ...]:
     """Return the command that starts the adapter, after building it if necessary.
 
     The command is valid until this process ends. ``say`` gets lines of progress.
@@ -40,13 +50,13 @@ def built(choice: LibraryChoice, say: Callable[[str], None] = lambda _: None) ->
     """
     tools, cache = TOOLCHAINS[choice.library.language], BuildCache(choice.name)
     variants, checkout = adapter_variants(choice.library), _read_checkout(choice, tools)
-    key = _cache_key(choice, variants, checkout)
+    key = _cache_key(choice, variants, checkout, instrumentation)
     try:
         while (build := cache.use(key, tools.program)) is None:
             with cache.locked(lambda: say(f"waiting for another build of {choice.name}")) as lock:
                 if cache.use(key, tools.program) is None:
-                    toolchain = tools(choice, checkout, cache.work, lock, say)
-                    cache.add(key, _compile_first_variant(toolchain, variants))
+                    toolchain = tools(choice, checkout, cache.work, lock, say, instrumentation)
+                    cache.add(key, _compile(toolchain, variants))
     except OSError as error:
         raise LibraryError(
             f"cannot build in {cache_directory()}: {error}; set XDG_CACHE_HOME to a writable "
@@ -90,49 +100,82 @@ def _read_checkout(choice: LibraryChoice, tools: type[Toolchain]) -> Checkout | 
         raise LibraryError(f"cannot read {error.filename}: {error.strerror}") from None
 
 
-def _cache_key(choice: LibraryChoice, variants: Sequence[Files], checkout: Checkout | None) -> str:
+def _cache_key(
+    choice: LibraryChoice,
+    variants: Sequence[Files],
+    checkout: Checkout | None,
+    instrumentation: Instrumentation,
+) -> str:
     """Return a digest of the platform, the library, the adapter and the code that builds them.
 
     The compiler's version is left out, so that a cached build can be used without a compiler.
     """
     subject = choice.version if checkout is None else checkout.package
-    digest = hashlib.sha256(ascii((platform.system(), platform.machine(), subject)).encode())
+    digest = hashlib.sha256(
+        ascii((platform.system(), platform.machine(), subject, instrumentation)).encode()
+    )
     tools = TOOLCHAINS[choice.library.language]
     modules = [Path(inspect.getfile(toolchain)) for toolchain in (Toolchain, tools)]
     if choice.library.has_threads:
         modules.append(Path(go_runtime.__file__))
-    recipe = {module.name: module.read_bytes() for module in modules}
+    modules += [Path(source_code.__file__), *filter(Path.is_file, RUNTIMES.iterdir())]
+    recipe = {"/".join(module.parts[-2:]): module.read_bytes() for module in modules}
     for number, files in enumerate([recipe, checkout.files if checkout else {}, *variants]):
         for name, content in sorted(files.items()):
             digest.update(ascii((number, name, len(content))).encode() + content)
     return digest.hexdigest()[:24]
 
 
-def _compile_first_variant(toolchain: Toolchain, variants: Sequence[Files]) -> Path:
-    """Build the first variant that compiles, and return the directory with the result."""
-    choice, output, log = toolchain.choice, toolchain.work / "output", toolchain.work / "build.log"
+def _compile(toolchain: Toolchain, variants: Sequence[Files]) -> Path:
+    """Announce the build, do it, and return the directory with the result."""
+    choice = toolchain.choice
     for tool in toolchain.tools:
         toolchain.find_tool(tool)
     release = f"{choice.package} {choice.version} and " if choice.version else ""
+    purpose = " with coverage" if toolchain.instrumentation == "coverage" else ""
     toolchain.say(
-        f"building the adapter for {choice}; {toolchain.tools[0]} downloads {release}the "
+        f"building the adapter for {choice}{purpose}; {toolchain.tools[0]} downloads {release}the "
         "dependencies, unless it has them"
     )
-    if toolchain.checkout is not None:
-        mirror(toolchain.checkout.files, toolchain.work / "source")
+    return _compile_first_variant(toolchain, variants)
+
+
+def _compile_first_variant(toolchain: Toolchain, variants: Sequence[Files]) -> Path:
+    """Build the first variant that compiles, and return the directory with the result."""
+    output = toolchain.work / "output"
     failures: list[CompileError] = []
     for files in variants:
         shutil.rmtree(output, ignore_errors=True)
         output.mkdir()
         try:
-            toolchain.compile(files, output)
+            _with_sources(toolchain, files, output).compile(files, output)
         except CompileError as error:
             failures.append(error)
             continue
         if not (output / toolchain.program).exists():
             raise LibraryError(f"the build left no adapter: reinstall {toolchain.tools[0]}")
         return output
-    # The variant with the shortest errors is probably the one for this version.
-    nearest = min(failures, key=lambda failure: len(failure.output))
-    log.write_text(nearest.output, "utf-8")
-    raise LibraryError(f"{nearest}. The whole output is in {log}")
+    has_compiled = any(is_in_adapter(failure, toolchain) for failure in failures)
+    if toolchain.instrumentation == "probes" and not has_compiled:
+        # Probes must neither prevent a check, nor appear in the compiler's messages.
+        return _compile_first_variant(replace(toolchain, instrumentation="none"), variants)
+    raise build_error(failures, toolchain)
+
+
+def _with_sources(toolchain: Toolchain, files: Files, output: Path) -> Toolchain:
+    """Copy the library to the build directory, and return the toolchain that compiles that copy.
+
+    In Rust and Java, an instrumented release is compiled like a checkout. Go adds its own probes.
+    """
+    checkout, language, origin = toolchain.checkout, toolchain.choice.library.language, ""
+    if language != "go" and toolchain.instrumentation != "none":
+        if checkout is None:
+            origin = str(toolchain.download_release(files))
+            checkout = Checkout(read_files(Path(origin)), Path())
+        table = ProbeTable(library_sources(checkout, language))
+        if toolchain.instrumentation == "probes":
+            checkout, table = with_probes(checkout, language)
+        structs.replace(table, origin=origin).write(output)
+    if checkout is not None:
+        mirror(checkout.files, toolchain.work / "source")
+    return replace(toolchain, checkout=checkout)

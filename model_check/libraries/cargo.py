@@ -12,6 +12,7 @@ import json
 import os
 import re
 import shutil
+import sys
 import tomllib
 from collections.abc import Mapping
 from pathlib import Path
@@ -22,6 +23,15 @@ from model_check.libraries.checkout import Files, directories, mirror
 from model_check.libraries.toolchain import DEEPEST_PACKAGE, OutputPatterns, Toolchain
 
 _MANIFEST = "Cargo.toml"
+_WRAPPER = "rustc-with-coverage"
+_WITH_COVERAGE = """#!/bin/sh
+case "$CARGO_CRATE_NAME" in
+adapter | {crate}) exec "$@" -Cinstrument-coverage {flags} ;;
+esac
+exec "$@"
+"""
+"""A wrapper of rustc that instruments the library, and the adapter, in which the library's generic
+code is compiled. ``RUSTFLAGS`` would rebuild and slow down all dependencies."""
 
 
 class Cargo(Toolchain):
@@ -39,6 +49,8 @@ class Cargo(Toolchain):
         r"|--offline was specified",
         no_version=r"failed to select a version for the requirement `PACKAGE ",
         error=r"^error.*(\n *-->)?",
+        in_library=r"^error.*\n *--> [\w/-]*(?<![\w-])src/[\w/]+\.rs",
+        in_adapter=r"could not compile `adapter`",
     )
 
     @classmethod
@@ -66,19 +78,19 @@ class Cargo(Toolchain):
         """
         dropped = ("CARGO_PROFILE_", "CARGO_BUILD_TARGET", "CARGO_BUILD_BUILD_DIR", "CARGO_TERM_")
         flags = ("--cap-lints=warn", f"--remap-path-prefix={self.work / 'source'}=")
+        wrapper = {"RUSTC_WRAPPER": str(self.work / _WRAPPER)}
         return {
             name: value for name, value in os.environ.items() if not name.startswith(dropped)
         } | {
             "CARGO_TARGET_DIR": str(self.work / "target"),
             "CARGO_ENCODED_RUSTFLAGS": "\x1f".join(flags),
             "CARGO_TERM_COLOR": "never",
+            **(wrapper if self.instrumentation == "coverage" else {}),
         }
 
     def compile(self, files: Files, output: Path) -> None:
         """Point ``Cargo.toml`` at the release or the checkout, and build."""
-        manifest = self._with_chosen_library(tomllib.loads(files[_MANIFEST].decode()))
-        text = "".join(f"{name} = {_as_toml(value)}\n" for name, value in manifest.items())
-        mirror({**files, _MANIFEST: text.encode()}, self.work / "adapter")
+        self._write_project(files)
         build = ("build", "--release", "--bin=adapter", "--message-format=json-render-diagnostics")
         try:  # otherwise, Cargo asks the registry whenever the lock file has to change
             self.run("cargo", "tree", "--offline", "--edges=no-dev")
@@ -89,6 +101,40 @@ class Cargo(Toolchain):
         executables = re.findall(r'"executable":("(?:[^"\\]|\\.)*")', printed)
         if executables:
             shutil.copy(json.loads(executables[-1]), output / self.program)
+
+    def download_release(self, files: Files) -> Path:
+        """Return the directory of the release in Cargo's cache."""
+        package = self.choice.package
+        # Without the adapter's features, which this release may not have.
+        manifest = tomllib.loads(files[_MANIFEST].decode())
+        manifest["dependencies"] = {package: {"default-features": False}}
+        manifest.pop("features", None)
+        self._write_project({**files, _MANIFEST: _manifest_text(manifest)})
+        hosts = re.findall(r"(?m)^host: (\S+)", self.run("cargo", "-vV"))
+        query = "metadata", "--format-version=1", *(f"--filter-platform={host}" for host in hosts)
+        try:
+            printed = self.run("cargo", *query, "--offline")
+        except LibraryError:
+            printed = self.run("cargo", *query)
+        crates = {it["name"]: it for it in json.loads(printed.splitlines()[-1])["packages"]}
+        return Path(crates[package]["manifest_path"]).parent
+
+    def _write_project(self, files: Files) -> None:
+        """Write the adapter's files, for the chosen library and instrumentation."""
+        manifest = self._with_chosen_library(tomllib.loads(files[_MANIFEST].decode()))
+        crate = manifest["dependencies"][self.choice.package].get("package", self.choice.package)
+        settings: dict[str, object] = {"debug": "line-tables-only"}  # for the stack of a panic
+        if self.instrumentation == "coverage":
+            settings = {"codegen-units": 8}  # Cargo ignores a wrapper, but keeps profiles apart
+            # Only macOS can map the counters to a file without this.
+            flags = "" if sys.platform == "darwin" else "-Cllvm-args=-runtime-counter-relocation"
+            script = _WITH_COVERAGE.format(crate=crate.replace("-", "_"), flags=flags)
+            (self.work / _WRAPPER).write_text(script, "utf-8")
+            (self.work / _WRAPPER).chmod(0o755)
+        release = manifest.setdefault("profile", {}).setdefault("release", {})
+        for name in ("adapter", crate):
+            release.setdefault("package", {}).setdefault(name, {}).update(settings)
+        mirror({**files, _MANIFEST: _manifest_text(manifest)}, self.work / "adapter")
 
     def failure(self, tool: str, output: str) -> LibraryError:
         """Return the error for a failed command, without the JSON lines in Cargo's output."""
@@ -136,6 +182,10 @@ def _manifest_in(directory: Path) -> dict[str, Any]:
         return tomllib.loads(path.read_text("utf-8-sig", "replace")) if path.is_file() else {}
     except tomllib.TOMLDecodeError as error:
         raise LibraryError(f"{path} is not TOML 1.0: {error}; correct it") from None
+
+
+def _manifest_text(manifest: Mapping[str, object]) -> bytes:
+    return "".join(f"{name} = {_as_toml(value)}\n" for name, value in manifest.items()).encode()
 
 
 def _as_toml(value: object) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Literal
 
@@ -24,6 +25,23 @@ MANIFEST = "library.toml"
 
 class LibraryError(Exception):
     """A library cannot be chosen, built or run. The message says why, and what to do."""
+
+
+class ProtocolCode(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The part of a library whose coverage is measured: all but generated code, printing, test
+    helpers, transports and file stores. Nothing is left out for being hard to reach."""
+
+    without_files: tuple[str, ...] = ()
+    """Patterns for paths in the library's package. A ``*`` also matches ``/``."""
+    without_functions: tuple[str, ...] = ()
+    """Patterns for names such as ``Status.String`` or ``Vote::fmt``."""
+
+    def has(self, file: str, function: str) -> bool:
+        """Return whether the function of this name in this file is protocol code."""
+        return not (
+            any(fnmatchcase(file, pattern) for pattern in self.without_files)
+            or any(fnmatchcase(function, pattern) for pattern in self.without_functions)
+        )
 
 
 class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -55,6 +73,7 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """The rare events that the harness notes, by which `model_check.findings.races` tells races."""
     limits: str = ""
     """The parts of the library that the harness leaves out, as a passing verdict names them."""
+    protocol_code: ProtocolCode = ProtocolCode()
 
     @property
     def directory(self) -> Path:

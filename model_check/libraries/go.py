@@ -21,6 +21,7 @@ from pathlib import Path
 from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.checkout import Files, mirror
 from model_check.libraries.go_runtime import build_in_virtual_time
+from model_check.libraries.probes.go import add_go_probes
 from model_check.libraries.processes import run_tool
 from model_check.libraries.toolchain import CompileError, OutputPatterns, Toolchain
 
@@ -144,6 +145,8 @@ class Go(Toolchain):
         r"|connection reset|Could not resolve host",
         no_version=r"PACKAGE.*(unknown revision|invalid|: 4\d\d |no such file)",
         error=r"\.go:\d+",
+        in_library=r"^\w[\w/.-]*\.go:\d+",
+        in_adapter=r"^\./\w+\.go:\d+",
     )
 
     @classmethod
@@ -179,6 +182,8 @@ class Go(Toolchain):
         else:
             edits = [*self._replacements(module, Path("../source", self.checkout.package))]
         self.run("go", "mod", "edit", f"-droprequire={package}", *edits)
+        if self.instrumentation != "none":
+            add_go_probes(self, module).write(output)
         target = "-o", output / self.program, "."
         if not self.choice.library.has_threads:
             self.run("go", "build", *target)
@@ -187,6 +192,13 @@ class Go(Toolchain):
         build_in_virtual_time(
             root, self.work, lambda flags: self.run("go", "build", *flags, *target)
         )
+
+    def download_release(self, files: Files) -> Path:
+        """Return the directory of the release in Go's module cache."""
+        mirror(files, self.work / "adapter")
+        release = f"{self.choice.package}@v{self.choice.version}"
+        printed = self.run("go", "mod", "download", "-json", release)
+        return Path(json.loads(printed[printed.index("{") :])["Dir"])
 
     def _replacements(self, module: str, directory: Path) -> Iterator[str]:
         """Yield the flags for ``go mod edit`` that take ``module`` from the checkout's

@@ -1,9 +1,8 @@
 """Builds the adapter for a Raft library in Java. Maven fetches the jars, and javac compiles.
 
 An adapter is a small program that links a Raft library, and lets the checker feed its servers one
-event at a time. If the user gives a checkout, its sources are compiled in place of the library's
-jar. So the checkout may use Maven or Gradle, and nothing is installed into the user's local
-repository.
+event at a time. The library's sources are compiled in place of its jar. So a checkout may use Maven
+or Gradle, and nothing is installed into the user's local repository.
 """
 
 from __future__ import annotations
@@ -18,11 +17,17 @@ from tempfile import TemporaryDirectory
 from zipfile import ZipFile
 
 from model_check.libraries.checkout import Files, mirror
+from model_check.libraries.probes.table import RUNTIMES
 from model_check.libraries.toolchain import OutputPatterns, Toolchain
 
-_COPY_JARS = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies"
-"""The Maven goal that copies a project's dependencies into a directory."""
-_SOURCES, _RESOURCES = "src/main/java", "src/main/resources"
+_PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
+"""The Maven plugin that downloads jars into a directory."""
+JACOCO_AGENT = "jacoco/org.jacoco.agent-runtime.jar"
+JACOCO_CLI = "jacoco/org.jacoco.cli-nodeps.jar"
+_JACOCO = "org.jacoco.agent:0.8.13:jar:runtime", "org.jacoco.cli:0.8.13:jar:nodeps"
+_STANDARD_OUTPUT = b"new FileOutputStream(FileDescriptor.out)"
+"""The expression with which the protocol file opens the stream for its replies."""
+SOURCES, _RESOURCES = "src/main/java", "src/main/resources"
 _JVM_OPTIONS = "jvm.options"
 """An adapter's file with arguments for ``java``."""
 _WARM_UP = "warm-up.jsonl"
@@ -43,12 +48,14 @@ class Maven(Toolchain):
         no_network=r"Could not transfer|in offline mode|failed to transfer",
         no_version=r"(Could not find artifact|Failure to find) PACKAGE:|PACKAGE:\S+ was not found",
         error=r"error: |\[ERROR\]",
+        in_library=rf"^{SOURCES}/\S+: error",
+        in_adapter=r"^\w+\.java:\d+: error",
     )
 
     @classmethod
     def package_in(cls, directory: Path) -> str | None:
         """Return the name of ``directory`` if it is a module in Maven's standard layout."""
-        return directory.name if (directory / _SOURCES).is_dir() else None
+        return directory.name if (directory / SOURCES).is_dir() else None
 
     @classmethod
     def root_of(cls, package: Path, source: Path) -> Path:
@@ -75,6 +82,11 @@ class Maven(Toolchain):
         shared = [f"-XX:SharedArchiveFile={archive}"] if archive.exists() else []
         return *java, *shared, "Adapter"
 
+    @classmethod
+    def build_of(cls, command: Sequence[str]) -> Path:
+        """Return the directory of the build that a result of `command` starts."""
+        return Path(command[1].removeprefix("@")).parent
+
     def environment(self) -> Mapping[str, str]:
         """Return the user's environment variables, minus options for javac such as ``-Werror``."""
         return {name: value for name, value in os.environ.items() if name != "JDK_JAVAC_OPTIONS"}
@@ -83,6 +95,8 @@ class Maven(Toolchain):
         """Compile the adapter, and the checkout if there is one."""
         library, module, classes = self.choice.library, self.work / "source", output / "classes"
         mirror(files, self.work / "adapter")
+        if self.instrumentation == "coverage":
+            files = self._add_jacoco(files, output)
         for name in (_JVM_OPTIONS, _WARM_UP):
             (output / name).write_bytes(files.get(name, b""))
         sources = [Path(name) for name in files if name.endswith(".java")]
@@ -94,19 +108,50 @@ class Maven(Toolchain):
             settings.append(f"-DexcludeArtifactIds={library.package.partition(':')[2]}")
             sources += (
                 source
-                for source in (module / _SOURCES).rglob("*.java")
+                for source in (module / SOURCES).rglob("*.java")
                 if source.stem != "module-info"
             )
             if (module / _RESOURCES).is_dir():
                 shutil.copytree(module / _RESOURCES, classes)
-        self.run("mvn", "--batch-mode", "--update-snapshots", _COPY_JARS, *settings)
+        self._fetch("copy-dependencies", *settings)
         options = ["--release", "17", "-encoding", "UTF-8", "-proc:none", "-nowarn"]
+        options.append("-J-XX:TieredStopAtLevel=1")  # javac ends before optimising it pays off
         options.append("-XDstringConcat=inline")  # otherwise, each start generates code for it
-        self.run("javac", *options, "-cp", output / "jars/*", "-d", classes, *sources)
+        paths = os.pathsep.join(str(output / jar) for jar in ("jars/*", JACOCO_AGENT))
+        self.run("javac", *options, "-cp", paths, "-d", classes, *sources)
         with ZipFile(output / self.program, "w") as jar:  # the JVM archives no loose classes
             for path in sorted(classes.rglob("*")):
                 jar.write(path, path.relative_to(classes))
         shutil.rmtree(classes)
+
+    def download_release(self, files: Files) -> Path:
+        """Unpack the release's jar of sources as a module, and return its directory."""
+        root, jar = (
+            self.work / "release",
+            f"{self.choice.package}:{self.choice.version}:jar:sources",
+        )
+        mirror(files, self.work / "adapter")
+        shutil.rmtree(root, ignore_errors=True)
+        self._fetch("unpack", f"-Dartifact={jar}", f"-DoutputDirectory={root / SOURCES}")
+        return root
+
+    def _add_jacoco(self, files: Files, output: Path) -> Files:
+        """Download JaCoCo. Write and return the adapter's files, changed to save its data."""
+        target = f"-DoutputDirectory={(output / JACOCO_AGENT).parent}"
+        for jar in _JACOCO:
+            self._fetch("copy", f"-Dartifact=org.jacoco:{jar}", "-Dmdep.stripVersion=true", target)
+        protocol = files[self.protocol_file]
+        assert _STANDARD_OUTPUT in protocol
+        files = {
+            **files,
+            self.protocol_file: protocol.replace(_STANDARD_OUTPUT, b"new CoverageOutput()"),
+            "CoverageOutput.java": (RUNTIMES / "CoverageOutput.java").read_bytes(),
+        }
+        mirror(files, self.work / "adapter")
+        return files
+
+    def _fetch(self, goal: str, *settings: str) -> None:
+        self.run("mvn", "--batch-mode", "--update-snapshots", f"{_PLUGIN}:{goal}", *settings)
 
 
 def _archive_classes(java: Sequence[str], archive: Path) -> None:

@@ -12,15 +12,19 @@ import os
 import re
 import shutil
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import ClassVar
+from typing import ClassVar, Literal, TypeAlias
 
 from model_check.libraries.catalogue import Library, LibraryChoice, LibraryError
 from model_check.libraries.checkout import Checkout, Files, directories, read_files
 from model_check.libraries.processes import run_tool
 from raft_ref.files.text import abridged, listed
+
+Instrumentation: TypeAlias = Literal["none", "probes", "coverage"]
+"""The code that a build adds to the library: `model_check.libraries.probes`, or the counters of the
+language's coverage tool."""
 
 DEEPEST_PACKAGE = 3
 """The number of directory levels of a checkout in which the library is looked for."""
@@ -31,9 +35,11 @@ _INTERRUPTED = re.compile(r"signal: (killed|terminated)|SIGKILL|SIGTERM|[Nn]o sp
 class CompileError(LibraryError):
     """The sources do not compile. The adapter's files for another API of the library may."""
 
-    def __init__(self, message: str, output: str = "") -> None:
+    def __init__(self, message: str, output: str = "", line: str = "") -> None:
         super().__init__(message)
         self.output = output
+        self.line = line
+        """The first error in the output."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,6 +56,10 @@ class OutputPatterns:
     """Matches a complaint that the release does not exist. ``PACKAGE`` stands for its package."""
     error: str
     """Matches an error of the compiler."""
+    in_library: str
+    """Matches a sign that the library's own sources do not compile."""
+    in_adapter: str
+    """Matches a sign that the adapter's sources do not compile."""
 
 
 @dataclass(frozen=True)
@@ -66,6 +76,7 @@ class Toolchain(ABC):
     raft-ref still keeps other builds out."""
     say: Callable[[str], None]
     """Shows a line of progress."""
+    instrumentation: Instrumentation = "none"
 
     tools: ClassVar[tuple[str, ...]]
     """The programs that must be installed. The first of them downloads the dependencies."""
@@ -80,6 +91,10 @@ class Toolchain(ABC):
     @abstractmethod
     def compile(self, files: Files, output: Path) -> None:
         """Build the adapter that consists of ``files`` into the empty directory ``output``."""
+
+    @abstractmethod
+    def download_release(self, files: Files) -> Path:
+        """Return a directory with the release's sources, for the adapter with these ``files``."""
 
     @classmethod
     @abstractmethod
@@ -96,6 +111,11 @@ class Toolchain(ABC):
         """Return the command that starts the adapter in the directory ``build``."""
         return (str(build / cls.program),)
 
+    @classmethod
+    def build_of(cls, command: Sequence[str]) -> Path:
+        """Return the directory of the build that a result of `command` starts."""
+        return Path(command[0]).parent
+
     def environment(self) -> Mapping[str, str]:
         """Return the build's environment variables: the user's, minus project-specific flags."""
         return os.environ
@@ -108,12 +128,23 @@ class Toolchain(ABC):
             LibraryError: if it is not installed.
         """
         if (path := shutil.which(name)) is None:
-            raise LibraryError(f"this library needs {name}, which is not on the PATH: {cls.remedy}")
+            others = ", ".join(tool for tool in cls.tools if tool != name)
+            also = others and f" (a build also needs {others})"
+            raise LibraryError(
+                f"this library needs {name}, which is not on the PATH{also}: {cls.remedy}"
+            )
         return os.path.abspath(path)
 
     @classmethod
     def read_checkout(cls, library: Library, source: Path) -> Checkout:
-        """Find ``library`` in or below the directory ``source``, and return its files.
+        """Find ``library`` in or below the directory ``source``, and return its files."""
+        package = cls.find_package(library, source)
+        root = cls.root_of(package, source)
+        return Checkout(read_files(root), package.relative_to(root))
+
+    @classmethod
+    def find_package(cls, library: Library, source: Path) -> Path:
+        """Return the directory of ``library`` in or below the directory ``source``.
 
         A fork may have another name, so the package is first recognised by a typical file, such as
         etcd raft's ``rawnode.go``, and only then by its name. The match nearest to ``source`` wins.
@@ -141,8 +172,7 @@ class Toolchain(ABC):
             raise LibraryError(
                 f"{package} and {others[0]} both hold {library.name}: give --source one of them"
             )
-        root = cls.root_of(package, source)
-        return Checkout(read_files(root), package.relative_to(root))
+        return package
 
     def run(self, tool: str, *arguments: str | Path) -> str:
         """Run a tool in the adapter's directory, and return its output.
@@ -207,4 +237,6 @@ class Toolchain(ABC):
             or first_line_with(r"\S")
             or f"{tool} failed without a message"
         )
-        return CompileError(f"the adapter does not build with {choice} ({line}): {remedy}", output)
+        return CompileError(
+            f"the adapter does not build with {choice} ({line}): {remedy}", output, line
+        )

@@ -22,6 +22,7 @@ from model_check.libraries.catalogue import (
     libraries,
 )
 from model_check.libraries.known_bugs import shipped_schedules
+from model_check.libraries.toolchain import Instrumentation
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.settings import BASE
@@ -144,7 +145,9 @@ def _require_known_options(adapter: LibraryAdapter) -> None:
             raise click.UsageError(f"{library.name} has no option {name}, only {', '.join(known)}")
 
 
-def library_command(choice: LibraryChoice) -> tuple[str, ...]:
+def library_command(
+    choice: LibraryChoice, instrumentation: Instrumentation = "probes"
+) -> tuple[str, ...]:
     """The command of the library's adapter or harness, which is built if need be.
 
     Raises:
@@ -154,7 +157,7 @@ def library_command(choice: LibraryChoice) -> tuple[str, ...]:
     start = time.monotonic()
     try:
         with live_status(f"building the adapter for {choice}"):
-            command = built(choice, lambda line: click.echo(line, err=True))
+            command = built(choice, lambda line: click.echo(line, err=True), instrumentation)
     except LibraryError as error:
         raise click.ClickException(str(error)) from None
     # A cold cache must not use up --budget, and so change the verdict.

@@ -111,6 +111,7 @@ def _commit_by_vote_hint(explained: ExplainedRun) -> Caveat:
 
 def _caveats(text: VerdictText) -> Iterator[Caveat]:
     """Yield the rows that weaken the verdict: limits, allowed deviations, and unchecked rules."""
+    yield "coverage", str(text.code_coverage or "")
     yield from text.limits
     if not text.setup.space.rules:
         yield "not judged", "the rules (--no-rules)"

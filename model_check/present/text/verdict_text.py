@@ -21,6 +21,7 @@ from model_check.findings.cost import Cost
 from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.libraries.catalogue import arguments_of, choice_of
+from model_check.libraries.coverage.meter import CodeCoverage
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
@@ -79,6 +80,7 @@ class VerdictText:
     """The fields of a server's state that the adapter does not show."""
     known: frozenset[int] = frozenset()
     """The indexes of the entries of the baseline (the user's accepted findings) that were seen."""
+    code_coverage: CodeCoverage | None = None
     scope: str = ""
     """The work that was done, in a few words. Only the default output uses this and the following
     fields."""
@@ -149,7 +151,8 @@ def show_verdict(text: VerdictText, rendering: Rendering) -> None:
         f"not judged: {name}, since {describe_undecidable(lacking, text.hidden)}"
         for name, lacking in text.unjudged.items()
     ]
-    lines = [text.headline, *as_rows(text.rows), *map(as_line, (*unjudged, *text.notes))]
+    rows = as_rows([*text.rows, ("coverage", str(text.code_coverage or ""))])
+    lines = [text.headline, *rows, *map(as_line, (*unjudged, *text.notes))]
     click.echo("\n".join(lines), err=rendering != "table")
     show_findings(text, rendering)
 

@@ -82,6 +82,8 @@ def _caveats(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[Cavea
 
     A row has a label, a text, and perhaps a shorter text for when space is tight.
     """
+    if report.code_coverage:
+        yield "coverage", str(report.code_coverage)
     is_complete = report.runs == report.planned
     rule_of_entry = {str(entry): entry.violates for entry in outcome.plan.baseline}
     for label, text in baseline_rows(outcome.plan.baseline, outcome.seen, is_complete=is_complete):

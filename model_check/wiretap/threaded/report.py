@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from model_check.libraries.catalogue import LibraryChoice
+from model_check.libraries.coverage.meter import CodeCoverage
 from model_check.present.json.conform import KnownPart, known_parts
 from model_check.present.json.report import Count, Report, ReportPart
 from model_check.present.text.summary import count
@@ -78,6 +79,7 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     doubts: Sequence[str]
     """The reasons why the check is incomplete."""
     baseline: Sequence[KnownPart]
+    code_coverage: CodeCoverage | None = None
 
 
 def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> ThreadedReport:

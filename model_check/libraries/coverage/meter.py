@@ -1,0 +1,113 @@
+"""The base class for measuring a library's code coverage, and the result of a measurement."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from abc import ABC, abstractmethod
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import ClassVar, Literal, NamedTuple
+
+import msgspec
+
+from model_check.libraries.build import TOOLCHAINS
+from model_check.libraries.catalogue import LibraryChoice, LibraryError
+from model_check.libraries.probes.table import ProbeTable, read_probe_table
+from model_check.libraries.processes import run_tool
+from model_check.libraries.toolchain import Instrumentation
+from raft_ref.files.text import abridged
+
+
+class CodeCoverage(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The share of the library's protocol code that the check has run."""
+
+    file: str
+    """The path given to `--coverage`."""
+    unit: Literal["statements", "lines"]
+    covered: int
+    total: int
+
+    def __str__(self) -> str:
+        share = 1000 * self.covered // max(self.total, 1) / 10  # never rounded up to 100
+        return f"{share}% of the protocol code ({self.covered:,} of {self.total:,} {self.unit})"
+
+
+class CoverageFile(NamedTuple):
+    """The text of a coverage file, and its sums."""
+
+    text: str
+    covered: int
+    total: int
+
+
+@dataclass(frozen=True)
+class CoverageMeter(ABC):
+    """One measurement, over all processes of a library's adapter or harness."""
+
+    choice: LibraryChoice
+    command: tuple[str, ...]
+    """The command of a build with the meter's `instrumentation`."""
+    directory: Path
+    """An empty directory for the counts."""
+
+    instrumentation: ClassVar[Instrumentation] = "coverage"
+    unit: ClassVar[Literal["statements", "lines"]] = "lines"
+
+    @classmethod
+    def find_tools(cls) -> Sequence[str]:
+        """Return the paths of the tools that the meter needs besides those of a build.
+
+        Raises:
+            LibraryError: if one is missing.
+        """
+        return ()
+
+    @abstractmethod
+    def start(self) -> Sequence[str]:
+        """Prepare the counts, and return the command of an adapter that adds to them."""
+
+    @abstractmethod
+    def read(self) -> CoverageFile:
+        """Return the coverage of the protocol code so far."""
+
+    def launcher(self) -> Path:
+        """`start`, and return a script that runs its command, since a harness is a single file."""
+        script = self.directory / "adapter"
+        script.write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(self.start())} "$@"\n'))
+        script.chmod(0o700)
+        return script
+
+    @property
+    def build(self) -> Path:
+        """The directory of the measured build."""
+        return TOOLCHAINS[self.choice.library.language].build_of(self.command)
+
+    @cached_property
+    def table(self) -> ProbeTable:
+        """The library's code in that build."""
+        if (table := read_probe_table(self.build)) is None:
+            raise LibraryError(
+                f"{self.choice} does not compile with counters: leave out --coverage"
+            )
+        return table
+
+    def is_protocol_code(self, file: str, line: int) -> bool:
+        """Return whether this line of a file in the library's package counts."""
+        function, protocol = self.table.function_at(file, line), self.choice.library.protocol_code
+        return file in self.table.sources and protocol.has(file, function.name if function else "")
+
+    def run(self, *command: str | Path) -> str:
+        """Run a tool, and return its output.
+
+        Raises:
+            LibraryError: if it fails.
+        """
+        exit_code, output = run_tool(command, self.directory, os.environ)
+        if exit_code:
+            raise LibraryError(
+                f"{command[0]} has failed: {abridged(' '.join(output.split()), 400)}"
+            )
+        return output
