@@ -116,8 +116,13 @@ class Cargo(Toolchain):
             printed = self.run("cargo", *query, "--offline")
         except LibraryError:
             printed = self.run("cargo", *query)
-        crates = {it["name"]: it for it in json.loads(printed.splitlines()[-1])["packages"]}
-        return Path(crates[package]["manifest_path"]).parent
+        for line in re.findall(r'(?m)^\{"packages".*', printed):
+            for crate in json.loads(line)["packages"]:
+                if crate["name"] == package:
+                    return Path(crate["manifest_path"]).parent
+        raise LibraryError(
+            f"the build left no adapter, since cargo lists no {package}: reinstall cargo"
+        )
 
     def _write_project(self, files: Files) -> None:
         """Write the adapter's files, for the chosen library and instrumentation."""

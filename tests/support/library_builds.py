@@ -47,7 +47,7 @@ def fork_of(name: str) -> dict[str, bytes]:
 
 def is_edited(command: tuple[str, ...]) -> bool:
     build = Path(next(word for word in command if "/builds/" in word).lstrip("@")).parent
-    return any(EDITED in path.read_bytes() for path in build.rglob("*") if path.is_file())
+    return any(EDITED in path.read_bytes() for path in build.glob("adapter*"))
 
 
 def lint(name: str) -> None:
@@ -87,7 +87,9 @@ class BuildTests:
         broken.write_bytes(broken.read_bytes() + b"}")
         done = run_on(name, "conform", "--source", source)
         assert (done.returncode, done.stdout) == (2, "")
-        assert re.search(rf"does not build .*{broken.name}:\d+", done.stderr), done.stderr
+        assert re.search(rf"does not compile by itself .*{broken.name}:\d+", done.stderr), (
+            done.stderr
+        )
 
     def test_an_unknown_version_is_named(self, name):
         done = run_on(f"{name}@3.99.0", "conform")

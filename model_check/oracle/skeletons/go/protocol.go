@@ -14,6 +14,7 @@ import (
 	"os"
 	"path"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"strings"
 )
@@ -459,6 +460,9 @@ func (d *dispatcher) answer(line []byte) (reply []byte) {
 			reply = r.failed(codeMalformed, cause)
 		default:
 			reply = r.failed(codeCrash, "panic", panicSite(), ": ", cause)
+			if os.Getenv("RAFT_REF_STACKS") != "" {
+				debug.PrintStack()
+			}
 		}
 	}()
 	switch {

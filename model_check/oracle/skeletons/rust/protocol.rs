@@ -719,6 +719,10 @@ fn record_panics() {
         let (path, line) = info.location().map_or(("", 0), |at| (at.file(), at.line()));
         let file = path.rsplit(['/', '\\']).next().unwrap_or(path); // the same on every machine
         PANIC.lock().unwrap().get_or_insert(format!("panic at {file}:{line}: {text}"));
+        // Not RUST_BACKTRACE, which many CI jobs set: a search may meet thousands of panics.
+        if std::env::var_os("RAFT_REF_STACKS").is_some() {
+            eprintln!("{}", std::backtrace::Backtrace::force_capture());
+        }
     }));
 }
 
