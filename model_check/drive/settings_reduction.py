@@ -139,6 +139,8 @@ def _moves_like(
             sent[position] = run.sent
         if position < len(states):
             yield from _catching_up(run, move, states[position])
+    if states and old.stall is None:  # the violation may come a few messages later
+        yield from _exchange(run, old.moves[-1])
 
 
 def _releasing(
@@ -158,12 +160,17 @@ def _releasing(
 def _catching_up(
     run: Run[MessageT], move: RunMove[MessageT], goal: NodeState
 ) -> Iterator[RunMove[MessageT]]:
-    """Yield the work and messages of the servers of ``move`` until the acting server is as far as
-    ``goal``. With smaller batches, for example, the same entries take several messages."""
+    """Yield the `_exchange` after ``move`` until the acting server is as far as ``goal``.
+    With smaller batches, for example, the same entries take several messages."""
 
     def is_behind(_: object) -> bool:
         state = run.states[move.node - 1]
         return state.log.last_index < goal.log.last_index or state.commit_index < goal.commit_index
 
+    return takewhile(is_behind, _exchange(run, move))
+
+
+def _exchange(run: Run[MessageT], move: RunMove[MessageT]) -> Iterator[RunMove[MessageT]]:
+    """Yield the pending work and messages of the one or two servers of ``move``."""
     nodes = move.sent_message.link if move.sent_message else (move.node,)
-    return takewhile(is_behind, islice(stabilizing(run, nodes), MOST_ADDED))
+    return islice(stabilizing(run, nodes), MOST_ADDED)

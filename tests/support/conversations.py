@@ -24,6 +24,7 @@ PROGRAMS = {
     "careless": SUPPORT / "careless_adapter.py",
     "membership": SUPPORT / "membership_adapter.py",
     "misbehaving": SUPPORT / "misbehaving.py",
+    "settings": SUPPORT / "settings_adapter.py",
     "snapshots": SUPPORT / "snapshot_adapter.py",
     "vacuous": SUPPORT / "vacuous.py",
 }

@@ -2,6 +2,7 @@
 
 ``PreVote`` and ``disk`` change the declared features. The library refuses ``Sticky`` without
 ``PreVote``. The options ``refuses`` and ``panics`` name a ``Batch`` that fails at ``init``.
+With ``mutant=ID``, all settings have that bug.
 """
 
 from __future__ import annotations
@@ -50,6 +51,8 @@ class SettingsHost:
                     return {"type": "error", "code": code, "text": "bad Batch"}
             if options.pop("fast") == "true" and "bug" in given:
                 options["mutant"] = given["bug"]
+            if "mutant" in given:
+                options["mutant"] = given["mutant"]
             reply = json.loads(host.reply(json.dumps(request | {"options": options})))
             if reply["type"] == "error":
                 return reply

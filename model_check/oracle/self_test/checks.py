@@ -20,7 +20,7 @@ from model_check.oracle.adapter.declarations import EVENT_TYPES, REPEAT
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import AdapterReply, InitOk
-from model_check.oracle.adapter.settings import BASE, DEFAULTS, preset_names
+from model_check.oracle.adapter.settings import BASE, DEFAULTS, free_settings, preset_names
 from model_check.oracle.describe import describe_event
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.reader import StepReader
@@ -157,11 +157,13 @@ def _refused_presets(adapter: Adapter, cluster: Cluster) -> list[str]:
     declared, refused = cluster.init.settings, []
     if not declared:
         return []
+    # A setting that the user has pinned may rule a preset out.
+    is_pinned = free_settings(declared, dict(adapter.options)) != declared
     for name in (DEFAULTS, *preset_names(declared)):
         try:
             cluster.configure(((BASE, name),))
         except OptionsRefused as refusal:
-            if not adapter.options:  # which may rule a preset out
+            if not is_pinned:
                 refused.append(f"the adapter refuses {BASE}={name}: {refusal}")
     cluster.configure(adapter.settings)
     if cluster.age is not None:
