@@ -192,7 +192,7 @@ def test_a_saved_run_has_its_settings_in_every_output(is_json, tmp_path, monkeyp
     assert raft_ref(["conform", "replay", "run", *outputs, "--", *setup.adapter.command]) == 1
     assert "with FastPath=true" in capsys.readouterr().out
     assert "with FastPath=true" in Path("page.html").read_text()
-    (finding,) = json.loads(Path("report.json").read_text())["findings"]
+    finding = json.loads(Path("report.json").read_text())["finding"]
     assert finding["settings"] == [
         {"option": "fast", "name": "FastPath", "default": "false", "values": ["true"] * 3}
     ]
