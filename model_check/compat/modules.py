@@ -424,6 +424,7 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.guided.retaking": "model_check.drive.retaking",
     "model_check.oracle.guided.goals": (
         "model_check.drive.healing.goals",
+        "model_check.drive.healing.exemptions",
         "model_check.drive.healing.lack: Lack",
         "model_check.drive.healing.reads: MOST_READS",
     ),

@@ -101,7 +101,8 @@ class AgeReduction(Generic[MessageT]):
             take_moves(run, _prelude(run, old), limit=PRELUDE * len(run.nodes), take=take)
         take_moves(run, _shifted_moves(run, old, without), limit=2 * len(old.moves), take=take)
         if old.stall is not None and run.violated is None:
-            run = heal(run, old.stall.down, before_each=self._before_each).run
+            down, workload = old.stall.down, old.stall.workload
+            run = heal(run, down, workload=workload, before_each=self._before_each).run
         self._steps += len(run.moves) + servers.waste - waste
         return run if run.label == old.label and not run.is_known() else None
 

@@ -5,7 +5,8 @@ failure, and from spending its time on restarts and timeouts. Time is counted in
 that results do not depend on the machine.
 
 A finding is named by a *label*: the violated property or rule, or for a failure `TOTALITY` (the
-property that every step has a result), optionally with a colon and the kind of failure.
+property that every step has a result), optionally with a colon and the kind of failure. A
+stall has `PROGRESS`, a colon and its symptom.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from model_check.findings.crashes import HANG_KEY, failure_key
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 
 MOST_KINDS = 8
@@ -32,9 +34,16 @@ def is_failure(label: str) -> bool:
     return label.partition(":")[0] == TOTALITY
 
 
+def is_stall(label: str) -> bool:
+    """Whether ``label`` names a lack of progress."""
+    return label.partition(":")[0] == PROGRESS
+
+
 def is_known(label: str, known: Collection[str]) -> bool:
     """Whether to leave a finding unreported: its label is among the ``known`` labels, or it is a
-    failure and `MOST_KINDS` failures are known."""
+    failure and `MOST_KINDS` failures are known. `PROGRESS` alone stands for all stalls."""
+    if is_stall(label) and PROGRESS in known:
+        return True
     return label in known or (is_failure(label) and sum(map(is_failure, known)) >= MOST_KINDS)
 
 

@@ -183,7 +183,13 @@ class MoveRemoval(Generic[MessageT]):
         if old.stall is None or len(run.moves) > max_length:
             return None
         down, trusts = old.stall.down - {revived}, self._trusts_fingerprints
-        healing = heal(run, down, trusts_fingerprints=trusts, before_each=self._before_each)
+        healing = heal(
+            run,
+            down,
+            workload=old.stall.workload,
+            trusts_fingerprints=trusts,
+            before_each=self._before_each,
+        )
         self.steps += healing.steps
         record.add(run, has_checkpoint=True)
         return self._accept_if_same_violation(old, healing.run, record)

@@ -9,12 +9,16 @@ from __future__ import annotations
 
 from typing import Generic
 
+from model_check.drive.configurations import last_members
 from model_check.drive.links import SentMessage
 from model_check.drive.servers import MessageT, Servers
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
+    Index,
     InstallSnapshot,
+    Leader,
+    Members,
     NodeId,
     ReadLost,
     ReadReady,
@@ -45,8 +49,14 @@ class RequestRecord(Generic[MessageT]):
         """The reads that have been neither answered nor refused, nor ended by a crash."""
         self.last_command = 0
         """The highest number among the commands v1, v2, ... that clients have sent."""
+        self.asked: frozenset[type] = frozenset()
+        """Which of `ChangeRequest` and `TransferRequest` have occurred."""
         self.accepted: frozenset[type] = frozenset()
-        """Which of `ChangeRequest` and `TransferRequest` have ever changed a server's state."""
+        """Which of them have ever changed a server's state."""
+        self.configurations: frozenset[Members] = frozenset()
+        """The configurations that leaders have appended on request."""
+        self.transferring: frozenset[tuple[Term, Index]] = frozenset()
+        """The terms and commit indexes that leaders have had during transfers."""
 
     def copy(self) -> RequestRecord[MessageT]:
         """The same record, for another continuation of the run."""
@@ -63,10 +73,18 @@ class RequestRecord(Generic[MessageT]):
         elif isinstance(step.event, ClientRequest):
             if (number := step.event.command[1:20]).isdecimal():
                 self.last_command = max(self.last_command, int(number))
-        elif isinstance(step.event, (ChangeRequest, TransferRequest)) and step.after != step.before:
-            self.accepted |= {type(step.event)}
-        if not self.unanswered:
-            return
+        elif isinstance(step.event, (ChangeRequest, TransferRequest)):
+            self.asked |= {type(step.event)}
+            if step.after != step.before:
+                self.accepted |= {type(step.event)}
+            if step.after.log.last_index > step.before.log.last_index:
+                self.configurations |= {last_members(step.after.log)}
+        if isinstance(role := step.before.role, Leader) and role.transferee is not None:
+            self.transferring |= {(step.before.current_term, step.after.commit_index)}
+        if self.unanswered:
+            self._note_answers(step)
+
+    def _note_answers(self, step: MonitoredStep) -> None:
         if isinstance(step.event, Restart):
             self.unanswered = {(node, read) for node, read in self.unanswered if node != step.node}
         for output in step.outputs:

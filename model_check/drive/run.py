@@ -184,8 +184,8 @@ class Run(Generic[MessageT]):
 
     @property
     def label(self) -> str:
-        """The name of the violation, or the kind of failure; empty if there is neither."""
-        return self.failure or self.violated or ""
+        """The name of the violation, with the kind of a failure or stall; empty without one."""
+        return self.stall.label if self.stall else self.failure or self.violated or ""
 
     @property
     def ending(self) -> Signature | None:

@@ -119,7 +119,8 @@ class SettingsReduction(Generic[MessageT]):
     def _if_same_violation(self, run: Run[MessageT]) -> Run[MessageT] | None:
         old = self.run
         if old.stall is not None and run.violated is None:
-            healing = heal(run, old.stall.down, before_each=self._before_each)
+            down, workload = old.stall.down, old.stall.workload
+            healing = heal(run, down, workload=workload, before_each=self._before_each)
             run = healing.run
             self._steps += healing.steps
         return run if run.label == old.label and not run.is_known() else None

@@ -85,7 +85,8 @@ class BaselineMonitor:
     def of_stall(self, stall: Stall) -> Signature:
         """Return the signature of a run that has ended without making progress."""
         detail = without_numbers(stall.goal)
-        return Signature(PROGRESS, stall.key or "", self._needs(PROGRESS), detail=detail)
+        key = "/".join(filter(None, (stall.key, stall.symptom)))
+        return Signature(PROGRESS, key, self._needs(PROGRESS), detail=detail)
 
     def of_property(self, name: str) -> list[Signature]:
         """Return the signatures of a violation of the property ``name`` by the last step.

@@ -27,6 +27,7 @@ from model_check.findings.conditions import (
     without_background,
     without_variations,
 )
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from spec.monitor.run import RuleViolation
 
@@ -48,7 +49,8 @@ class Signature:
     """The name of a rule or a property."""
     key: str = ""
     """The stable name of the broken part of the rule, of the kind of failure, or of the missed
-    goal. An entry of a baseline with an empty key fits any key."""
+    goal. An entry of a baseline with an empty key fits any key. A stall's key may be
+    ``goal/symptom``, which an entry with either part fits, too."""
     needs: frozenset[str] = frozenset()
     """The conditions that the run had met; for an entry, the conditions that a run must have
     met."""
@@ -65,10 +67,14 @@ class Signature:
         """Return whether ``other`` has this rule and key, and all of these conditions."""
         return (
             self.violates == other.violates
-            and self.key in ("", other.key)
+            and (self.key in ("", other.key) or self.key in other._stall_keys)
             and self.needs <= other.needs
             and all(set() < other.values(name) <= self.values(name) for name, _ in self.step)
         )
+
+    @property
+    def _stall_keys(self) -> list[str]:
+        return self.key.split("/") if self.violates == PROGRESS else []
 
     def values(self, name: str) -> set[str]:
         """Return the allowed values of one field of the step; an empty set allows any value."""
@@ -87,7 +93,7 @@ class Signature:
     @property
     def of_cause(self) -> Signature:
         """A wider signature, which covers the violations that probably have the same cause."""
-        return Signature(self.violates, needs=essential(self.needs))
+        return Signature(self.violates, "".join(self._stall_keys[-1:]), essential(self.needs))
 
     def generalized(
         self, *searches: Collection[Signature], others: Iterable[Signature] = ()

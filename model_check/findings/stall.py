@@ -43,8 +43,13 @@ GoalKey: TypeAlias = Literal[
     "new-read-pending",
     "read-refused",
     "log-grows",
+    "leader-deposed",
 ]
 """The stable name of a missed goal. Baselines store these names, so they never change."""
+
+HealingWorkload: TypeAlias = Literal["none", "command", "change", "transfer", "wait", "all"]
+"""What a healing phase asks of a cluster that has caught up; see
+`model_check.drive.healing.goals`."""
 
 
 class StuckRead(NamedTuple):
@@ -82,3 +87,13 @@ class Stall(Violation):
     """The read that keeps the goal from being reached, if a read does."""
     evidence: str = ""
     """The part of the explanation that says why the goal should have been reached."""
+    workload: HealingWorkload = "all"
+    symptom: str = ""
+    """The stable name of the way in which the cluster is stuck; empty if only the goal is known."""
+    obstacle: str = ""
+    """The symptom in words: what is refused, repeated or left undone."""
+
+    @property
+    def label(self) -> str:
+        """The name that stalls share if they probably have one cause."""
+        return f"{PROGRESS}: {self.symptom or self.key}"

@@ -322,4 +322,4 @@ def _confirmed(run: Run[Message]) -> RungFinding[CheckResult]:
         notes=["a guided random run found this"],
     )
     result = CheckResult(replace(setup, bounds=bounds), "reference", found, replayed)
-    return RungFinding((name,), found.depth, result)
+    return RungFinding((name,), found.depth, result, failure=run.label if run.stall else None)

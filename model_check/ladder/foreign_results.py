@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from model_check.findings.stall import Stall
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import RungFinding, RungResult
 from model_check.oracle.foreign.finding import Finding
@@ -57,4 +58,6 @@ def rung_finding(finding: Finding, *, is_shortened: bool = True) -> RungFinding[
     rule."""
     label, *rules = finding.labels
     names, failure = (finding.violation.property, *rules), label if finding.is_failure else None
+    if isinstance(finding.violation, Stall):
+        failure = finding.violation.label
     return RungFinding(names, len(finding.run.moments), finding, is_shortened, failure=failure)

@@ -38,7 +38,7 @@ from model_check.drive.consequences.causes import (
     single_causes,
 )
 from model_check.drive.consequences.guides import Guide, guide_of
-from model_check.drive.failures import is_failure
+from model_check.drive.failures import is_failure, is_stall
 from model_check.drive.guided.earlier_violations import EarlierViolations
 from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank
 from model_check.findings.signature import covering
@@ -88,7 +88,7 @@ class PresumedCause(Generic[CounterexampleT]):
     def is_open(self) -> bool:
         """Whether a search may find a worse consequence. That is not so once damage to data is
         shown, or if the cause is a crash or a stall without a broken rule."""
-        is_final = all(is_failure(name) or name == PROGRESS for name in self.violated)
+        is_final = all(is_failure(name) or is_stall(name) for name in self.violated)
         return (
             bool(self.findings)
             and not is_final
@@ -177,6 +177,8 @@ class FindingGroups(Generic[CounterexampleT]):
         in_order = (*(signature for _, signature in signatures.breaches), *signatures.of_finding)
         # If a rule is broken several times, the breach nearest to the violation names the cause.
         latest = {signature.violates: signature for signature in in_order}
+        if PROGRESS in latest:
+            latest[finding.reported.labels[0]] = latest[PROGRESS]
         names: list[str] = []
         for rule in self._rules_to_blame(finding) or [finding.reported.labels[0]]:
             names += self.cause_names.of(latest[rule]) if rule in latest else [rule]

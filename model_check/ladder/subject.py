@@ -65,7 +65,7 @@ class RungFinding(Generic[CounterexampleT]):
     cost: Cost | None = None
     """The consequences of the bug behind it, which are searched for after the last rung."""
     failure: str | None = None
-    """The label of a failed step, if its kind is known."""
+    """The label of a stall, or of a failed step if its kind is known."""
     signatures: RunSignatures = field(default_factory=RunSignatures)
     """The signatures of the violations in its run, which `Subject.with_signatures` adds."""
 

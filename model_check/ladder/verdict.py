@@ -19,6 +19,7 @@ from functools import cached_property
 from typing import Generic, Literal
 
 from model_check.drive.guided.extent import RunExtent, greatest
+from model_check.drive.healing.exemptions import REMEDIES
 from model_check.drive.healing.healed import Healed
 from model_check.findings.cost import Cost
 from model_check.kernel.stop_reason import limit_of
@@ -193,7 +194,12 @@ class PlanResult(Generic[CounterexampleT]):
         for result in self.results:
             if result.inconclusive_reason is not None:
                 return f"rung {result.rung.name}: {result.inconclusive_reason}"
-        return "; ".join([*self._without_effect(), *self.subject.shortfalls()]) or None
+        stalls = (
+            f"a run stalled, and cannot be judged: {why} ({REMEDIES[why]})"
+            for why in self.healed.undecided
+            if why in REMEDIES
+        )
+        return "; ".join([*self._without_effect(), *self.subject.shortfalls(), *stalls]) or None
 
     def _describe_unfinished(self) -> str:
         """Say why the plan was not finished, what is left, and which depth would fit the budget."""

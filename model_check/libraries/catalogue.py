@@ -172,6 +172,7 @@ class LibraryAdapter(Adapter):
     """A shipped adapter. Its command is in the cache, and may be gone after this process."""
 
     choice: LibraryChoice
+    is_shipped = True
 
 
 def choice_of(adapter: Adapter) -> LibraryChoice | None:

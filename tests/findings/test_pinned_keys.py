@@ -32,7 +32,9 @@ def keys_of_findings():
             for node in ast.walk(ast.parse(text)):
                 if isinstance(node, ast.keyword) and node.arg == "key":
                     yield from (f"{kind}: {key}" for key in strings_in(node))
-    for key in re.findall(r'(?:UnmetGoal|_Demand)\(\s*"(.*?)"', "".join(sources("goals"))):
+    for key in re.findall(
+        r'(?:UnmetGoal|_Demand|StallSymptom)\(\s*"(.*?)"', "".join(sources("goals"))
+    ):
         yield f"goals: {key}"
     for key in re.findall(r'\.report\w*\([^,()]+, "(.*?)"', "".join(sources("harness"))):
         yield f"harness: {key}"

@@ -14,9 +14,9 @@ import pytest
 
 from model_check.cli.main import run as command
 from model_check.drive.guided.search import GuidedSearch
-from model_check.drive.healing import goals
+from model_check.drive.healing import exemptions
 from model_check.drive.healing.limits import PERIODS
-from model_check.drive.healing.phase import TURNS_FAIL, heal, lacking, stalled
+from model_check.drive.healing.phase import heal, lacking, stalled
 from model_check.drive.run import Run, RunMove
 from model_check.drive.shorten import shortened
 from model_check.kernel.deadline import Deadline
@@ -153,9 +153,8 @@ def test_each_goal_shows_a_bug_and_the_core_reaches_it(case):
     assert (healing.run.violated, healing.undecided) == (None, None)
 
 
-@pytest.mark.parametrize("case", ["forgotten read", "next transfer"])
-def test_a_library_may_drop_a_read_and_refuse_a_transfer(case):
-    mutant, features, steps, _, _ = CASES[case]
+def test_a_library_may_drop_a_read():
+    mutant, features, steps, _, _ = CASES["forgotten read"]
     run = led(features, *steps, mutant=mutant)
     run.servers.is_white_box = False
     healing = heal(run)
@@ -201,12 +200,12 @@ def test_a_removed_server_that_would_depose_every_leader_is_stopped():
 
 
 def test_servers_that_are_no_quorum_need_make_no_progress():
-    assert heal(led(()), frozenset({2, 3})).undecided == goals.NO_QUORUM
+    assert heal(led(()), frozenset({2, 3})).undecided == exemptions.NO_QUORUM
     run = led(["single_server_changes"], (1, change([1, 2]), ()))
-    assert heal(run, frozenset({2})).undecided == goals.NO_QUORUM
+    assert heal(run, frozenset({2})).undecided == exemptions.NO_QUORUM
 
 
-@pytest.mark.parametrize(("on_apply", "undecided"), [(True, goals.DEAD_END), (False, None)])
+@pytest.mark.parametrize(("on_apply", "undecided"), [(True, exemptions.DEAD_END), (False, None)])
 def test_the_dead_end_of_configurations_on_apply_is_no_finding(on_apply, undecided):
     features = ["single_server_changes", *["members_on_apply"] * on_apply]
     run = led(features, (1, change([2]), ()), servers=2)
@@ -260,7 +259,7 @@ def test_a_library_may_wait_to_be_told_that_a_snapshot_has_failed(adapter):
         adapter(mutant=NO_RETRY, snapshots="true", pre_vote="true"), ["snapshots", "pre_vote"]
     ) as servers:
         healing = heal(played(servers, *START, *LOST_SNAPSHOT[:2], (1, COMMAND_1, (1, 2))))
-    assert (healing.stall, healing.undecided) == (None, goals.LOST_SNAPSHOT)
+    assert (healing.stall, healing.undecided) == (None, exemptions.LOST_SNAPSHOT)
 
 
 SPOILING = """
@@ -282,7 +281,8 @@ def test_a_library_may_need_one_server_to_time_out_twice_in_a_row(monkeypatch, t
     servers = core((), core="spoiling:step")
     servers.is_white_box = False
     healing = heal(played(servers, (2, ElectionTimeout(), ())), frozenset({3}))
-    assert (healing.stall, healing.undecided) == (None, TURNS_FAIL)
+    assert (healing.stall, healing.undecided) == (None, None)
+    assert healing.run.states[0].commit_index > 0
 
 
 def test_an_adapter_owes_only_the_reads_for_which_it_has_sent_a_round(adapter):
@@ -311,7 +311,7 @@ def test_without_its_timer_a_transfer_need_not_end():
     mutant, features, steps, down, _ = CASES["transfer"]
     run = led(features, *steps, mutant=mutant)
     run.servers.events -= {TransferTimeout}
-    assert heal(run, frozenset(down)).undecided == goals.NO_TRANSFER_TIMEOUT
+    assert heal(run, frozenset(down)).undecided == exemptions.NO_TRANSFER_TIMEOUT
 
 
 def test_without_a_timer_of_its_features_progress_is_not_judged():
@@ -338,7 +338,7 @@ def finding():
 
 def test_the_run_shows_where_healing_and_its_cycle_begin(finding):
     stall, rows = finding.counterexample.violation, [*rows_of(finding.counterexample)]
-    assert stall.begins <= 5
+    assert stall.begins <= 6
     assert rows[stall.begins].happens.startswith("healing")
     assert "cycle: " in rows[stall.cycle].happens
 

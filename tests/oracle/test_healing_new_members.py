@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from model_check.drive.healing import goals
+from model_check.drive.healing import exemptions
 from model_check.drive.healing.phase import heal
 from raft_ref import Compact
 from tests.oracle.test_guided import core
@@ -33,4 +33,8 @@ def test_a_member_may_refuse_such_a_snapshot_although_it_holds_the_entries(monke
     run = played(servers, *START, joins, (1, Compact(1), ()))
     assert run.states[2].log.last_index == 1
     healing = heal(run)
-    assert (healing.stall, healing.undecided) == (None, goals.OLD_SNAPSHOT)
+    assert (healing.stall, healing.undecided) == (None, None)
+    assert healing.run.states[2].log.snapshot_index == 2
+    servers.events -= {Compact}
+    healing = heal(run)
+    assert (healing.stall, healing.undecided) == (None, exemptions.OLD_SNAPSHOT)

@@ -61,7 +61,7 @@ def test_a_run_whose_progress_stops():
     with opaque(setup) as servers:
         run = heal(played(servers, *START, *LOST_ENTRY), trusts_fingerprints=True).run
         shortest, is_minimal = shortened_within(run, Deadline())
-    assert (is_minimal, shortest.label) == (True, "Progress")
+    assert (is_minimal, shortest.label) == (True, "Progress: entries-not-sent")
     assert [*needless(setup, confirmed(setup, shortest))] == []
 
 

@@ -17,6 +17,7 @@ from collections.abc import Collection, Iterable
 
 from model_check.findings.conditions import unusual
 from model_check.findings.signature import Signature, widest
+from model_check.findings.stall import PROGRESS
 from spec.rules import RULES_BY_ID
 
 _NUMBER_SEPARATOR = " #"
@@ -41,9 +42,9 @@ class CauseNames:
     def add(self, signature: Signature) -> None:
         """Record a later finding. It is a further cause of a known rule if no cause of that rule
         covers it or has the same unusual conditions. Names that were given stay valid."""
-        same_rule = [cause for cause in self._causes if cause.violates == signature.violates]
+        same_rule = self._alike(signature)
         rare = unusual(signature.needs)
-        if same_rule and not any(
+        if (same_rule or signature.violates == PROGRESS) and not any(
             cause.covers(signature) or unusual(cause.needs) == rare for cause in same_rule
         ):
             self._causes.append(signature.of_cause)
@@ -52,7 +53,7 @@ class CauseNames:
         """Return the name of the cause that best fits ``signature``, followed by the names that
         this cause has under related rules."""
         name, needs = signature.violates, signature.needs
-        same_rule = [known for known in self._causes if known.violates == name]
+        same_rule = self._alike(signature)
         fitting = [known for known in (*same_rule, *self._related(name)) if known.needs <= needs]
         cause = min(fitting or same_rule, key=lambda known: len(known.needs - needs), default=None)
         if cause is None:
@@ -77,6 +78,11 @@ class CauseNames:
             by_name[name] for rival in rivals for name in self.of(rival) if name not in cause_names
         ]
 
+    def _alike(self, signature: Signature) -> list[Signature]:
+        """Return the causes that break the same rule, or that stall with the same symptom."""
+        wanted = signature.violates, signature.of_cause.key
+        return [cause for cause in self._causes if (cause.violates, cause.key) == wanted]
+
     def _name(self, violated: str, cause: Signature) -> str:
         """Return the name of ``cause`` under the rule ``violated``."""
         first = next((known for known in self._causes if known.violates == violated), cause)
@@ -92,7 +98,7 @@ class CauseNames:
         return [
             cause
             for cause in self._causes
-            if unusual(cause.needs) and _group(cause.violates) == _group(name)
+            if unusual(cause.needs) and _group(cause.violates) == _group(name) != PROGRESS
         ]
 
 

@@ -18,8 +18,9 @@ from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT, Servers
 from model_check.findings.signature import Signature
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Action
-from raft_ref import NodeId, NodeState
+from raft_ref import NodeState
 from raft_ref.event_kinds import EnvironmentEvent
 
 
@@ -31,9 +32,8 @@ class VariantRun(NamedTuple):
     """The rules that the run had broken before this violation."""
     initial: tuple[NodeState, ...]
     actions: list[Action[EnvironmentEvent, Any]]
-    down: frozenset[NodeId] | None
-    """For a run that stalls in a fault-free phase after `actions`, the servers that stay down in
-    that phase. None for any other run."""
+    stall: Stall | None
+    """The stall of a fault-free phase after `actions`; None for any other violation."""
 
     @property
     def order(self) -> tuple[int, int, int]:
@@ -44,8 +44,8 @@ class VariantRun(NamedTuple):
         """Replay the run on ``servers``. Return it if it ends in the same violation, and is not a
         crash or a stall that is listed as known; otherwise None."""
         run = Run.of(servers, self.actions, only=self.signature.violates)
-        if self.down is not None and run.violated is None:
-            run = heal(run, self.down).run
+        if self.stall is not None and run.violated is None:
+            run = heal(run, self.stall.down, workload=self.stall.workload).run
         return run if run.violated == self.signature.violates and not run.is_known() else None
 
 
@@ -61,8 +61,7 @@ class VariantRuns:
         self.signatures.add(signature)
         stall = run.stall
         actions = [move.action for move in run.moves[: stall.begins if stall else None]]
-        down = stall.down if stall else None
-        new = VariantRun(signature, earlier, run.servers.initial, actions, down)
+        new = VariantRun(signature, earlier, run.servers.initial, actions, stall)
         if not any(_is_simpler(kept, new) for kept in self.runs):
             self.runs = [*(kept for kept in self.runs if not _is_simpler(new, kept)), new]
 

@@ -13,8 +13,7 @@ A *move* is one event at a server, or the delivery or loss of one message.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from functools import cached_property
+from collections.abc import Iterator, Sequence
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from model_check.drive.configurations import change_towards, last_members
@@ -61,10 +60,11 @@ class AskedChanges(NamedTuple):
 
 
 class ChangeGoals:
-    """The goals for changes in ``run``. There are none unless the run has asked for a change."""
+    """The goals for changes in ``run``. There are none unless the run has asked for a change.
+    A change concerns the first server in ``order`` that it fits."""
 
-    def __init__(self, run: Run[Any]) -> None:
-        self._run = run
+    def __init__(self, run: Run[Any], order: Sequence[NodeId]) -> None:
+        self._run, self._order = run, order
         self._has_accepted = ChangeRequest in run.requests.accepted
         self._first = last_members(run.servers.initial[0].log)
         self.asked = AskedChanges()
@@ -80,7 +80,7 @@ class ChangeGoals:
     def unmet_goals(self, leader: NodeId, up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
         """Yield the unmet goal, if any. Call this once the members have caught up with
         ``leader``."""
-        if not self._has_operator:
+        if ChangeRequest not in self._run.requests.asked:
             return
         old = last_members(self._run.states[leader - 1].log)
         if self.asked.members not in (None, old):
@@ -94,11 +94,6 @@ class ChangeGoals:
             yield UnmetGoal(
                 key, f"the leader S{leader} {words}", leader, changes[turn % len(changes)]
             )
-
-    @cached_property
-    def _has_operator(self) -> bool:
-        moves = self._run.moves if ChangeRequest in self._run.servers.events else ()
-        return any(isinstance(move.event, ChangeRequest) for move in moves)
 
     def _demands(self, leader: NodeId, old: Members, up: frozenset[NodeId]) -> Iterator[_Demand]:
         """Yield the possible goals in order. The first goal that offers any change applies."""
@@ -160,7 +155,11 @@ class ChangeGoals:
         change is possible whose kind, or the reverse, the library has made before. For example, a
         library that has removed a voter must be able to add a voter.
         """
-        made = {(_status(self._first, node), _status(old, node)) for node in self._run.nodes}
+        made = {
+            (_status(self._first, node), _status(members, node))
+            for members in (old, *self._run.requests.configurations)
+            for node in self._run.nodes
+        }
         known = [shift for shift in _SHIFTS if shift in made or shift[::-1] in made]
         sure = [shift for shift in known if shift[0] < shift[1] or shift in _removals(old)]
         if self._changes(leader, old, up, *sure):
@@ -171,9 +170,9 @@ class ChangeGoals:
     ) -> list[ChangeRequest]:
         """Return a request for each of the ``shifts`` that fits one of ``servers``, not the
         leader."""
-        changes = []
+        changes, others = [], [node for node in self._order if node in servers and node != leader]
         for before, after in shifts:
-            fitting = (node for node in sorted(servers - {leader}) if _status(old, node) == before)
+            fitting = (node for node in others if _status(old, node) == before)
             requests = (self._requests(leader, _with_status(old, node, after)) for node in fitting)
             changes += next(filter(None, requests), [])
         return changes

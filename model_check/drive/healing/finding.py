@@ -14,6 +14,8 @@ from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from typing import Generic, NamedTuple
 
+from model_check.drive.healing.cluster import RunningCluster
+from model_check.drive.healing.symptoms import symptom_of
 from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT
@@ -44,12 +46,15 @@ def with_stall(
     """
     exact = next(_equal_pairs([period_end.state for period_end in period_ends]), None)
     repetition = exact or _repeating_block([*map(_kinds_between, period_ends, period_ends[1:])])
-    run, unmet, _ = period_ends[
-        min(SHOWN_PERIODS, len(period_ends) - 1) if repetition is None else repetition[1]
-    ]
+    shown = min(SHOWN_PERIODS, len(period_ends) - 1) if repetition is None else repetition[1]
+    run = period_ends[shown].run.copy()
     cycle_start = None if repetition is None else len(period_ends[repetition[0]].run.moves)
-    if repetition:  # name the goal that is unmet where the shown cycle ends
-        stall = replace(stall, goal=unmet.words, key=unmet.key, read=unmet.read)
+    # The goal and the symptom are those at the end of the shown cycle, or else of the phase.
+    first, last = repetition or (len(period_ends) // 2, -1)
+    stuck, unmet, _ = period_ends[last]
+    repeated = stuck.moves[len(period_ends[first].run.moves) :]
+    symptom = symptom_of(RunningCluster(stuck, stall.down), unmet, repeated)
+    stall = replace(stall, goal=unmet.words, key=unmet.key, read=unmet.read)
     links = f"all links work but those of {servers_text(stall.down)}" if stall.down else ""
     words = [
         f"from action {stall.begins + 1} on, {links or 'all links work'}, and timers fire fairly"
@@ -68,6 +73,8 @@ def with_stall(
         evidence=evidence,
         cycle=cycle_start,
         is_exact=exact is not None,
+        symptom=symptom.key,
+        obstacle=symptom.words,
     )
     return run
 

@@ -4,36 +4,24 @@ A *healing phase* is the fault-free end of a test run, in which the cluster must
 goals. A *core* is a step function in Python, whose whole state is visible (``is_white_box``). A
 library is seen only through its adapter, so less is demanded of it.
 
-The goals come in an order. Those that need no client come first, since a new command or read would
-hide that a lost message is never sent again. For the same reason, reads come before commands.
+The goals that need no client come first, since a new command or read would hide that a lost message
+is never sent again:
 
 1. A leader is elected, and every running member, learners included, commits and applies its log.
    With ``auto_leave``, a joint configuration is left. No command is sent, unless the leader lacks
    ``noop`` and needs an entry of its term.
 2. Pending reads are answered or refused.
-3. The leader answers a new read, and with ``follower_reads`` so does every member. A refused read
-   is retried.
-4. Every member applies a new command.
-5. If the run has asked for a change, the leader leaves a joint configuration on request, adds a
-   server, promotes a learner, and removes a server, also one that is down. It may insist on three
-   to seven voters. The goals above hold after each change.
-6. A core that has accepted a transfer completes another.
 
-A library's learners may refuse all reads at once, and after a transfer its ``auto_leave`` may wait
-for a command. Outside a joint configuration, it must accept just one change, and only if it has
-made a possible one before, or its reverse.
+Any request may repair what blocks another. So the further goals depend on the phase's *workload*,
+and each kind of request meets the idle cluster in one of them:
 
-The phase is *undecided* in these cases:
-
-- No server can win an election, as configurations that take effect on apply allow.
-- The running servers are no quorum of a configuration that may still count.
-- A non-voter is in a later term than the leader, and ignores it.
-- A full ``fifo`` link loses a message.
-- Servers still make progress after 3,000 steps; in a replay, after 100,000.
-- An adapter has no ``transfer_timeout`` to end a transfer, or needs several timeouts in a row at
-  one server.
-- A library waits for its caller to report a lost snapshot, or to take a snapshot that names a new
-  member.
+- ``none``: there are no further goals.
+- ``command``: every member applies a new command.
+- ``change``: the leader accepts `changes`, first for the server that had the most to catch up on.
+- ``transfer``: the leader hands over to that server; see `transfers`.
+- ``wait``: a leader stays in office for two election timeouts, and then answers a read.
+- ``all``: new `reads` are answered; then come the command, the changes if the run has asked for
+  one, and the transfer if a core has accepted one.
 
 A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
 reaction to a move.
@@ -41,119 +29,87 @@ reaction to a move.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator
-from itertools import chain
+from collections.abc import Hashable, Iterator
 from typing import Generic, NamedTuple
 
 from model_check.drive.healing.changes import ChangeGoals
+from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.healing.reads import ReadGoals
+from model_check.drive.healing.transfers import TransferGoal
 from model_check.drive.healing.unmet import UnmetGoal
-from model_check.drive.run import NEW_COMMAND, Run, SentMessage
+from model_check.drive.run import NEW_COMMAND, Run
 from model_check.drive.servers import MessageT
+from model_check.findings.stall import HealingWorkload
 from raft_ref import (
-    AppendEntriesReply,
+    AppendEntries,
     Apply,
+    ChangeRequest,
     ClientRequest,
+    HeartbeatTimeout,
     Index,
-    InstallSnapshot,
     Leader,
-    Members,
     NodeId,
-    NodeState,
-    Receive,
+    Send,
     Term,
     TransferRequest,
-    TransferTimeout,
 )
-from spec.monitor.profiles import ON_APPLY
 from spec.monitor.run import MonitoredStep
 from spec.observation.observed_step import ShutDown
 
 NO_LEADER = UnmetGoal("no-leader", "no leader is elected")
+IDLE_PERIODS = 2
+"""The number of election timeouts that a leader must outlast. Its first quorum check may still
+count the votes of its election."""
 
-# The reasons why a phase is undecided, as reports give them.
-DEAD_END = (
-    "no server can win an election, a known limit of configurations that take effect on apply"
-)
-NO_QUORUM = "the servers that run are no quorum"
-SILENT_LEARNER = "a member without a vote is in a later term than the leader, and does not say so"
-NO_TRANSFER_TIMEOUT = "a server was asked to hand over, and the adapter has no transfer_timeout"
-LOST_SNAPSHOT = "a snapshot or its answer was lost, and heartbeat_timeout does not send it again"
-OLD_SNAPSHOT = "the leader's snapshot does not name the new member that needs it"
+
+def workloads(run: Run[MessageT]) -> list[HealingWorkload]:
+    """Return the workloads with further goals that apply to ``run``."""
+    applies: dict[HealingWorkload, bool] = {
+        "all": True,
+        "command": True,
+        "change": ChangeRequest in run.requests.asked,
+        "transfer": TransferRequest in run.servers.events,
+        "wait": True,
+    }
+    return [workload for workload in applies if applies[workload]]
 
 
 class Asked(NamedTuple):
-    """The state of the new command and of the leadership transfer that a healing phase asks for."""
+    """What a healing phase has asked of the leader of one term, and seen of it."""
 
     term: Term = -1
-    """The term of the leader that gets the command."""
     last_index: Index | None = None
     """The end of that leader's log before the first command; None if it has got no command."""
-    target: NodeId | None = None
-    """The server that is to take over."""
+    periods: int = 0
+    """The number of election timeouts that it has outlasted, up to `IDLE_PERIODS`."""
+    compares_logs: bool = True
+    """False once it has sent heartbeats by which it cannot learn that a follower lags."""
 
 
-class Goals(Generic[MessageT]):
+class Goals(RunningCluster, Generic[MessageT]):
     """The goals of ``run`` from now on, without the servers that are ``down``."""
 
-    def __init__(self, run: Run[MessageT], down: frozenset[NodeId]) -> None:
-        self._run: Run[MessageT] = run
-        self._begins = len(run.moves)
-        self._checker = run.servers.checks.checker
-        self._is_on_apply = ON_APPLY in self._checker.features
-        running = (node for node in run.nodes if not isinstance(self._state(node).role, ShutDown))
-        self.up = frozenset(running) - down
-        """The servers that run."""
+    def __init__(
+        self, run: Run[MessageT], down: frozenset[NodeId], workload: HealingWorkload = "all"
+    ) -> None:
+        super().__init__(run, down)
+        self._checker, self._workload = run.servers.checks.checker, workload
         self._asked = Asked()
         self._applied = dict.fromkeys(run.nodes, 0)
-        self._reads, self._changes = ReadGoals(run), ChangeGoals(run)
+        self._order = sorted(run.nodes, key=None if workload == "all" else self.last_entry)
+        """The servers in the order in which changes and transfers choose them."""
+        self._reads, self._changes = ReadGoals(run), ChangeGoals(run, self._order)
+        self._transfer = TransferGoal(run)
 
     @property
     def asked(self) -> Hashable:
         """The state of all requests so far, which determines the next requests."""
-        return self._asked, self._reads.asked, self._changes.asked
+        return self._asked, self._reads.asked, self._changes.asked, self._transfer.asked
 
-    # --- members and leaders -------------------------------------------------------------------
-
-    def members(self, node: NodeId) -> Members:
-        """Return the configuration that is in force at a server."""
-        state = self._state(node)
-        return self._members_at(state, self._effective_index(state))
-
-    def leaders(self) -> list[NodeId]:
-        """Return the running servers that believe that they lead."""
-        return [node for node in sorted(self.up) if isinstance(self._state(node).role, Leader)]
-
-    def is_removed(self, leader: NodeId) -> bool:
-        """Whether a leader has committed the loss of its vote. Some libraries then leave it to the
-        operator to stop it."""
-        state = self._state(leader)
-        indexes = state.commit_index, self._effective_index(state)
-        return not any(self._members_at(state, index).is_voter(leader) for index in indexes)
-
-    def leader(self) -> NodeId | None:
-        """Return the leader whose term a quorum is in, so that no later leader exists; or None."""
-        for node in sorted(self.leaders(), key=self._term, reverse=True):
-            alike = frozenset(peer for peer in self.up if self._term(peer) == self._term(node))
-            if self.members(node).is_quorum(alike) and not self.is_removed(node):
-                return node
-        return None
-
-    def _state(self, node: NodeId) -> NodeState:
-        return self._run.states[node - 1]
-
-    def _term(self, node: NodeId) -> Term:
-        return self._state(node).current_term
-
-    def _effective_index(self, state: NodeState) -> Index:
-        """Return the last index whose configuration has taken effect at a server."""
-        return state.commit_index if self._is_on_apply else state.log.last_index
-
-    def _members_at(self, state: NodeState, index: Index) -> Members:
-        index = min(max(index, state.log.snapshot_index), state.log.last_index)
-        return state.log.members_at(index) or Members.all_voting(self._run.nodes)
-
-    # --- the goals -----------------------------------------------------------------------------
+    def end_period(self, leader: NodeId | None) -> None:
+        """Record that an election timeout has passed, at whose start ``leader`` led."""
+        if self._workload == "wait" and leader and self.term(leader) == self._asked.term:
+            self._asked = self._asked._replace(periods=min(self._asked.periods + 1, IDLE_PERIODS))
 
     def notice(self, step: MonitoredStep) -> None:
         """Record the requests, the applied entries and a shutdown in a step of the healing
@@ -161,6 +117,7 @@ class Goals(Generic[MessageT]):
         node, asked = step.node, self._asked
         self._reads.notice(step)
         self._changes.notice(step)
+        self._transfer.notice(step)
         if isinstance(step.after.role, ShutDown):
             self.up -= {node}
         for output in step.outputs:
@@ -168,35 +125,52 @@ class Goals(Generic[MessageT]):
                 self._applied[node] = max(self._applied[node], output.index)
         if isinstance(step.event, ClientRequest) and asked.last_index is None:
             self._asked = asked._replace(last_index=step.before.log.last_index)
-        elif isinstance(step.event, TransferRequest):
-            self._asked = asked._replace(target=step.event.target)
+        elif (
+            isinstance(step.event, HeartbeatTimeout)
+            and step.after.current_term == asked.term
+            and "noop" not in self._checker.features
+            and not _compares_logs(step)
+        ):
+            self._asked = asked._replace(compares_logs=False)
 
     def unmet(self) -> UnmetGoal | None:
         """Return the first unmet goal; None if all goals are reached."""
         leader = self.leader()
         if leader is None:
             return NO_LEADER
-        if self._asked.term != self._term(leader):
-            self._asked = self._asked._replace(term=self._term(leader), last_index=None)
-            self._reads = ReadGoals(self._run)
-        if (target := self._asked.target) is not None:  # the last goal
-            return None if leader == target else _no_transfer(leader, target)
+        if self._asked.term != self.term(leader):
+            self._asked, self._reads = Asked(self.term(leader)), ReadGoals(self.run)
+        return next(self._unmet_goals(leader), None)
+
+    def _unmet_goals(self, leader: NodeId) -> Iterator[UnmetGoal]:
+        run, workload, members = self.run, self._workload, self.members(leader)
         command = UnmetGoal(
             "command-refused", f"the leader S{leader} accepts no command", leader, NEW_COMMAND
         )
-        unmet_goals = chain(
-            self._when_idle(leader, command),
-            self._reads.unmet_goals(leader, self.members(leader), self.up),
-            self._with_command(leader, command),
-            self._changes.unmet_goals(leader, self.up),
-            self._transfers(leader),
-        )
-        return next(unmet_goals, None)
+        if self._transfer.asked.target is not None and not self._transfer.asked.is_done:
+            yield from self._transfers(leader)
+        yield from self._when_idle(leader, command)
+        yield from self._reads.pending(leader, members, self.up)
+        if self._transfer.asked.is_done:  # it is the last request
+            return
+        if workload == "wait":
+            if self._asked.periods < IDLE_PERIODS:
+                yield UnmetGoal("leader-deposed", "no leader of the idle cluster stays in office")
+            yield from self._reads.new(leader, members, frozenset({leader}))
+        if workload == "all":
+            yield from self._reads.new(leader, members, self.up)
+        if workload in ("all", "command"):
+            yield from self._with_command(leader, command)
+        if workload in ("all", "change"):
+            yield from self._changes.unmet_goals(leader, self.up)
+        has_transferred = run.servers.is_white_box and TransferRequest in run.requests.accepted
+        if workload == "transfer" or (workload == "all" and has_transferred):
+            yield from self._transfers(leader)
 
     def _when_idle(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
         """Yield the unmet goals that need no client: the log is committed and applied
         everywhere."""
-        state, is_core = self._state(leader), self._run.servers.is_white_box
+        state, is_core = self.state(leader), self.run.servers.is_white_box
         log, name = state.log, f"the leader S{leader}"
         assert isinstance(state.role, Leader)
         if state.role.transferee is not None:
@@ -206,7 +180,7 @@ class Goals(Generic[MessageT]):
         # Without an entry of its term, a leader commits nothing (§5.4.2).
         has_entry = log.last_index and log.last_term == state.current_term
         if not has_entry and "noop" not in self._checker.features:
-            if is_core:
+            if is_core or self._asked.compares_logs:
                 yield from self._lagging(leader)
             yield command
         if state.commit_index < log.last_index:
@@ -214,27 +188,35 @@ class Goals(Generic[MessageT]):
                 "not-committed", f"{name} does not commit entry {state.commit_index + 1}"
             )
         yield from self._lagging(leader)
-        # etcd drops its own proposal during a transfer, and tries again at the next entry.
-        if is_core or TransferRequest not in self._run.requests.accepted:
+        if is_core or not self._may_have_dropped_leave(leader):
             yield from self._joint(leader)
+
+    def _may_have_dropped_leave(self, leader: NodeId) -> bool:
+        """Whether a library's leader was handing over when it applied its last entry. etcd then
+        drops its own proposal to leave a joint configuration, and tries again at the next entry."""
+        requests = self.run.requests
+        if "transferee" in self._checker.unobserved:
+            return TransferRequest in requests.accepted
+        return (self.term(leader), self.state(leader).log.last_index) in requests.transferring
 
     def _lagging(self, leader: NodeId) -> Iterator[UnmetGoal]:
         """Yield a goal for each running member that has not committed or applied the leader's
         log."""
-        committed = self._state(leader).commit_index
+        committed = self.state(leader).commit_index
         for node in sorted(self.members(leader).servers & self.up):
-            if (commit_index := self._state(node).commit_index) < committed:
+            if (commit_index := self.state(node).commit_index) < committed:
                 behind = f"it commits {commit_index} of {committed} entries"
                 yield UnmetGoal(
                     "not-caught-up",
                     f"S{node} does not catch up with the leader S{leader}: {behind}",
+                    member=node,
                 )
             if index := self._unapplied(node):
                 yield UnmetGoal("not-applied", f"S{node} does not apply entry {index}")
 
     def _unapplied(self, node: NodeId) -> Index | None:
         """The first committed command that a server is known not to have applied."""
-        state, applied = self._state(node), self._applied[node]
+        state, applied = self.state(node), self._applied[node]
         if "last_applied" not in self._checker.unobserved:
             applied = state.last_applied
         elif not applied:
@@ -254,109 +236,24 @@ class Goals(Generic[MessageT]):
         """Yield the unmet goals of a new command: the leader appends it, and each member applies
         it."""
         base, members = self._asked.last_index, self.members(leader).servers & self.up
-        if base is None or self._state(leader).log.last_index <= base:
+        if base is None or self.state(leader).log.last_index <= base:
             yield command
             return
         for node in () if "applied" in self._checker.unobserved else sorted(members):
-            if max(self._applied[node], self._state(node).log.snapshot_index) <= base:
+            if max(self._applied[node], self.state(node).log.snapshot_index) <= base:
                 yield UnmetGoal("not-applied", f"S{node} does not apply entry {base + 1}")
         yield from self._joint(leader)
 
     def _transfers(self, leader: NodeId) -> Iterator[UnmetGoal]:
-        """Yield the goal of a leadership transfer, for a core that has accepted a transfer before.
-        A library may refuse a transfer for reasons that its adapter does not show."""
-        if self._run.servers.is_white_box and TransferRequest in self._run.requests.accepted:
-            for target in sorted(self.members(leader).voters & self.up - {leader}):
-                yield _no_transfer(leader, target)
-
-    # --- what a correct Raft need not overcome ---------------------------------------------------
-
-    def has_quorums(self) -> bool:
-        """Whether the servers that run are a quorum of each configuration that may still count."""
-        states = self._run.states
-        newest = max(states, key=lambda state: state.commit_index)
-        deciding = [self._members_at(newest, newest.commit_index)]
-        deciding += map(self.members, self.up if self._is_on_apply else self.leaders())
-        for state in states:
-            first = state.commit_index if self._is_on_apply else newest.commit_index
-            later = state.log.entries[max(0, first - state.log.snapshot_index) :]
-            deciding += (entry.members for entry in later if entry.members)
-        return all(members.is_quorum(self.up) for members in deciding if members.voters)
-
-    def exemption(self) -> str | None:
-        """Return why a correct Raft may make no progress from the present states; None if it
-        must."""
-        if self._is_on_apply and self.leader() is None and not any(map(self._can_win, self.up)):
-            return DEAD_END
-        if len(self.up) < len(self._run.states) and not self.has_quorums():
-            return NO_QUORUM
-        if TransferTimeout not in self._run.servers.events and any(
-            isinstance(move.event, TransferRequest) for move in self._run.moves
-        ):
-            return NO_TRANSFER_TIMEOUT
-        for leader in self.leaders():
-            for node in self.members(leader).servers & self.up:
-                # Raft lets it ignore the leader, and relies on its next election: it has none.
-                if self._term(node) > self._term(leader) and not self.members(node).is_voter(node):
-                    return SILENT_LEARNER
-                if not self._run.servers.is_white_box and (
-                    why := self._awaited_from_application(leader, node)
-                ):
-                    return why
-        return None
-
-    def _can_win(self, node: NodeId) -> bool:
-        """Return whether a server is a voter, and its log is up-to-date enough for a running
-        quorum."""
-
-        def position(server: NodeId) -> tuple[Term, Index]:
-            return self._state(server).log.last_term, self._state(server).log.last_index
-
-        members = self.members(node)
-        willing = frozenset(voter for voter in self.up if position(voter) <= position(node))
-        return members.is_voter(node) and members.is_quorum(willing)
-
-    def _awaited_from_application(self, leader: NodeId, node: NodeId) -> str | None:
-        """Return what a library's leader waits for from its application before ``node`` can catch
-        up, if anything: the report that a snapshot has failed, or a snapshot that names a new
-        member."""
-        state, sent_message = self._state(leader), self._run.requests.snapshots.get((leader, node))
-        log = self._state(node).log
-        if sent_message is None or log.term_at(state.log.last_index) == state.log.last_term:
-            return None
-        later = [
-            move.sent_message for move in self._run.moves[sent_message.origin :] if not move.is_loss
-        ]
-        may_be_lost = sent_message.origin < self._begins or sent_message not in later
-        if not isinstance(
-            sent_message.arrival, Receive
-        ):  # of an unknown kind: it may be a snapshot
-            return LOST_SNAPSHOT if may_be_lost and state.log.snapshot_index else None
-        snapshot = sent_message.arrival.message
-        assert isinstance(snapshot, InstallSnapshot)
-        if snapshot.term != state.current_term:
-            return None
-        if snapshot.members is not None and node not in snapshot.members.servers:
-            return OLD_SNAPSHOT
-        return LOST_SNAPSHOT if may_be_lost and not _is_answered(snapshot, later) else None
+        """Yield the goal of a transfer to another running voter."""
+        voters = self.members(leader).voters & self.up - {leader}
+        return self._transfer.unmet_goals(leader, [node for node in self._order if node in voters])
 
 
-def _no_transfer(leader: NodeId, target: NodeId) -> UnmetGoal:
-    words = f"the leader S{leader} does not hand over to S{target}, however often it is asked"
-    return UnmetGoal("transfer-refused", words, leader, TransferRequest(target))
-
-
-def _is_answered(
-    snapshot: InstallSnapshot, delivered: Iterable[SentMessage[MessageT] | None]
-) -> bool:
-    """Return whether an acknowledgement of ``snapshot`` is among the ``delivered`` messages."""
-    messages = (
-        sent.arrival.message for sent in delivered if sent and isinstance(sent.arrival, Receive)
-    )
-    return any(
-        isinstance(message, AppendEntriesReply)
-        and (message.source, message.destination) == (snapshot.destination, snapshot.source)
-        and message.term == snapshot.term
-        and message.match_index >= snapshot.last_included_index
-        for message in messages
+def _compares_logs(heartbeats: MonitoredStep) -> bool:
+    """Whether a step sends heartbeats, and a follower that lags would refuse each of them."""
+    sent = [output.message for output in heartbeats.outputs if isinstance(output, Send)]
+    return bool(sent) and all(
+        not isinstance(request, AppendEntries) or request.prev_log_index or request.entries
+        for request in sent
     )

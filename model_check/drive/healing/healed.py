@@ -1,7 +1,7 @@
 """Chooses which runs of a random search end with a healing phase, and which servers stay down.
 
 A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. A cluster that recovers may get a few more requests and a crash, and then another phase.
+goals. A cluster that recovers may be disturbed, and then gets another phase.
 
 Healing has its own random generator and budget, so it does not change the runs of the search.
 """
@@ -9,50 +9,37 @@ Healing has its own random generator and budget, so it does not change the runs 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from random import Random
 from typing import Generic
 
-from model_check.drive.choosers.requests import random_event
-from model_check.drive.healing.goals import Goals
-from model_check.drive.healing.phase import heal
-from model_check.drive.run import Run, RunMove
+from model_check.drive.healing.cluster import RunningCluster
+from model_check.drive.healing.disturbances import Disturbance
+from model_check.drive.healing.goals import workloads
+from model_check.drive.healing.phase import LONGEST_PHASE, heal
+from model_check.drive.run import Run
 from model_check.drive.servers import MessageT
-from raft_ref import (
-    ChangeRequest,
-    ClientRequest,
-    Compact,
-    HeartbeatTimeout,
-    Leader,
-    NodeId,
-    ReadRequest,
-    Restart,
-    TransferRequest,
-)
+from model_check.findings.signature import Signature, covering
+from model_check.findings.stall import HealingWorkload
+from raft_ref import NodeId
 
 HEALING_SHARE = 0.5
 """The budget for healing, in steps for each step of the search. A healing step is not checked
 against the rules, and so costs a third as much."""
-LONGEST_PHASE = 3_000
-"""The maximum number of steps for which servers may catch up. Longer phases would leave no budget
-for other runs."""
 WITH_SERVERS_DOWN = 0.5
 """The share of the phases in which servers stay down, as long as the others are a quorum."""
-HEAL_AGAIN_SHARE = 0.5
-"""The share of the recovered runs that are disturbed, and healed again. Most runs of the search end
-in an election, and a new leader forgets much of what may block an old leader."""
-
-_REQUESTS = (
-    ClientRequest,
-    HeartbeatTimeout,
-    ReadRequest,
-    Compact,
-    TransferRequest,
-    ChangeRequest,
-    ChangeRequest,
-)
-"""The kinds of events that disturb a recovered cluster. A change is drawn twice as often."""
+HEAL_AGAIN_SHARE = 0.65
+"""The share of the recovered runs that are disturbed, and healed again."""
+WEIGHTS: Mapping[HealingWorkload, float] = {
+    "none": 4,
+    "all": 2.5,
+    "change": 2,
+    "command": 1.5,
+    "transfer": 1,
+    "wait": 0.5,
+}
+"""How often each workload is drawn. Most stalls show without a request, and at the least cost."""
 
 
 @dataclass(kw_only=True)
@@ -80,7 +67,10 @@ class RunHealer(Generic[MessageT]):
         self._chance = Random(f"healing {seed}")  # noqa: S311 - no secret
         self._healed, self._before_each, self._ignored = healed, before_each, ignored
         self.finding: Run[MessageT] | None = None
-        """The first run whose progress has stopped, or whose healing shows another fault."""
+        """A run whose progress has stopped, or whose healing shows another fault. Healing goes on
+        once the caller has taken it, and has set this to None."""
+        self._stalls: set[Signature] = set()
+        """The signatures of the stalls so far."""
 
     def offer(self, run: Run[MessageT], steps: int) -> None:
         """Heal ``run``, which has just ended, if the budget allows it after this many ``steps`` of
@@ -91,9 +81,17 @@ class RunHealer(Generic[MessageT]):
         # Healing commits what the run has left open. The harm of a known bug would go unnoticed
         # there, and then look like a wrong answer.
         run.checks_answers = not run.checker.known.seen
+        failed: NodeId | None = None
         while run.violated is None:
+            choices: list[HealingWorkload] = ["none", *workloads(run)]
+            (workload,) = self._chance.choices(choices, [WEIGHTS[name] for name in choices])
             healing = heal(
-                run, self._down(run), before_each=self._before_each, most_steps=LONGEST_PHASE
+                run,
+                self._down(run, failed),
+                workload=workload,
+                is_reported=self._is_reported,
+                before_each=self._before_each,
+                most_steps=LONGEST_PHASE,
             )
             healed.steps += healing.steps
             run = healing.run
@@ -102,55 +100,63 @@ class RunHealer(Generic[MessageT]):
                 return
             if run.violated is None:
                 healed.phases += 1
-                if self._chance.random() >= HEAL_AGAIN_SHARE:
+                leader = RunningCluster(run).leader()
+                if leader is None or self._chance.random() >= HEAL_AGAIN_SHARE:
                     return
-                self._disturb(run)
+                failed = self._disturb(run, leader)
+        if run.stall is not None:
+            if self._is_reported(run):
+                return
+            self._stalls.add(run.checker.known.of_stall(run.stall))
         if run.label not in self._ignored:
             self.finding = run
 
-    def _down(self, run: Run[MessageT]) -> frozenset[NodeId]:
+    def _is_reported(self, run: Run[MessageT]) -> bool:
+        """Whether the stall of ``run`` adds nothing to the earlier ones. To wait out a frequent
+        stall each time would use up the budget in which a rare one is found."""
+        assert run.stall is not None
+        known = run.checker.known
+        signature = known.of_stall(run.stall)
+        entries = covering(known.baseline, signature)
+        return run.label in self._ignored or any(
+            earlier.covers(signature) or entries & covering(known.baseline, earlier)
+            for earlier in self._stalls
+        )
+
+    def _down(self, run: Run[MessageT], failed: NodeId | None) -> frozenset[NodeId]:
         """Draw the servers that stay down: no server, or as many as still leave a quorum, such as
-        two of five. The leader mostly stays up, since a new leader would forget what blocks it."""
-        chance, down = self._chance, frozenset[NodeId]()
-        if chance.random() >= WITH_SERVERS_DOWN:
+        two of five, beginning with the server that has ``failed``.
+
+        Otherwise the leader mostly stays in office, since a new leader would forget what blocks it.
+        The servers in later terms then go first, and the server that lags most goes last.
+        """
+        chance, cluster, down = self._chance, RunningCluster(run), frozenset[NodeId]()
+        if failed is None and chance.random() >= WITH_SERVERS_DOWN:
             return down
-        spared = Goals(run, down).leader() if chance.random() < 0.7 else None
-        for node in chance.sample(run.nodes, len(run.nodes)):
-            if node != spared and Goals(run, down | {node}).has_quorums():
+        nodes = chance.sample(run.nodes, len(run.nodes))
+        if (leader := cluster.leader()) and leader != failed and chance.random() < 0.7:
+            nodes.remove(leader)
+            lagging = (
+                min(nodes, key=cluster.last_entry) if nodes and chance.random() < 0.7 else None
+            )
+            nodes.sort(
+                key=lambda node: (cluster.term(node) <= cluster.term(leader), node == lagging)
+            )
+            if lagging and lagging != failed and not cluster.members(leader).is_voter(lagging):
+                nodes.remove(lagging)  # no quorum would keep it up
+        for node in sorted(nodes, key=lambda node: node != failed):
+            if RunningCluster(run, down | {node}).has_quorums():
                 down |= {node}
         return down
 
-    def _disturb(self, run: Run[MessageT]) -> None:
-        """Take the moves of a `_disturbance`, up to the first violation."""
-        for move in self._disturbance(run):
+    def _disturb(self, run: Run[MessageT], leader: NodeId) -> NodeId | None:
+        """Take the moves of a `Disturbance` up to the first violation, and return the server that
+        has failed in it, if any."""
+        disturbance = Disturbance(run, leader, self._chance)
+        for move in disturbance.moves():
             self._before_each()
             run.take(move)
             self._healed.steps += 1
             if run.violated is not None:
-                return
-
-    def _disturbance(self, run: Run[MessageT]) -> Iterator[RunMove[MessageT]]:
-        """Yield up to three requests, mostly to the leader, each followed by a few deliveries and
-        disk writes; and then perhaps a restart."""
-        chance, features = self._chance, run.servers.checks.checker.features
-        leader = max(
-            run.nodes,
-            key=lambda server: (
-                isinstance(run.states[server - 1].role, Leader),
-                run.states[server - 1].current_term,
-            ),
-        )
-        kinds = [kind for kind in _REQUESTS if kind in run.servers.events]
-        for kind in chance.choices(kinds, k=chance.randint(1, 3)):
-            is_anywhere = kind in (ReadRequest, Compact) and chance.random() < 0.4
-            node = chance.choice(run.nodes) if is_anywhere else leader
-            event = random_event(kind, run.states[node - 1], run.nodes, features, chance)
-            if event != TransferRequest(leader):
-                yield from run.moves_for(node, event)
-            for _ in range(chance.choice((0, 1, 2, 4)) * len(run.nodes) // 2):
-                writes = [*run.work_left(run.nodes)]
-                deliveries = [RunMove(sent.link[1], None, sent) for sent in run.deliverable()]
-                if writes or deliveries:
-                    yield chance.choice([*writes, *deliveries])
-        if chance.random() < 0.4:
-            yield from run.moves_for(chance.choice((leader, chance.choice(run.nodes))), Restart())
+                break
+        return disturbance.failed

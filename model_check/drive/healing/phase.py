@@ -5,13 +5,13 @@ arrive and writes are completed before any timer fires (§5.6). Time passes in *
 which stands for an election timeout:
 
 1. Leaders send three heartbeats, abandon transfers, and check their quorum. Leases expire.
-2. The servers that have heard from no leader lose contact, and one of them times out. They take
-   turns, the most up-to-date log first.
+2. The followers that have heard from no leader lose contact, and one server without a leader times
+   out. They take turns, the most up-to-date log first. A server that campaigns has no other timer.
 
 This is a lucky order of timeouts, and an operator stops servers that were removed. So plain Raft is
 not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
 such as an elected leader and equal logs, are reached; or at its `limits`, with a *stall*. It is
-*undecided* if a correct Raft may stall, too. It has no random choices, so a replay repeats it.
+*undecided* if one of the `exemptions` applies. It has no random choices, so a replay repeats it.
 
 A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
 reaction to a move.
@@ -25,17 +25,20 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Generic
 
+from model_check.drive.healing import exemptions
 from model_check.drive.healing.finding import PeriodEnd, with_stall
-from model_check.drive.healing.goals import NO_LEADER, NO_QUORUM, Goals
+from model_check.drive.healing.goals import NO_LEADER, Goals, workloads
 from model_check.drive.healing.limits import RecoveryLimits
 from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import MessageT, Servers
 from model_check.drive.stabilize import Stabilized, stabilize
-from model_check.findings.stall import PROGRESS, Stall
+from model_check.findings.stall import PROGRESS, HealingWorkload, Stall
 from raft_ref import (
+    Compact,
     ContactLost,
     ElectionTimeout,
+    Follower,
     HeartbeatTimeout,
     Leader,
     LeaseExpired,
@@ -50,6 +53,8 @@ from spec.extensions.reads.evidence import ALL_ROUNDS
 
 MOST_STEPS = 100_000
 """The number of steps after which a phase that still makes progress ends as undecided."""
+LONGEST_PHASE = 3_000
+"""That number in a search, where longer phases would leave no budget for other runs."""
 LONGEST_CIRCLE = 32
 """The number of earlier deliveries of a message whose receiver states are kept, to detect servers
 that answer each other in a loop."""
@@ -57,17 +62,16 @@ LAST_HEARTBEATS = 3
 """The number of heartbeats that a leader sends after its removal is committed."""
 IN_A_ROW = 4
 """The number of consecutive election timeouts that each server gets in `_time_out_repeatedly`."""
+MOST_LUCKY_ELECTIONS = 3
+"""The number of leaders that may be elected in that way, only to lose their office again."""
 
 _NEEDED = (
     *("current_term", "role", "log", "commit_index"),
     *("election_timeout", "heartbeat_timeout", "propose"),
 )
 """The fields and events that an adapter must provide for a healing phase."""
-TURNS_FAIL = "a leader is elected only if one server times out several times in a row"
 STILL_CATCHING_UP = "servers were still catching up when the steps for healing ran out"
 LOGS_GROW = "the log keeps growing by entries that no client has asked for"
-_FULL_LINK = "a link was full, and lost a message"
-_ENDLESS = "servers answer each other without end, on links that lose nothing"
 
 
 @dataclass(frozen=True)
@@ -100,6 +104,8 @@ def heal(
     run: Run[MessageT],
     down: frozenset[NodeId] = frozenset(),
     *,
+    workload: HealingWorkload | None = None,
+    is_reported: Callable[[Run[MessageT]], bool] | None = None,
     trusts_fingerprints: bool = False,
     before_each: Callable[[], None] = lambda: None,
     most_steps: int = MOST_STEPS,
@@ -109,11 +115,21 @@ def heal(
     The servers that are ``down`` stay cut off. No property or rule is checked meanwhile. A cycle
     ends the phase early only for a core, or if it ``trusts_fingerprints``: these may omit a timer.
     ``before_each`` is called before each move, and may raise an exception.
+
+    Without a ``workload``, each that applies is tried in a phase of its own. The result is the
+    first phase with a violation, or else that of the workload ``all``. A phase that heads for a
+    stall which ``is_reported`` already ends early, with that stall unconfirmed.
     """
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")
-    healer = _Healer(run, down, before_each, most_steps)
-    return healer.result(trusts_fingerprints or run.servers.is_white_box)
+    ends_at_cycle = trusts_fingerprints or run.servers.is_white_box
+    first, *others = [workload] if workload else workloads(run)
+    healing = _Healer(run, down, first, before_each, most_steps).result(ends_at_cycle, is_reported)
+    for other in () if healing.run.violated else others:
+        healer = _Healer(run.resume(), down, other, before_each, min(most_steps, LONGEST_PHASE))
+        if (further := healer.result(ends_at_cycle, is_reported)).run.violated:
+            return further
+    return healing
 
 
 def stalled(run: Run[MessageT]) -> Run[MessageT] | None:
@@ -143,19 +159,20 @@ class _Healer(Generic[MessageT]):
         self,
         run: Run[MessageT],
         down: frozenset[NodeId],
+        workload: HealingWorkload,
         before_each: Callable[[], None],
         most_steps: int,
     ) -> None:
         self._before_each, self._most_steps = before_each, most_steps
         self._run: Run[MessageT] = run.unchecked()
-        self._begins, self._down, self._overflows = len(run.moves), down, len(run.links.overflows)
+        self._begins, self._down, self._workload = len(run.moves), down, workload
         self._linked = frozenset(run.nodes) - down
-        self._goals: Goals[MessageT] = Goals(self._run, down)
+        self._goals: Goals[MessageT] = Goals(self._run, down, workload)
         logs = {node: run.states[node - 1].log for node in sorted(self._linked)}
         self._turns = sorted(logs, key=lambda node: (-logs[node].last_term, -logs[node].last_index))
         """The servers in the order of their next election timeouts."""
         self._heard: set[NodeId] = set()
-        """The servers that have heard from the leader of their term in this period."""
+        """The followers that have heard from the leader of their term in this period."""
         self._in_contact = set(logs)
         """The servers that may have heard from a leader since their last `ContactLost`."""
         self._last_heartbeats = Counter[tuple[NodeId, int]]()
@@ -170,64 +187,104 @@ class _Healer(Generic[MessageT]):
         """The length of the run when a server last made progress."""
         self._period_ends: list[PeriodEnd[MessageT]] = []
         """The ends of the periods since that progress."""
+        self._has_silent_learner = False
+        self._compactions: set[tuple[NodeId, Compact]] = set()
+        """The snapshots that leaders were asked to take for a new member."""
 
-    def result(self, ends_at_cycle: bool) -> Healing[MessageT]:
+    def result(
+        self, ends_at_cycle: bool, is_reported: Callable[[Run[MessageT]], bool] | None
+    ) -> Healing[MessageT]:
         """Run the phase, and return its result."""
-        run, period_ends = self._run, self._period_ends
+        run, undecided = self._run, None
         try:
             if self._down and not self._goals.has_quorums():
-                raise _End(NO_QUORUM)
+                raise _End(exemptions.NO_QUORUM)
             self._stabilize()
-            self._request_goals()
-            period_ends.append(self._period_end())
-            while self._periods_left > 0:
-                self._period()
-                period_ends.append(self._period_end())
-                is_cycle = any(
-                    earlier.state == period_ends[-1].state for earlier in period_ends[:-1]
-                )
-                if (is_cycle or len(period_ends) > 3) and (why := self._exemption()):
-                    raise _End(why)
-                if is_cycle and ends_at_cycle:
+            for lucky_elections in range(MOST_LUCKY_ELECTIONS + 1):
+                run = self._until_stall(ends_at_cycle, is_reported)
+                if lucky_elections == MOST_LUCKY_ELECTIONS or not self._time_out_repeatedly():
                     break
-            if not run.servers.is_white_box and self._goals.leader() is None:
-                period_ends = [*period_ends]  # progress would clear them
-                self._time_out_repeatedly()
+                self._restart_time_limit()
         except _End as end:
-            return Healing(run, len(run.moves) - self._begins, end.undecided)
+            run, undecided = self._run, end.undecided
+            if self._has_silent_learner and not run.violated:
+                undecided = undecided or exemptions.SILENT_LEARNER
         except _Overgrown:
             self._unmet, self._is_endless = UnmetGoal("log-grows", LOGS_GROW), True
-            period_ends = [self._period_end()]
+            self._period_ends = [self._period_end()]
+            run = self._with_stall()
+        return Healing(run, len(self._run.moves) - self._begins, undecided)
+
+    def _until_stall(
+        self, ends_at_cycle: bool, is_reported: Callable[[Run[MessageT]], bool] | None
+    ) -> Run[MessageT]:
+        """Let periods pass until the time is up, and return the run with its stall."""
+        ends = self._period_ends
+        self._request_goals()
+        ends.append(self._period_end())
+        while self._periods_left > 0:
+            self._period()
+            ends.append(self._period_end())
+            is_cycle = any(earlier.state == ends[-1].state for earlier in ends[:-1])
+            if (is_cycle or len(ends) > 3) and self._applies_exemption():
+                self._restart_time_limit()
+            elif is_cycle and ends_at_cycle:
+                break
+            elif is_reported and (is_cycle or len(ends) == 4 + 2 * len(self._turns)):
+                if is_reported(likely := self._with_stall()):
+                    return likely
+                is_reported = None
+        if why := exemptions.exemption(self._goals, self._unmet, self._begins):
+            raise _End(why)
+        # A link that was full only while the backlog cleared explains no lasting stall.
+        since = len(ends[(len(ends) - 1) // 2].run.links.overflows)
+        if any(map(self._linked.issuperset, self._run.links.overflows[since:])):
+            raise _End(exemptions.FULL_LINK)
+        return self._with_stall()
+
+    def _with_stall(self) -> Run[MessageT]:
         stall = Stall(
             PROGRESS,
             "",
             begins=self._begins,
             down=self._down,
             timeouts=self._periods,
-            goal=self._unmet.words,
-            read=self._unmet.read,
-            key=self._unmet.key,
+            workload=self._workload,
         )
-        return Healing(
-            with_stall(period_ends, stall, is_endless=self._is_endless),
-            len(run.moves) - self._begins,
-        )
+        return with_stall(self._period_ends, stall, is_endless=self._is_endless)
 
-    def _time_out_repeatedly(self) -> None:
-        """Let each server time out several times in a row. In some libraries, candidates that take
-        turns always spoil each other's election, which random timeouts would not."""
-        for node in (server for server in self._turns for _ in range(IN_A_ROW)):
-            if not self._goals.leaders():  # the last leader may have been deposed at once
-                self._end_contact(self._goals.up)
+    def _time_out_repeatedly(self) -> bool:
+        """Let each server without a leader time out several times in a row, and return whether
+        that elects one. Candidates that take turns may always spoil each other's election, which
+        random timeouts would not."""
+        goals = self._goals
+        silent = goals.up - self._heard if goals.leader() is None else frozenset[NodeId]()
+        for node in (server for server in self._turns if server in silent for _ in range(IN_A_ROW)):
+            self._end_contact(silent)  # the last leader may have been deposed at once
             self._trigger(node, ElectionTimeout())
-            if self._goals.leader() is not None:
-                raise _End(TURNS_FAIL)
+            if goals.leader() is not None:
+                return True
+        return False
 
-    def _exemption(self) -> str | None:
-        """Return why a correct Raft may make no progress from here; None if it must."""
-        if any(map(self._linked.issuperset, self._run.links.overflows[self._overflows :])):
-            return _FULL_LINK
-        return self._goals.exemption()
+    def _applies_exemption(self) -> bool:
+        """End the phase if a correct Raft may stay stuck. If the other goals can still be checked,
+        remove the obstacle instead, and return True."""
+        goals, ends = self._goals, self._period_ends
+        recent = self._run.moves[len(ends[0].run.moves) :]
+        if learners := exemptions.silent_learners(goals, recent):
+            goals.up, self._has_silent_learner = goals.up - learners, True
+            return True
+        why = exemptions.exemption(goals, self._unmet, self._begins)
+        if why == exemptions.OLD_SNAPSHOT and (leader := goals.leader()):
+            compaction = leader, Compact(goals.state(leader).commit_index)
+            if compaction not in self._compactions:  # the application's duty
+                self._compactions.add(compaction)
+                self._trigger(*compaction)
+                return True
+        # A slow server gets all its time before a stall makes the check inconclusive.
+        if why in exemptions.NOT_OWED:
+            raise _End(why)
+        return False
 
     def _period_end(self) -> PeriodEnd[MessageT]:
         timer_state = (*self._turns,), frozenset(self._in_contact), self._last_heartbeats.total()
@@ -242,7 +299,7 @@ class _Healer(Generic[MessageT]):
         election."""
         self._periods_left, self._periods = self._periods_left - 1, self._periods + 1
         self._heard.clear()
-        goals, leaders = self._goals, self._goals.leaders()
+        goals, leaders, first_leader = self._goals, self._goals.leaders(), self._goals.leader()
         # One timer may serve for transfers and for the quorum, so a heartbeat comes between them.
         for timers in ((), (TransferTimeout(),), (QuorumCheck(), LeaseExpired(ALL_ROUNDS))):
             for leader in goals.leaders():
@@ -252,6 +309,7 @@ class _Healer(Generic[MessageT]):
                 for leader in filter(goals.leaders().__contains__, leaders):
                     self._trigger(leader, timer)
         self._time_out()
+        goals.end_period(first_leader)
         self._request_goals()
 
     def _heartbeat(self, leader: NodeId) -> None:
@@ -279,8 +337,9 @@ class _Healer(Generic[MessageT]):
 
     def _end_contact(self, nodes: frozenset[NodeId]) -> None:
         for node in sorted(nodes & self._in_contact):
-            self._in_contact.remove(node)
-            self._trigger(node, ContactLost())
+            if isinstance(self._goals.state(node).role, Follower):
+                self._in_contact.remove(node)
+                self._trigger(node, ContactLost())
 
     def _request_goals(self) -> None:
         """Send the request that each unmet goal needs, once. End the phase if all goals are
@@ -345,7 +404,7 @@ class _Healer(Generic[MessageT]):
             elif run.servers.setup.loss:
                 run.take(RunMove(sent_message.link[1], None, sent_message, is_loss=True))
             else:
-                raise _End(_ENDLESS)
+                raise _End(exemptions.ENDLESS)
 
     def _take(self, move: RunMove[MessageT]) -> None:
         """Take one move, and record its effect on the goals, the limits and the leader contacts."""
@@ -360,7 +419,8 @@ class _Healer(Generic[MessageT]):
         if move.sent_message is not None:
             sender = run.states[move.sent_message.link[0] - 1]
             self._in_contact.add(move.node)
-            if isinstance(sender.role, Leader) and sender.current_term == step.after.current_term:
+            follows = isinstance(sender.role, Leader) and isinstance(step.after.role, Follower)
+            if follows and sender.current_term == step.after.current_term:
                 self._heard.add(move.node)
 
     def _restart_time_limit(self) -> None:

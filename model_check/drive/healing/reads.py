@@ -37,6 +37,10 @@ class AskedReads(NamedTuple):
     """The reads that this server has neither answered nor refused."""
     served: frozenset[_ReadingMember] = frozenset()
     """The servers that have answered a new read, or need not do so."""
+    latest: ReadId | None = None
+    """The last new read. An answer to an earlier one may have needed this read's messages."""
+    is_late: bool = False
+    """Whether the server has answered such an earlier read."""
 
 
 class ReadGoals:
@@ -49,32 +53,37 @@ class ReadGoals:
 
     def notice(self, step: MonitoredStep) -> None:
         """Record the reads that a step of the healing phase begins, answers or refuses."""
-        reader, waiting, served = self.asked
+        reader, waiting, served, latest, is_late = self.asked
         if reader is None or step.node != reader[0]:
             return
         is_optional = False
         if isinstance(step.event, ReadRequest):
-            waiting |= {step.event.id}
+            waiting, latest = waiting | {step.event.id}, step.event.id
             # A library need not offer reads at learners, but then it says so at once.
             is_optional = not (reader[1] or self._run.servers.is_white_box or self._run.sent)
         for output in step.outputs:
             if isinstance(output, ReadReady | ReadLost) and output.id in waiting:
                 waiting -= {output.id}
-                served |= {reader} if is_optional or isinstance(output, ReadReady) else set()
-        self.asked = AskedReads(reader, waiting, served)
+                if is_optional or (isinstance(output, ReadReady) and output.id == latest):
+                    served |= {reader}
+                is_late |= isinstance(output, ReadReady) and output.id != latest
+        self.asked = AskedReads(reader, waiting, served, latest, is_late)
 
-    def unmet_goals(
+    def pending(
         self, leader: NodeId, members: Members, up: frozenset[NodeId]
     ) -> Iterator[UnmetGoal]:
-        """Yield the unmet goals. Call this once the ``members`` have caught up with ``leader``."""
+        """Yield a goal for each read that must still end. Call this and `new` once the ``members``
+        have caught up with ``leader``."""
+        if self._run.servers.is_white_box:
+            return self._unanswered({leader, *members.servers}, up)
+        return self._unconfirmed(leader)
+
+    def new(self, leader: NodeId, members: Members, up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
+        """Yield a goal for each member that is ``up`` and has not answered a new read."""
         if ReadRequest not in self._run.servers.events:
             return
         is_alone = members.is_quorum(frozenset({leader}))
         others = sorted(members.servers & up - {leader})
-        if self._run.servers.is_white_box:
-            yield from self._unanswered({leader, *others}, up)
-        elif not is_alone:
-            yield from self._unconfirmed(leader)
         for node in (leader, *(others if self._at_followers else ())):
             reader = node, members.is_voter(node), is_alone
             if reader in self.asked.served:
@@ -82,7 +91,9 @@ class ReadGoals:
             if reader != self.asked.reader:
                 self.asked = AskedReads(reader, served=self.asked.served)
             waiting = self.asked.waiting
-            request = ReadRequest(0) if len(waiting) < MOST_READS else None
+            # After a late answer, the server needs time or another read; it gets only the time.
+            is_retried = len(waiting) < MOST_READS and not (waiting and self.asked.is_late)
+            request = ReadRequest(0) if is_retried else None
             if waiting:
                 yield UnmetGoal(
                     "new-read-pending",

@@ -27,3 +27,5 @@ class UnmetGoal(NamedTuple):
     the cluster must get there by itself."""
     read: StuckRead | None = None
     """The read that keeps the goal from being reached, if a read does."""
+    member: NodeId | None = None
+    """The server that lags behind the leader, if the goal is about one."""

@@ -81,6 +81,9 @@ class Adapter:
         """The options that the adapter gets."""
         return dict((*self.settings, *self.options))
 
+    is_shipped = False
+    """Whether it comes with raft-ref, and so is known to do all that the protocol asks."""
+
     @property
     def initial_voters(self) -> frozenset[NodeId]:
         """The voters at the start."""

@@ -1,0 +1,129 @@
+"""The reasons why a cluster that misses a progress goal is not reported.
+
+A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
+goals. Each reason exempts only the goals that it explains. In the `NOT_OWED` cases, Raft itself
+promises no progress. In the cases of `REMEDIES`, the cluster has stalled and the checker cannot
+tell whose fault that is, so the check is inconclusive.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from model_check.drive.healing.cluster import RunningCluster
+from model_check.drive.healing.unmet import UnmetGoal
+from model_check.drive.run import RunMove
+from raft_ref import (
+    AppendEntriesReply,
+    Index,
+    InstallSnapshot,
+    Message,
+    NodeId,
+    Receive,
+    Term,
+    TransferRequest,
+    TransferTimeout,
+)
+
+DEAD_END = (
+    "no server can win an election, a known limit of configurations that take effect on apply"
+)
+NO_QUORUM = "the servers that run are no quorum"
+SILENT_LEARNER = "a member without a vote is in a later term than the leader, and does not say so"
+NOT_OWED = frozenset({DEAD_END, NO_QUORUM, SILENT_LEARNER})
+
+NO_TRANSFER_TIMEOUT = "a server was asked to hand over, and the adapter has no transfer_timeout"
+LOST_SNAPSHOT = "a snapshot or its answer was lost, and heartbeat_timeout does not send it again"
+OLD_SNAPSHOT = "the leader's snapshot does not name the new member that needs it"
+FULL_LINK = "a link was full, and lost a message"
+ENDLESS = "servers answer each other without end, on links that lose nothing"
+REMEDIES: Mapping[str, str] = {
+    NO_TRANSFER_TIMEOUT: "provide that event",
+    LOST_SNAPSHOT: "report unanswered snapshots as failed on that event; if you do, it is a bug",
+    OLD_SNAPSHOT: "let compact take a snapshot with the present members",
+    FULL_LINK: "raise --max-in-flight",
+    ENDLESS: "allow the loss of messages",
+}
+"""For each stall that cannot be judged, what the user can do about it."""
+
+
+def exemption(cluster: RunningCluster, unmet: UnmetGoal, begins: int) -> str | None:
+    """Return why a correct Raft may never reach the goal ``unmet``; None if it must. The phase
+    ``begins`` after that many moves."""
+    run, leader = cluster.run, cluster.leader()
+    if cluster.is_on_apply and leader is None and not cluster.electable():
+        return DEAD_END
+    if len(cluster.up) < len(run.states) and not cluster.has_quorums():
+        return NO_QUORUM
+    if leader is None:
+        return None
+    if unmet.key in ("not-committed", "not-caught-up"):
+        lagging = [unmet.member] if unmet.member else cluster.members(leader).servers & cluster.up
+        awaited = (_awaited_snapshot(cluster, leader, node, begins) for node in sorted(lagging))
+        return None if run.servers.is_white_box else next(filter(None, awaited), None)
+    # A leader turns requests away while it hands over.
+    is_refused = unmet.key.endswith("-refused") or unmet.key in (
+        "transfer-pending",
+        "joint-not-left",
+    )
+    may_hand_over = (
+        TransferRequest in run.requests.asked and TransferTimeout not in run.servers.events
+    )
+    return NO_TRANSFER_TIMEOUT if is_refused and may_hand_over else None
+
+
+def silent_learners(cluster: RunningCluster, recent: Sequence[RunMove[Any]]) -> frozenset[NodeId]:
+    """Return the members without a vote that are in a later term than a leader, and have not told
+    it so in the ``recent`` moves. Figure 2 relies on a server's next election for that."""
+    told = {(message.source, message.destination, message.term) for message in arrived(recent)}
+    return frozenset(
+        node
+        for leader in cluster.leaders()
+        for node in cluster.members(leader).servers & cluster.up
+        if cluster.term(node) > cluster.term(leader)
+        and not cluster.members(node).is_voter(node)
+        and (node, leader, cluster.term(node)) not in told
+    )
+
+
+def _awaited_snapshot(
+    cluster: RunningCluster, leader: NodeId, node: NodeId, begins: int
+) -> str | None:
+    """Return what a library's leader may need from its application before ``node`` can catch up:
+    the report that a snapshot has failed, or a snapshot that names a new member."""
+    run, log = cluster.run, cluster.state(leader).log
+    sent = run.requests.snapshots.get((leader, node))
+    if sent is None or cluster.state(node).log.term_at(log.last_index) == log.last_term:
+        return None
+    later = run.moves[sent.origin :]
+    is_unreported = not run.servers.reports_lost_snapshots and (
+        sent.origin < begins or all(move.sent_message is not sent or move.is_loss for move in later)
+    )
+    if not isinstance(sent.arrival, Receive):  # of an unknown kind: it may be a snapshot
+        return LOST_SNAPSHOT if is_unreported and log.snapshot_index else None
+    snapshot, term = sent.arrival.message, cluster.term(leader)
+    assert isinstance(snapshot, InstallSnapshot)
+    is_answered = acknowledged(later, leader, term).get(node, 0) >= snapshot.last_included_index
+    if snapshot.term != term or is_answered:
+        return None
+    if snapshot.members is not None and node not in snapshot.members.servers:
+        return OLD_SNAPSHOT
+    return LOST_SNAPSHOT if is_unreported else None
+
+
+def arrived(moves: Iterable[RunMove[Any]]) -> Iterator[Message]:
+    """Yield the messages of known kinds that these moves have delivered."""
+    for move in moves:
+        if (sent := move.sent_message) and not move.is_loss and isinstance(sent.arrival, Receive):
+            yield sent.arrival.message
+
+
+def acknowledged(moves: Iterable[RunMove[Any]], leader: NodeId, term: Term) -> dict[NodeId, Index]:
+    """Return the highest index that each server has acknowledged to ``leader`` in these moves."""
+    highest: dict[NodeId, Index] = {}
+    for reply in arrived(moves):
+        is_for_leader = (reply.destination, reply.term) == (leader, term)
+        if is_for_leader and isinstance(reply, AppendEntriesReply):
+            highest[reply.source] = max(highest.get(reply.source, 0), reply.match_index)
+    return highest

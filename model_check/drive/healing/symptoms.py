@@ -1,0 +1,112 @@
+"""Tells stalls apart by what the servers keep sending, refusing or leaving undone.
+
+A *stall* is a progress goal that a cluster misses although faults have ended. The goal says little
+about the bug. One follower lags because it refuses a snapshot, and another is sent nothing: these
+are two findings. And if a quorum needs that follower, the same bug also stops commits: that is no
+further finding. So stalls are grouped by their *symptom*, which the repeated messages show.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from model_check.drive.healing.cluster import RunningCluster
+from model_check.drive.healing.exemptions import acknowledged, arrived
+from model_check.drive.healing.unmet import UnmetGoal
+from model_check.drive.run import RunMove
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    InstallSnapshot,
+    Message,
+    NodeId,
+    PreVote,
+    PreVoteReply,
+    Receive,
+    RequestVote,
+    RequestVoteReply,
+)
+
+
+class StallSymptom(NamedTuple):
+    """How a cluster is stuck. Both fields are empty if the missed goal says all that is known."""
+
+    key: str = ""
+    """The stable name, which baselines store."""
+    words: str = ""
+
+
+def symptom_of(
+    cluster: RunningCluster, unmet: UnmetGoal, repeated: Sequence[RunMove[Any]]
+) -> StallSymptom:
+    """Return the symptom of a cluster that takes the ``repeated`` moves, and misses ``unmet``."""
+    leader, messages = cluster.leader(), [*arrived(repeated)]
+    if unmet.read is not None and unmet.key != "read-dropped":
+        is_local = unmet.read.server == leader
+        return StallSymptom("read-at-leader") if is_local else StallSymptom("read-at-follower")
+    deliveries = (move.sent_message for move in repeated if move.sent_message)
+    if not all(isinstance(sent.arrival, Receive) for sent in deliveries):
+        return StallSymptom()  # a message of an unknown kind may be the missing request or answer
+    if unmet.key == "no-leader":
+        return _of_election(cluster, messages)
+    if leader is not None and unmet.key in ("not-committed", "not-caught-up"):
+        return _of_replication(cluster, leader, unmet.member, messages)
+    return StallSymptom()
+
+
+def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallSymptom:
+    """Return what keeps the server with the best claim from being elected."""
+    if cluster.leaders() or any(isinstance(message, AppendEntries) for message in messages):
+        return StallSymptom()
+    requests = [message for message in messages if isinstance(message, RequestVote | PreVote)]
+    asking = {request.source for request in requests}
+    node = max(
+        cluster.electable() or sorted(cluster.up),
+        key=lambda server: (cluster.last_entry(server), server in asking),
+    )
+    if node not in asking:
+        return StallSymptom("no-campaign", f"S{node} asks no running server for a vote")
+    own = [request for request in requests if request.source == node]
+    is_vote = any(isinstance(request, RequestVote) for request in own)
+    granted = {
+        reply.source: reply.vote_granted
+        for reply in messages
+        if isinstance(reply, RequestVoteReply | PreVoteReply)
+        and (reply.destination, isinstance(reply, RequestVoteReply)) == (node, is_vote)
+    }
+    vote = "vote" if is_vote else "pre-vote"
+    for voter in sorted({request.destination for request in own}):
+        if granted.get(voter) or cluster.last_entry(voter) > cluster.last_entry(node):
+            continue
+        if voter in granted:
+            words = f"S{voter} refuses its {vote} to S{node}, whose log is up-to-date"
+            return StallSymptom("vote-refused", words)
+        return StallSymptom("vote-ignored", f"S{voter} ignores the {vote} requests of S{node}")
+    return StallSymptom()
+
+
+def _of_replication(
+    cluster: RunningCluster, leader: NodeId, node: NodeId | None, messages: Sequence[Message]
+) -> StallSymptom:
+    """Return what keeps ``node`` from catching up; if it is None, ``leader`` from committing."""
+    last, members = cluster.state(leader).log.last_index, cluster.members(leader)
+    matched = acknowledged(cluster.run.moves, leader, cluster.term(leader))
+    holders = frozenset({leader, *(peer for peer, index in matched.items() if index >= last)})
+    if node is None:
+        if members.is_quorum(holders):
+            words = f"a quorum has acknowledged entry {last}, and S{leader} does not commit it"
+            return StallSymptom("quorum-not-counted", words)
+        node = min(filter(members.is_voter, cluster.up - holders))
+    exchanged = [sent for sent in messages if {sent.source, sent.destination} == {leader, node}]
+    if any(isinstance(sent, InstallSnapshot) for sent in exchanged):
+        return StallSymptom("snapshot-repeated", f"S{leader} keeps sending S{node} a snapshot")
+    if any(isinstance(sent, AppendEntriesReply) and not sent.success for sent in exchanged):
+        return StallSymptom("append-refused", f"S{node} keeps refusing the appends of S{leader}")
+    if any(isinstance(sent, AppendEntries) and sent.entries for sent in exchanged):
+        return StallSymptom("entries-repeated", f"S{leader} keeps sending S{node} entries")
+    if node in holders:
+        words = f"S{node} has acknowledged entry {last}, and does not commit it"
+        return StallSymptom("commit-not-learnt", words)
+    words = f"S{leader} does not send S{node} the entries that it has not acknowledged"
+    return StallSymptom("entries-not-sent", words)
