@@ -184,6 +184,25 @@ class AdapterServer(ABC):
         ``refused`` if it is never applied, or ``unknown``."""
         raise Unsupported("the adapter has no method write_answers")
 
+    def custom_events(self) -> list[Json]:
+        """Events of your own, each with a ``name``, a ``description``, and the optional fields of
+        the protocol. `state` may list them in ``due`` and ``offered``."""
+        return []
+
+    def custom_event(self, name: str, argument: int, like: Json | None) -> list[Json]:
+        """Cause one of the `custom_events`, or do nothing if it does not apply. ``like`` is the
+        standard event that it stands for, such as ``{"type": "propose", "command": "v1"}``."""
+        raise Unsupported("the adapter has a method custom_events, but no method custom_event")
+
+    def documented_promises(self) -> list[Json]:
+        """The guarantees of the library that the adapter checks, each with ``name``, ``text``,
+        ``source`` and ``harm``. `state` may list the calls that must end in ``open_calls``."""
+        return []
+
+    def broken_promises(self) -> list[Json]:
+        """The promises broken since the last call, each with ``promise`` and ``details``."""
+        return []
+
     def close(self) -> None:  # noqa: B027 - most servers have nothing to release
         """Release resources other than memory. Called before a reset replaces this instance."""
 
@@ -295,6 +314,8 @@ class _AdapterHost:
             **({"requires": required} if (required := server.requires()) else {}),
             **({"harmless_kinds": kinds} if (kinds := server.harmless_kinds()) else {}),
             **({"settings": self._in_force} if self._in_force else {}),
+            **({"events": events} if (events := server.custom_events()) else {}),
+            **({"promises": promises} if (promises := server.documented_promises()) else {}),
             "states": states,
         }
 
@@ -319,6 +340,9 @@ class _AdapterHost:
                 return {"messages": []}
             case "deliver":
                 messages = server.deliver(request["from"], request["payload"])
+            case "custom":
+                like = request.get("like")
+                messages = server.custom_event(request["name"], request["argument"], like)
             case _ if kind in self._events:
                 arguments = [request[name] for name in request if name not in _ENVELOPE]
                 messages = getattr(server, kind)(*arguments)
@@ -356,6 +380,8 @@ def _outputs(server: AdapterServer, kind: str) -> Json:
         outputs["read_ready"] = server.read_ready()
     if _reports(server, "write_answers"):
         outputs["answers"] = server.write_answers()
+    if broken := server.broken_promises():
+        outputs["broken"] = broken
     return outputs
 
 

@@ -21,6 +21,7 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import readable
 from model_check.cli.sinks import Sinks
 from model_check.cli.verbose import verbose_option
+from model_check.findings.promises import promise_label_in
 from model_check.libraries.catalogue import LibraryChoice, libraries
 from model_check.libraries.known_bugs import shipped_schedules
 from model_check.oracle.adapter import core as mutant_adapter
@@ -115,7 +116,10 @@ def conform_replay_command(judged: JudgeOptions, /, *, path: Path) -> int:
 
 
 def _play(judged: JudgeOptions, schedule: Schedule | TextSchedule, named: ForeignSetup) -> int:
-    sinks, saved = judged.sinks, schedule.finding.partition(":")[0]
+    sinks, saved = (
+        judged.sinks,
+        promise_label_in(schedule.finding) or schedule.finding.partition(":")[0],
+    )
     sinks.require_usable()
     setup = scheduled_setup(schedule, named)
     if saved == "ClientRedirection" and not given("properties"):

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from model_check.kernel.actions import Action, Occur
+from model_check.raft.custom_events import as_custom
 
 MIN_REPETITIONS = 8
 """The least number of repetitions that counts as a burst."""
@@ -45,7 +46,8 @@ def bursts_in(actions: Iterable[Action[Any, Any]]) -> list[Burst]:
 def _kind(action: Action[Any, Any]) -> object:
     """The type and the servers of an action, without its terms, indexes and commands."""
     if isinstance(action, Occur):
-        return action.node, type(action.event)
+        custom = as_custom(action.event)
+        return action.node, custom.name if custom else type(action.event)
     message = action.message
     kind = getattr(message, "kind", type(message))
     return type(action), kind, message.source, message.destination

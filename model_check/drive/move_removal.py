@@ -23,6 +23,7 @@ from model_check.drive.bursts import Burst, bursts_in
 from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import MessageT, Servers
+from model_check.raft.custom_events import as_custom
 from raft_ref import NodeId, NodeState, ReadRequest, Receive
 
 CHECKPOINTED_TAIL = 100
@@ -101,6 +102,16 @@ class MoveRemoval(Generic[MessageT]):
         """``run`` with one feature turned off: the first that the violation does not need."""
         tried = (self._replay(run, servers, ()) for servers in run.servers.simpler())
         return next(filter(None, tried), None)
+
+    def with_a_simpler_event(self, run: Run[MessageT]) -> Run[MessageT] | None:
+        """``run`` with a standard event in the place of a custom event, or a lower argument."""
+        for position, move in enumerate(moves_before_healing(run)):
+            for event in custom.simpler() if (custom := as_custom(move.event)) else ():
+                changed = run.copy()
+                changed.moves[position] = RunMove(move.node, event)
+                if found := self._replay(changed, run.servers, ()):
+                    return found
+        return None
 
     def with_a_server_revived(self, run: Run[MessageT]) -> Run[MessageT] | None:
         """``run`` with one of the servers that were down now taking part in the healing phase. A
@@ -244,6 +255,8 @@ def _literal_moves(
         yield from _closest_delivery(
             run, move, sent, lambda candidate: candidate.message == wanted.message
         )
+    elif (custom := as_custom(event)) and custom.name not in run.servers.custom_events:
+        return
     elif isinstance(event, ReadRequest):
         if event.id not in run.servers.reads(run.states[node - 1]).pending:
             yield move

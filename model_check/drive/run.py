@@ -25,6 +25,7 @@ from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.monitor import TOTALITY
+from model_check.raft.custom_events import CustomEvent, as_custom
 from raft_ref import (
     ApplyTurn,
     ChangeRequest,
@@ -242,6 +243,9 @@ class Run(Generic[MessageT]):
         Under bounded clock drift, a follower's timer fires only after the leases that it granted
         have expired, so those expiries come first. Take each move before asking for the next.
         """
+        if custom := as_custom(event):
+            yield from self._custom_moves(RunMove(node, event), custom)
+            return
         if event is NEW_COMMAND:
             event = ClientRequest(f"v{self.requests.last_command + 1}")
         possible = self._adapted(node, event) if type(event) in self.servers.events else None
@@ -258,13 +262,38 @@ class Run(Generic[MessageT]):
                 return
         yield RunMove(node, possible)
 
+    def _custom_moves(
+        self, move: RunMove[MessageT], custom: CustomEvent
+    ) -> Iterator[RunMove[MessageT]]:
+        """`moves_for` a custom event: it can occur wherever the event that it is like can."""
+        if custom.name not in self.servers.custom_events:
+            return
+        if custom.like is None:
+            yield move
+            return
+        for standard in self.moves_for(move.node, custom.like):
+            if isinstance(event := standard.event, type(custom.like)):
+                yield RunMove(move.node, custom.in_place_of(event))
+            else:
+                yield standard
+
+    def due_move(self, node: NodeId) -> RunMove[MessageT] | None:
+        """The next move towards the first custom event that is due at a server, and can occur."""
+        for event in self.servers.due(self.states[node - 1]):
+            if move := next(self.moves_for(node, event), None):
+                return move
+        return None
+
     def work_left(self, nodes: Iterable[NodeId]) -> Iterator[RunMove[MessageT]]:
-        """The next move of each busy disk and apply thread at these servers."""
+        """The next move of each busy disk and apply thread at these servers, and of the work that
+        their applications owe."""
         for node in nodes:
             if self._is_writing(node):
                 yield RunMove(node, WriteCompleted())
             if self.servers.backlog(self.states[node - 1]):
                 yield RunMove(node, ApplyTurn())
+            if self.servers.custom_events and (due := self.due_move(node)):
+                yield due
 
     def _adapted(self, node: NodeId, event: EnvironmentEvent) -> EnvironmentEvent | None:
         """``event`` with an argument that is valid at ``node``; None if it cannot occur there.

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, cast
 from model_check.drive.servers import Checks
 from model_check.findings.cost import CLIENT_ANSWERS, SPOILS_ANSWERS
 from model_check.findings.monitor import BaselineMonitor
+from model_check.findings.promises import LibraryPromise, broken_promises
 from raft_ref import NodeState
 from spec.extensions.disk.evidence import from_durable_state
 from spec.monitor.run import MonitoredStep
@@ -33,6 +34,7 @@ class RunChecker:
             prop: prop.initial() for prop in checks.properties if isinstance(prop, HistoryProperty)
         }
         """For each property of the whole history, what it remembers of the steps so far."""
+        self._promises = checks.promises - checks.checker.ignored
         self.rules = checks.monitor(initial, checks.checker)
         self.known = BaselineMonitor(checks.baseline, len(initial))
 
@@ -49,7 +51,15 @@ class RunChecker:
         changes = changes_in(cast("RaftStep", step))
         if changes and (name := self._violated_property(step, changes, states)):
             return name
-        return next(iter(self._broken_rules(step)), None)
+        return next(iter(self._broken_rules(step) or self._broken_promises(step)), None)
+
+    def _broken_promises(self, step: MonitoredStep) -> dict[str, LibraryPromise]:
+        """The promises that the next step breaks, by label, unless the baseline accepts that."""
+        if not self._promises:
+            return {}
+        broken = (output.promise for output in broken_promises(step.outputs))
+        checked = (promise for promise in broken if promise.label in self._promises)
+        return {it.label: it for it in checked if not self.known.accepts_promise(it)}
 
     def wrong_answer(self, step: MonitoredStep) -> str | None:
         """As `violated`, but checks only the answers to clients. That property, `CLIENT_ANSWERS`,

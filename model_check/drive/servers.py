@@ -9,17 +9,20 @@ another *age*, which is the term and log index at which it starts.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Hashable, Iterable, Sequence, Set
+from collections.abc import Hashable, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from itertools import count, filterfalse
 from random import Random
+from types import MappingProxyType
 from typing import Generic, Literal, NamedTuple, Protocol, TypeVar
 
+from model_check.findings.promises import OpenCall
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Baseline
 from model_check.kernel.actions import Action
 from model_check.raft.age import ClusterAge
 from model_check.raft.check import Setup
+from model_check.raft.custom_events import EventDeclaration
 from raft_ref import NodeId, NodeState
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of
@@ -87,6 +90,8 @@ class Checks:
     baseline: Baseline = ()
     """The known findings that the user has accepted."""
     monitor: type[RunMonitor] = RunMonitor
+    promises: frozenset[str] = frozenset()
+    """The labels of the library's own promises."""
 
     def only(self, name: str) -> Checks:
         """The checks of one property or rule alone."""
@@ -94,6 +99,7 @@ class Checks:
             self,
             checker=replace(self.checker, ignored=frozenset(RULES_BY_ID) - {name}),
             properties=tuple(prop for prop in self.properties if prop.name == name),
+            promises=self.promises & {name},
         )
 
 
@@ -119,6 +125,8 @@ class Servers(ABC, Generic[MessageT]):
     initial: tuple[NodeState, ...]
     events: frozenset[type]
     """The classes of the events that the servers support."""
+    custom_events: Mapping[str, EventDeclaration] = MappingProxyType({})
+    """The events that an adapter declares itself, by name."""
     takes_any_event = False
     """Whether the servers also accept events that the adapter protocol rules out."""
     has_unique_ids = False
@@ -172,6 +180,18 @@ class Servers(ABC, Generic[MessageT]):
     def backlog(self, state: NodeState) -> int:
         """The number of items that wait for a server's apply thread."""
         return 0
+
+    def due(self, state: NodeState) -> Sequence[EnvironmentEvent]:
+        """The custom events that the application owes a server, the most urgent first."""
+        return ()
+
+    def offered(self, state: NodeState) -> Sequence[tuple[EventDeclaration, int | None]]:
+        """The custom events that matter at a server now, each with its argument."""
+        return ()
+
+    def open_calls(self, state: NodeState) -> Sequence[OpenCall]:
+        """The calls at a server that must still end."""
+        return ()
 
     def allows_sole_voter(self, state: NodeState) -> bool:
         """Whether a server may be given a configuration with one voter."""

@@ -182,6 +182,7 @@ class _Shortener(Generic[MessageT]):
             self._remove_servers() | self._remove_elections() | self._remove_pieces(1)
             or shortening.accept(removal.with_a_feature_less(self._run))
             or shortening.accept(removal.with_a_server_revived(self._run))
+            or shortening.accept(removal.with_a_simpler_event(self._run))
             or self._remove_repetitions()
             or self._remove_pieces(2)
             or self._remove_pieces(1, is_literal=True)
@@ -302,7 +303,10 @@ def _between_timeouts(run: Run[MessageT], parts: list[Burst]) -> Iterator[range]
     """The positions from one election timeout to a later one, the longest piece first."""
     moves = moves_before_healing(run)
     starts = (part.start for part in parts if 0 < part.start < len(moves))
-    cuts = [0, *(position for position in starts if moves[position].event == ElectionTimeout())]
+    cuts = [
+        0,
+        *(position for position in starts if isinstance(moves[position].event, ElectionTimeout)),
+    ]
     for distance in range(len(cuts) - 1, 0, -1):
         for start, end in zip(cuts, cuts[distance:], strict=False):
             # The events just before the later timeout stay, since its election may need them.

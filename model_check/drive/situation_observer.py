@@ -15,6 +15,8 @@ from model_check.drive import details
 from model_check.drive.ages import crossings
 from model_check.drive.rarity import numbered
 from model_check.drive.run import Run, RunMove, RunObserver
+from model_check.findings.conditions import CUSTOM
+from model_check.raft.custom_events import as_custom
 from model_check.raft.situations import Detailed, ServerStateClass, situation_of, state_class_of
 from raft_ref import Leader, Log, Members, NodeId
 from spec.monitor.run import MonitoredStep
@@ -72,6 +74,8 @@ class SituationObserver(RunObserver):
             return known[sent]
         assert event is not None
         situation, server_details = self.of_event(run, node, event)
+        if custom := as_custom(event):
+            situation = situation._replace(event=CUSTOM + custom.name)
         if situation.role != "leader":
             return situation, server_details
         if node not in self._follower_details:
@@ -88,6 +92,8 @@ class SituationObserver(RunObserver):
                 server_details += crossings(age, state)
             if not run.servers.is_white_box:
                 server_details += details.of_backlogs(state, run.servers.backlog(state))
+                if due := run.servers.due(state):
+                    server_details += (("due", it.name) for it in map(as_custom, due) if it)
             self._details[node] = details.members_in(state.log), numbered(server_details)
         members, of_server = self._details[node]
         of_event = details.of_event(state, evidence, members, event)

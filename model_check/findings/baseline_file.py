@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
@@ -20,13 +21,16 @@ import msgspec
 from model_check.compat.files.baselines import key_of_detail
 from model_check.findings.conditions import (
     AFTER,
+    CUSTOM,
     DUPLICATE,
     OF_RUNS,
     OF_STEPS,
 )
+from model_check.findings.promises import PROMISE_STATEMENTS
 from model_check.findings.signature import Baseline, Signature
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
+from model_check.raft.custom_events import NAME_PATTERN
 from raft_ref import Message
 from raft_ref.files.documents import read_text, read_toml
 from raft_ref.files.errors import InputError
@@ -44,7 +48,7 @@ _HEADER = f"""\
 version = {VERSION}
 """
 _REMEDY = "correct the file, or delete it and run with --update-baseline"
-_NAMES = (*RULES_BY_ID, *PROPERTY_NAMES, TOTALITY, PROGRESS)
+_NAMES = (*RULES_BY_ID, *PROPERTY_NAMES, TOTALITY, PROGRESS, *PROMISE_STATEMENTS)
 _NEEDS = (
     *OF_RUNS,
     *(AFTER + rule for rule in RULES_BY_ID),
@@ -122,7 +126,8 @@ def signature_in(table: dict[str, object], conditions: Collection[str]) -> Signa
             raise msgspec.ValidationError("Object missing required field `key`")
         key = key_of_detail(entry.violates, entry.detail)
     _require_known("rule or property", [entry.violates], _NAMES)
-    _require_known("condition", entry.needs, (*_NEEDS, *conditions))
+    general = (it for it in entry.needs if not re.fullmatch(CUSTOM + NAME_PATTERN, it))
+    _require_known("condition", general, (*_NEEDS, *conditions))
     _require_known("field of a step", entry.step, OF_STEPS)
     step = frozenset((name, value) for name, values in entry.step.items() for value in values)
     needs, detail = frozenset(entry.needs), entry.detail or ""

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 
 from model_check.findings.stall import PROGRESS
 from model_check.raft.age import age_of
+from model_check.raft.custom_events import custom_event_in
 from model_check.raft.situations import ServerStateClass, situation_of
 from raft_ref import (
     Compact,
@@ -40,6 +41,8 @@ OLD_CLUSTER = "old cluster"
 """The condition that a run begins with a high term or index instead of an empty log."""
 DUPLICATE = "duplicate "
 """The prefix of the condition that a message arrived twice, as in ``duplicate ReadIndex``."""
+CUSTOM = "custom "
+"""The prefix of the condition that an adapter's own event occurred, as in ``custom Campaign``."""
 AFTER = "after "
 """The prefix of the condition that an earlier step broke a rule, as in ``after VOTE-ONCE``."""
 
@@ -107,7 +110,7 @@ def without_variations(conditions: frozenset[str], name: str) -> frozenset[str]:
     varies them, so it does not show whether a plain restart would have done.
     """
     kept = {RESTART, COMPACTION, TRUNCATION, TRANSFER, READ, FOLLOWER_READ, CHANGE, OLD_CLUSTER}
-    kept.update(condition for condition in conditions if condition.startswith(DUPLICATE))
+    kept.update(condition for condition in conditions if condition.startswith((DUPLICATE, CUSTOM)))
     if name in COUNTING:
         kept |= {JOINT, LEARNER}
     return conditions & kept or conditions
@@ -153,6 +156,8 @@ class RunConditions:
 
 def _event_conditions(step: MonitoredStep) -> Iterator[str]:
     """Yield the conditions that a step meets by its event."""
+    if custom := custom_event_in(step.outputs):
+        yield CUSTOM + custom.name
     if isinstance(step.event, Restart):
         yield RESTART
         if (disk := disk_of(step.before)) is not None and disk.writes:
@@ -199,6 +204,8 @@ def of_step(step: MonitoredStep, servers: int) -> frozenset[tuple[str, str]]:
     _, event, term, entry, _ = situation_of(ServerStateClass(role, ()), state, step.event)
     if isinstance(step.event, Receive):
         event = type(step.event.message).__name__
+    elif (custom := custom_event_in(step.outputs)) and custom.like is None:
+        event = CUSTOM + custom.name
     members = state.log.members_at(state.log.last_index)
     parity = "odd" if (len(members.voters) if members else servers) % 2 else "even"
     values = zip(OF_STEPS, (role, event, term, entry, parity), strict=True)

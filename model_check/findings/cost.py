@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
+from model_check.findings.promises import MINOR_PROMISE, PROGRESS_PROMISE, SAFETY_PROMISE
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from spec.rules import RULES_BY_ID
@@ -42,6 +43,7 @@ for `StateMachineOrder` where lastApplied cannot be observed."""
 
 SAFETY_VIOLATIONS: Mapping[str, str] = {
     **DATA_DAMAGE,
+    SAFETY_PROMISE: "gives the application a wrong result",
     "ElectionSafety": "elects two leaders in one term",
     "LogMatching": "lets logs differ below an entry that they share",
     "LeaderAppendOnly": "lets a leader overwrite its own entries",
@@ -71,6 +73,7 @@ CONSEQUENCES: Mapping[str, str] = {
     **SAFETY_VIOLATIONS,
     TOTALITY: "crashes a server",
     PROGRESS: "can stop progress",
+    PROGRESS_PROMISE: "keeps a call from completing",
 }
 """All consequences, by the name of the violated property or rule, the worst first."""
 
@@ -87,6 +90,8 @@ def risks_no_data(name: str) -> bool:
     """Return whether ``name`` is a rule that a server can break and still be safe. The proof does
     not need the rules on reported members, but a server with the wrong members counts the wrong
     quorums."""
+    if name == MINOR_PROMISE:
+        return True
     rule = RULES_BY_ID.get(name)
     return bool(rule and rule.serves_liveness) and name not in ("MEMBERS-LATEST", "MEMBERS-APPLIED")
 
@@ -119,6 +124,8 @@ class Cost:
     """Whether a server that fails does not answer any more."""
     survives: bool = False
     """Whether all failures are `SURVIVED`."""
+    promise: str = ""
+    """The name of the library's promise, if the cause is that it is broken."""
 
     @property
     def order(self) -> tuple[int, int]:
@@ -136,7 +143,11 @@ class Cost:
         """The kind of the worst consequence."""
         if not self.violated:
             return "none" if self.stopped_by is None else "unknown"
-        kinds: dict[str, CostKind] = {TOTALITY: "failure", PROGRESS: "progress"}
+        kinds: dict[str, CostKind] = {
+            TOTALITY: "failure",
+            PROGRESS: "progress",
+            PROGRESS_PROMISE: "progress",
+        }
         return kinds.get(self.violated[0], "safety")
 
     @property
@@ -162,6 +173,8 @@ class Cost:
 
     def _search(self) -> str:
         """Return how far the search for a worse consequence got, in words."""
+        if self.promise:
+            return f"breaks the promise {self.promise}"
         what = "nothing worse" if self.violated else "no consequence"
         if self.stopped_by is None:
             return f"{what} found within {self.steps:,} steps"

@@ -10,6 +10,7 @@ from __future__ import annotations
 from model_check.findings.conditions import AFTER, RunConditions, of_step
 from model_check.findings.cost import CLIENT_ANSWERS
 from model_check.findings.crashes import failure_key
+from model_check.findings.promises import LibraryPromise, is_promise
 from model_check.findings.signature import Baseline, Signature, covering, without_numbers
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.monitor import TOTALITY
@@ -88,6 +89,10 @@ class BaselineMonitor:
         key = "/".join(filter(None, (stall.key, stall.symptom)))
         return Signature(PROGRESS, key, self._needs(PROGRESS), detail=detail)
 
+    def of_promise(self, promise: LibraryPromise) -> Signature:
+        """Return the signature of the last step, which has broken a promise of the library."""
+        return self._of_last_step(promise.violates, promise.name, promise.name)
+
     def of_property(self, name: str) -> list[Signature]:
         """Return the signatures of a violation of the property ``name`` by the last step.
 
@@ -106,6 +111,15 @@ class BaselineMonitor:
     def accepts_breach(self, rule: Rule, mismatch: Mismatch) -> bool:
         """Return whether the baseline covers this breach by the last step."""
         return bool(self.baseline) and self.accepts(self.of_breach(rule, mismatch))
+
+    def accepts_promise(self, promise: LibraryPromise) -> bool:
+        """Return whether the baseline covers that the last step has broken ``promise``."""
+        return bool(self.baseline) and self.accepts(self.of_promise(promise))
+
+    @property
+    def seen_in_raft(self) -> list[int]:
+        """The entries in `seen` other than broken promises, which spoil no run."""
+        return [entry for entry in self.seen if not is_promise(self.baseline[entry].violates)]
 
     def _of_last_step(self, name: str, key: str = "", detail: str = "") -> Signature:
         step = of_step(self._last, self._servers) if self._last else frozenset()

@@ -10,6 +10,7 @@ from collections.abc import Collection, Sequence
 from typing import Literal, TypeAlias
 
 from model_check.findings.cost import SAFETY_VIOLATIONS, risks_no_data
+from model_check.findings.promises import PROGRESS_PROMISE
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 
@@ -31,7 +32,7 @@ def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity
         return "SAFETY BUG"
     if TOTALITY in names:
         return "CRASH"
-    if PROGRESS in names:
+    if PROGRESS in names or PROGRESS_PROMISE in names:
         return "PROGRESS BUG"
     is_safe = all(risks_no_data(name) and name not in harmful for name in names)
     return "minor" if is_safe else "BROKEN RULE"
@@ -40,4 +41,6 @@ def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity
 def severity_class(name: str) -> int:
     """Return a number by which the violations of two rules or properties are compared: 0 if data is
     at risk, 1 for a crash, 2 for a lack of progress, and 3 for a rule that serves only liveness."""
-    return 3 if risks_no_data(name) else {TOTALITY: 1, PROGRESS: 2}.get(name, 0)
+    return (
+        3 if risks_no_data(name) else {TOTALITY: 1, PROGRESS: 2, PROGRESS_PROMISE: 2}.get(name, 0)
+    )

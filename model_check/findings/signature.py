@@ -27,6 +27,7 @@ from model_check.findings.conditions import (
     without_background,
     without_variations,
 )
+from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from spec.monitor.run import RuleViolation
@@ -105,6 +106,10 @@ class Signature:
         any ``others``.
         """
         observed = [*chain(others, *searches)]
+        if is_promise(self.violates):  # its key is narrow, so one entry covers all its runs
+            alike = filter(Signature(self.violates, self.key).covers, observed)
+            shared = self.needs.intersection(*(other.needs for other in alike))
+            return replace(self.at_any_step, needs=essential(shared - OF_ELECTIONS))
         needs = self._identifying_needs(observed) or self._confirmed_needs(searches)
         wider = replace(self.at_any_step, needs=needs)
         return replace(wider, step=self._common_step([self, *filter(wider.covers, observed)]))

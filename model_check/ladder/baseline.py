@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterable, Iterator
 
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.cost import Cost
+from model_check.findings.promises import PromiseViolation
 from model_check.findings.signature import Baseline, Signature, covering, widest
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.variants import other_variants
@@ -56,6 +57,8 @@ def _entry(signature: Signature, finding: Finding, cost: Cost | None = None) -> 
             yield f"Consequence: {cost.consequence}."
         if (rule := RULES_BY_ID.get(signature.violates)) is not None:
             yield f"Rule: {rule.statement} ({rule.citation})"
+        if isinstance(finding.violation, PromiseViolation):
+            yield f"Promise: {finding.violation.promise}"
         yield "Example: " + finding.violation.explanation.partition("\n")[0]
 
     return NewEntry(signature, (*comments(),))

@@ -37,6 +37,7 @@ from model_check.drive.failures import has_hung, is_failure
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened_within
 from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, SURVIVED, Cost, FailOn, rank
+from model_check.findings.promises import is_promise
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
@@ -171,6 +172,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             tolerated=self._subject.tolerated_in(worst.reported)
             if worst.name in CONSEQUENCES
             else (),
+            promise=names[0].partition(": ")[2] if is_promise(names[0]) else "",
             hangs=any(map(has_hung, failures)),
             survives=bool(survived) and all(survived),
         )

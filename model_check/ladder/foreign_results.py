@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from model_check.findings.promises import is_promise
 from model_check.findings.stall import Stall
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import RungFinding, RungResult
@@ -57,7 +58,8 @@ def rung_finding(finding: Finding, *, is_shortened: bool = True) -> RungFinding[
     """Return ``finding`` as a `RungFinding`, named after its final violation and its first broken
     rule."""
     label, *rules = finding.labels
-    names, failure = (finding.violation.property, *rules), label if finding.is_failure else None
+    names = finding.violation.property, *rules
+    failure = label if finding.is_failure or is_promise(label) else None
     if isinstance(finding.violation, Stall):
         failure = finding.violation.label
     return RungFinding(names, len(finding.run.moments), finding, is_shortened, failure=failure)

@@ -41,6 +41,7 @@ from model_check.drive.consequences.guides import Guide, guide_of
 from model_check.drive.failures import is_failure, is_stall
 from model_check.drive.guided.earlier_violations import EarlierViolations
 from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank
+from model_check.findings.promises import is_promise
 from model_check.findings.signature import covering
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.ladder.subject import CounterexampleT, RungFinding, Subject
@@ -88,7 +89,9 @@ class PresumedCause(Generic[CounterexampleT]):
     def is_open(self) -> bool:
         """Whether a search may find a worse consequence. That is not so once damage to data is
         shown, or if the cause is a crash or a stall without a broken rule."""
-        is_final = all(is_failure(name) or is_stall(name) for name in self.violated)
+        is_final = all(
+            is_failure(name) or is_stall(name) or is_promise(name) for name in self.violated
+        )
         return (
             bool(self.findings)
             and not is_final
@@ -190,6 +193,8 @@ class FindingGroups(Generic[CounterexampleT]):
         For example, a run with two leaders breaks VOTE-ONCE and VOTE-SELF. If the rungs reported
         only VOTE-ONCE, it alone is blamed: the other breach may be a harmless deviation.
         """
+        if is_promise(finding.name) and not finding.follows_harm:
+            return ()  # the rules say nothing about it
         # If another run reaches the same violation without a breach, that clears the suspects. But
         # a stall may only seem to have no breach, since a fault-free phase checks no rule.
         broken_in_other_runs: Sequence[frozenset[str]] = ()

@@ -172,7 +172,7 @@ def _name_of_cause(result: PlanResult[CounterexampleT], cost: Cost) -> str:
     if violation is not None and name == TOTALITY:
         name = kind_of_failure(violation.explanation)
     needs = ", ".join(sorted(essential(frozenset(cost.needs))))
-    return (", ".join(cost.rules) or name) + (f" ({needs})" if needs else "")
+    return (", ".join(cost.rules) or cost.promise or name) + (f" ({needs})" if needs else "")
 
 
 def _rung_names(rungs: Iterable[Rung]) -> str:

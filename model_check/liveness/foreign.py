@@ -6,6 +6,7 @@ an election timer, so that is taken from Figure 2.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Hashable, Iterable
 
 from model_check.kernel.actions import Deliver, Occur
@@ -115,12 +116,16 @@ class TimedAdapter(TimedServers):
         return isinstance(known, LeaderRequest) and known.term == term
 
     def prompt_events(self, moment: ForeignMoment) -> Iterable[Hashable]:
-        """Disks are faster than timers, too: each write that the step submits is completed."""
+        """Disks are faster than timers, too: each write that the step submits is completed, and
+        each custom event that it makes due happens."""
         assert moment.before is not None
         assert moment.outcome is not None
         completed = isinstance(moment.action, Occur) and moment.action.event == WriteCompleted()
         more = moment.outcome.state.outstanding_writes - moment.before.outstanding_writes
-        return [WriteCompleted()] * (more + completed)
+        waiting = Counter[Hashable](moment.before.due)
+        waiting -= Counter([moment.action.event] if isinstance(moment.action, Occur) else [])
+        newly_due = Counter[Hashable](moment.outcome.state.due) - waiting
+        return [*[WriteCompleted()] * (more + completed), *newly_due.elements()]
 
     def confirm(self, run: ForeignReplay) -> None:
         """Repeat ``run`` on a new process."""

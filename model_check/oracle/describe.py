@@ -6,6 +6,7 @@ import json
 from collections.abc import Callable, Iterator, Sequence
 from typing import TypeAlias, TypeVar, assert_never
 
+from model_check.findings.promises import BrokenPromise
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
@@ -20,6 +21,7 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.observed import ForeignSend as ForeignSent
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.check import RaftReplay
+from model_check.raft.custom_events import as_custom
 from model_check.raft.most_general import Forged, MessageOrForged, MostGeneralRun
 from raft_ref import (
     NOOP,
@@ -64,6 +66,7 @@ from raft_ref import (
     TransferTimeout,
 )
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
+from raft_ref.event_kinds import kind_of
 from raft_ref.events import ExtensionEvent
 from raft_ref.files.text import abridged, shortened
 from raft_ref.schema import fields_of
@@ -234,6 +237,8 @@ def describe_way(message: AnyMessage) -> str:
 def describe_event(node: NodeId, event: AnyEvent) -> str:
     """An event at ``node`` as a sentence."""
     name = server_name(node)
+    if as_custom(event):
+        return f"{name} {event_predicate(event)}"
     match event:
         case ClientRequest(command):
             return f"a client asks {name} for {_text(command)}"
@@ -253,6 +258,11 @@ def describe_event(node: NodeId, event: AnyEvent) -> str:
 
 def event_predicate(event: AnyEvent) -> str:
     """An event as the rest of a sentence whose subject is its server, such as "times out"."""
+    if custom := as_custom(event):
+        has_field = custom.like and kind_of(custom.like).argument
+        field = f"it {event_predicate(custom.for_rules)}" if has_field else ""
+        remarks = "; ".join(filter(None, (custom.description, field)))
+        return f"runs {custom} ({remarks})" if remarks else f"runs {custom}"
     match event:
         case ElectionTimeout():
             return "times out"
@@ -358,7 +368,7 @@ def describe_output(output: Output | ForeignOutput) -> str:
             return f"refuses the change: {reason.replace('_', ' ')}"
         case ClientAnswer():
             return f"answers: {output}"
-        case Appended() | ResetElectionTimer():
-            return ""
+        case BrokenPromise() | Appended() | ResetElectionTimer():
+            return str(output) if isinstance(output, BrokenPromise) else ""
         case _:
             assert_never(output)

@@ -21,6 +21,7 @@ from model_check.oracle.describe import (
     describe_message,
 )
 from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.raft.custom_events import as_custom
 from model_check.raft.most_general import Forged
 from raft_ref import (
     AppendEntries,
@@ -179,6 +180,8 @@ def heading_of(moment: AnyMoment) -> str:
 
 
 def _event(node: NodeId, event: AnyEvent) -> str:
+    if as_custom(event):
+        return describe_event(node, event)
     match event:
         case ElectionTimeout():
             return "election timeout"
@@ -203,6 +206,8 @@ def cause_of(moment: AnyMoment) -> str:
     match moment.action:
         case Deliver(message) | Lose(message):
             return kind_of(message)
+        case Occur(event=event) if as_custom(event):
+            return str(event)
         case Occur(event=ElectionTimeout()):
             return "timeout"
         case Occur(event=HeartbeatTimeout()):

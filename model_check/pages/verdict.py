@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import cast
 
+from model_check.findings.promises import promise_of
 from model_check.findings.settings import settings_phrase
 from model_check.oracle.adapter.observed import ForeignReplay, settings_of
 from model_check.oracle.schedules.writer import schedule_text
@@ -42,6 +43,7 @@ def write_verdict(text: VerdictText, path: Path) -> None:
         rows=[row for row in text.rows if row[1]],
         describe_undecidable=describe_undecidable,
         statement_of=statement_of,
+        promise_of=promise_of,
         alarms_of=alarms_of,
         diagram_of=lambda finding: folded_diagram(
             finding.run, alarms_of(finding.run, finding.breach), text.hidden

@@ -56,6 +56,8 @@ RESEND_CHANCE = 0.3
 """The probability that old messages are resent after a read begins."""
 MOST_RESENT = 6
 """The maximum number of old messages that are resent then."""
+DUE_RATES = 0.02, 0.1, 0.5
+"""The probabilities that a due custom event comes next. With the lowest, it outlasts elections."""
 
 _LEADER_EVENTS = "heartbeat", "read", "compact", "change", "transfer"
 """The kinds of events among which a rare step of a leader is sought."""
@@ -104,6 +106,7 @@ class Environment(Generic[MessageT]):
     def set_rates(self, rates: Rates) -> None:
         """Go on with other rates."""
         self._rates = rates
+        self._due_rate = self._chance.choice(DUE_RATES) if self.run.servers.custom_events else 0
         self._activities = [name for name in rates.weights if self._kinds.get(name, True)]
         self._weights = [*accumulate(rates.weights[name] for name in self._activities)]
 
@@ -116,7 +119,7 @@ class Environment(Generic[MessageT]):
     def moves(self) -> Iterator[RunMove[MessageT]]:
         """The next few moves; perhaps none. Take each before asking for the next."""
         run, rates, draw = self.run, self._rates, self._chance.random
-        if (planned := self._planned_moves()) is not None:
+        if (planned := self._planned_moves() or self._due_moves()) is not None:
             return planned
         writing = [
             node for node, state in enumerate(self._state_classes, 1) if "write" in state.pending
@@ -159,6 +162,20 @@ class Environment(Generic[MessageT]):
             return self._react(*aimed)
         return None
 
+    def _due_moves(self) -> Iterator[RunMove[MessageT]] | None:
+        """Perhaps the moves of a due custom event; more likely if its step is rare, such as a fetch
+        that returns to a deposed leader."""
+        if not self._due_rate:
+            return None
+        run, chance = self.run, self._chance
+        due = [(node, it) for node in run.nodes for it in run.servers.due(run.states[node - 1])]
+        if not due:
+            return None
+        node, event = chance.choice(due)
+        is_rare = self._frequency(run, RunMove(node, event)) < RARE
+        rate = max(DUE_RATES) if is_rare else self._due_rate
+        return run.moves_for(node, event) if chance.random() < rate else None
+
     def notice(self, step: MonitoredStep, count: float) -> None:
         """Perhaps plan a fault or a rare step at the server that has just taken ``step``.
 
@@ -199,7 +216,9 @@ class Environment(Generic[MessageT]):
             yield "compacted"
         if after.commit_index > before.commit_index:
             yield "committed"
-        if type(step.event) in (ReadRequest, TransferRequest):
+        due = self.run.servers.due
+        owes_more = self._due_rate and len(due(after)) > len(due(before))
+        if owes_more or type(step.event) in (ReadRequest, TransferRequest):
             yield "asked"
         if isinstance(step.event, Restart):
             yield "restarted"

@@ -21,6 +21,7 @@ from model_check.drive.configurations import change_towards, last_members
 from model_check.drive.run import NEW_COMMAND, RunMove, SentMessage, delivery_of
 from model_check.drive.servers import MessageT
 from model_check.drive.stabilize import background_work, never, stabilizing
+from model_check.raft.custom_events import as_custom
 from raft_ref import (
     ApplyTurn,
     Compact,
@@ -276,6 +277,9 @@ class ScriptedEnvironment(Environment[MessageT]):
         return sent.link not in self._cut
 
     def _is_unpaused_write(self, move: RunMove[MessageT]) -> bool:
+        """Whether ``move`` is a write or a due custom event of a server that is not paused."""
+        if as_custom(move.event):
+            return move.node != self._paused_server
         return isinstance(move.event, WriteCompleted) and self._can_work(move)
 
     def _is_unpaused_apply(self, move: RunMove[MessageT]) -> bool:

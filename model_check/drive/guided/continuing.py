@@ -15,7 +15,7 @@ failure to do so.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from itertools import starmap
 from typing import cast
@@ -71,7 +71,8 @@ class ContinuingChecker(RunChecker):
         """Check ``step``. Return the first property or rule that it newly violates, or else a
         `CASCADING_VIOLATIONS` property that a known bug violates, or None."""
         violated, broken = self._violated_properties(step, states), self.rules.observe(step)
-        if not (violated or broken):
+        promises = self._newly_broken_promises(step)
+        if not (violated or broken or promises):
             return None
         known = self.known
         new = [
@@ -90,9 +91,18 @@ class ContinuingChecker(RunChecker):
         harm = [name for name in violated if name in CASCADING_VIOLATIONS]
         self.is_harmed |= bool(harm)
         self.is_harmed_by_known = not {*properties}.issuperset(harm)
-        self.names = (*properties, *rules)
+        self.names = (*properties, *rules, *promises)
         self.earlier, self.broken = self.broken, self.broken.union(rules)
         return next(iter((*self.names, *harm)), None)
+
+    def _newly_broken_promises(self, step: MonitoredStep) -> Collection[str]:
+        """Return the labels of the promises that ``step`` is the first of its run to break. After
+        harm, a correct library breaks promises, too."""
+        if self.is_harmed or not (broken := self._broken_promises(step)):
+            return ()
+        self._promises = self._promises.difference(broken)
+        self._signatures.update(map(self.known.of_promise, broken.values()))
+        return broken.keys()
 
 
 class ContinuingSearch(GuidedSearch[MessageT]):
@@ -136,7 +146,7 @@ class ContinuingSearch(GuidedSearch[MessageT]):
     def _keep(self, discovery: Detailed, environment: Environment[MessageT]) -> None:
         """Keep a run for extension, but seldom if it has met an avoidable known bug."""
         known = environment.run.checker.known
-        is_avoidable = any(known.baseline[entry].needs for entry in known.seen)
+        is_avoidable = any(known.baseline[entry].needs for entry in known.seen_in_raft)
         if not is_avoidable or self._chance.random() < KEPT_AFTER_KNOWN:
             super()._keep(discovery, environment)
 

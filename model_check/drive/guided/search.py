@@ -17,11 +17,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from random import Random
 from typing import Generic, NamedTuple, cast
 
 from model_check.drive.choosers.backlogs import environment_for
 from model_check.drive.choosers.bursts import burst_event, burst_moves
+from model_check.drive.choosers.custom import CustomEventMixer
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.rates import draw_rates
 from model_check.drive.choosers.scripted import ScriptedEnvironment
@@ -36,8 +38,10 @@ from model_check.drive.rarity import Rarity
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import MessageT, Servers
 from model_check.drive.situation_observer import SituationObserver
+from model_check.findings.promises import BrokenPromise
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.explore import without_garbage_collection
+from model_check.raft.custom_events import custom_event_in
 from model_check.raft.situations import Detailed, Situation
 from raft_ref import (
     ChangeRefused,
@@ -77,8 +81,10 @@ TOURNAMENT_SIZE = 8
 TIMEOUT_PENALTY = 0.05
 """The share of its own count that is added to an election timeout's frequency, so that a timeout
 that is repeated without effect does not stay the rarest move."""
+LARGE_RUN_SCALE = 0.2
+"""The factor on the rates of custom events in a large run, so that they last to its end."""
 
-_NO_EFFECT = ReadLost, NotLeader, ChangeRefused, Released
+_NO_EFFECT = ReadLost, NotLeader, ChangeRefused, Released, BrokenPromise
 """The outputs that do not count as an effect of an event, such as refusals."""
 
 
@@ -95,6 +101,8 @@ class SearchCoverage:
     """The notable events reached, such as a commit, each with the length of the first run to it."""
     effective: set[type] = field(default_factory=set)
     """The classes of the events that have changed a state, or caused more than a refusal."""
+    custom_events: Counter[str] = field(default_factory=Counter)
+    """The number of steps for each event that an adapter declares itself."""
     undecided: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The rules that could not be checked on some step, each with what was not observed."""
     extent: RunExtent = field(default_factory=RunExtent)
@@ -246,6 +254,8 @@ class GuidedSearch(Generic[MessageT]):
         last: dict[NodeId, Hashable] = {}
         idle, situations = 0, run.observer(SituationObserver)
         step: MonitoredStep | None = None
+        scale = 1 if until else LARGE_RUN_SCALE
+        mixer = CustomEventMixer(run, self._chance, partial(self._frequency, run), scale)
         while coverage.steps < (hard_limit if environment.is_in_episode else until):
             self._before_each()
             taken, discovery = len(run.moves), None
@@ -253,7 +263,7 @@ class GuidedSearch(Generic[MessageT]):
             if fits and step and (event := burst_event(step, self._chance)):
                 moves, burst = burst_moves(run, step.node, event, burst - 1), 0
             else:
-                moves = environment.moves()
+                moves = mixer.mixed(environment.moves)
             for move in moves:
                 situation = situations.of_move(run, move)
                 step = run.take(move)
@@ -296,6 +306,10 @@ class GuidedSearch(Generic[MessageT]):
         self.coverage.situations[situation] += 1
         self._rarity.add(key)
         has_changed = step.after is not step.before and step.after != step.before
+        if custom := custom_event_in(step.outputs):
+            # With details and pairs, dozens of custom events would crowd out the other kept runs.
+            self.coverage.custom_events[custom.name] += 1
+            return has_changed and self.coverage.situations[situation] == 1
         kind, effective = type(step.event), self.coverage.effective
         if kind not in effective and (
             has_changed or any(not isinstance(output, _NO_EFFECT) for output in step.outputs)
@@ -322,7 +336,7 @@ class GuidedSearch(Generic[MessageT]):
         are common, but this request may be the first to reach a leader with a longer log.
         """
         situations = run.observer(SituationObserver)
-        if not isinstance(move.event, ElectionTimeout):
+        if type(move.event) is not ElectionTimeout:
             return self._rarity.count(situations.of_move(run, move))
         state = run.states[move.node - 1]
         request = RequestVote(

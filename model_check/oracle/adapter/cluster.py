@@ -38,9 +38,7 @@ from model_check.oracle.adapter.replies import (
     WideInitOk,
 )
 from model_check.oracle.adapter.requests import (
-    EVENT_REQUESTS,
     PROTOCOL_VERSION,
-    REPEATED_EVENTS,
     CrashRequest,
     DeliverAgain,
     DeliverRequest,
@@ -48,6 +46,8 @@ from model_check.oracle.adapter.requests import (
     NodeRequest,
     RepeatRequest,
     ResetRequest,
+    event_request,
+    repeated_event,
 )
 from model_check.oracle.adapter.settings import ChosenSettings, unmet_options
 from model_check.oracle.wire.decoding import AdapterProtocolError
@@ -122,7 +122,7 @@ _REPEATED = -2
 """The position of any event in a ``repeat``."""
 _MOST_REPEATED = 256
 """Events in one ``repeat``, to which one step timeout applies."""
-_repeated = lru_cache(maxsize=1 << 13)(REPEATED_EVENTS.part)
+_repeated = lru_cache(maxsize=1 << 13)(repeated_event)
 
 
 @dataclass(eq=False)
@@ -366,7 +366,7 @@ class Cluster(AdapterProcess):
         """The server is blamed for a number only if the adapter got all else right."""
         mended, provided = reply.mended, self.init.provided
         try:
-            observed_state(mended.state, mended.fingerprint, provided)
+            observed_state(mended.state, mended.fingerprint, provided, custom=self.init.custom)
             for message in mended.messages:
                 foreign_message(message, node)
             reported_outputs(mended, provided)
@@ -384,7 +384,7 @@ class Cluster(AdapterProcess):
         positions = [RESET] * len(reset)
         for position, (node, event) in enumerate(events):
             positions.append(position)
-            if isinstance(event, Restart):
+            if type(event) is Restart:  # a custom event may shut down cleanly
                 positions.append(position)
                 requests.append(CrashRequest(msg_id=next(ids), node=node))
             requests.append(self._request_for(node, event))
@@ -396,4 +396,4 @@ class Cluster(AdapterProcess):
             return DeliverRequest(
                 msg_id=next(self._msg_ids), node=node, source=source, payload=payload
             )
-        return EVENT_REQUESTS.part(event, msg_id=next(self._msg_ids), node=node)
+        return event_request(event, next(self._msg_ids), node)

@@ -14,9 +14,11 @@ from typing import Literal, TypeAlias, cast
 import msgspec
 from msgspec import UNSET, UnsetType
 
+from model_check.findings.promises import BrokenPromise, OpenCall
 from model_check.findings.settings import SettingValue
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
+from model_check.oracle.adapter.custom import NO_DECLARATIONS, CustomDeclarations
 from model_check.oracle.adapter.declarations import (
     HAS_WIDE_LIMITS,
     SOLE_VOTER_WAITS,
@@ -50,6 +52,7 @@ from model_check.oracle.wire.messages import (
 )
 from model_check.oracle.wire.number_sets import numbers_in
 from model_check.oracle.wire.values import optional_members
+from model_check.raft.custom_events import EventDeclaration, as_custom
 from raft_ref import (
     Apply,
     Follower,
@@ -103,6 +106,11 @@ class ObservedState(ReportedState):
     """Whether the adapter was started with the option `WIDE_LIMITS`."""
     settings: RunSettings | None = field(default=None, compare=False, repr=False)
     """Those of the run, if this is an initial state of an adapter that declares settings."""
+    due: tuple[EnvironmentEvent, ...] = ()
+    """The custom events that the application owes."""
+    offered: tuple[tuple[EventDeclaration, int | None], ...] = ()
+    """The custom events that matter now, each with its argument."""
+    open_calls: tuple[OpenCall, ...] = ()
 
     @property
     def outstanding_writes(self) -> int:
@@ -144,7 +152,7 @@ class ForeignSend:
 
 ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
 ForeignOutput: TypeAlias = (
-    ForeignSend | Apply | NotLeader | Restore | ReadReady | ReadLost | ClientAnswer
+    ForeignSend | Apply | NotLeader | Restore | ReadReady | ReadLost | ClientAnswer | BrokenPromise
 )
 ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
 ForeignMoment: TypeAlias = Moment[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
@@ -165,21 +173,27 @@ def observed_state(
     fingerprint: str,
     provided: frozenset[str],
     harmless_kinds: frozenset[str] = frozenset(),
+    *,
+    custom: CustomDeclarations = NO_DECLARATIONS,
 ) -> ObservedState:
     """The state in ``part``, from an adapter that provides these fields (`InitOk.provided`).
 
     Raises:
         AdapterProtocolError: if ``part`` lacks one of them, or has another one.
     """
-    key = _encoded(part), fingerprint, provided, harmless_kinds
+    key = _encoded(part), fingerprint, custom, provided, harmless_kinds
     if (state := _STATES.get(key)) is None:
-        state = _translated(part, fingerprint, provided, harmless_kinds)
+        state = _translated(part, custom, fingerprint, provided, harmless_kinds)
         _STATES.add(key, state, 500 + len(key[0]) + len(fingerprint) + 8 * len(state.log.entries))
     return state
 
 
 def _translated(
-    part: StatePart, fingerprint: str, provided: frozenset[str], harmless_kinds: frozenset[str]
+    part: StatePart,
+    custom: CustomDeclarations,
+    fingerprint: str,
+    provided: frozenset[str],
+    harmless_kinds: frozenset[str],
 ) -> ObservedState:
     persistent = persistent_state("state", part, provided)
     disk, waiting = (None, ()) if isinstance(part.disk, UnsetType) else _disk(part.disk, provided)
@@ -197,6 +211,9 @@ def _translated(
         has_wide_limits=HAS_WIDE_LIMITS in provided,
         disk=disk,
         waiting=waiting,
+        due=custom.due(part.due) if part.due else (),
+        offered=custom.offered(part.offered) if part.offered else (),
+        open_calls=custom.open_calls(part.open_calls) if part.open_calls else (),
     )
 
 
@@ -359,7 +376,7 @@ def describe_undelivered(addresses: Iterable[NodeId]) -> str:
 def observed_event(event: ForeignEvent, state: NodeState | None = None) -> ObservedEvent:
     """``event`` as the rules see it, at a server in ``state``."""
     if not isinstance(event, Arrival):
-        return event
+        return custom.for_rules if (custom := as_custom(event)) else event
     message = understood(event.message) or relayed_read(event.message)
     if message is None:
         source, kind = event.message.source, event.message.kind
@@ -381,6 +398,6 @@ def as_core_output(output: ForeignOutput) -> Output | None:
     """``output`` as an output of the core; None for a message of an unknown kind, and for one that
     was made in an earlier step."""
     if not isinstance(output, ForeignSend):
-        return cast("Output", output)  # the rules pass over a `ClientAnswer`
+        return cast("Output", output)  # the rules pass over answers and broken promises
     message = understood(output.message)
     return None if message is None or output.stage == "released" else Send(message)

@@ -11,6 +11,13 @@ from typing import TYPE_CHECKING, Annotated, ClassVar, Literal, TypeAlias, get_a
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from model_check.findings.promises import LibraryPromise
+from model_check.oracle.adapter.custom import (
+    BrokenPromisePart,
+    CustomDeclarations,
+    check_declarations,
+    custom_declarations,
+)
 from model_check.oracle.adapter.declarations import (
     BASIC_EVENTS,
     BASIC_NAMES,
@@ -36,6 +43,7 @@ from model_check.oracle.wire.values import (
     NodeNumber,
     ProtocolPart,
 )
+from model_check.raft.custom_events import EventDeclaration
 from raft_ref import ClientRequest
 from raft_ref.event_kinds import (
     EVENT_KINDS,
@@ -130,6 +138,8 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     requires: list[_RequiredName] = []
     harmless_kinds: list[str] = []
     settings: list[SettingPart] = []
+    events: tuple[EventDeclaration, ...] = ()
+    promises: tuple[LibraryPromise, ...] = ()
     states: list[InitialState]
 
     def __post_init__(self) -> None:
@@ -152,7 +162,13 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
                 "only kinds of your own"
             )
         check_features(frozenset(self.features), self.provided)
+        check_declarations(self.events, self.promises, self.provided)
         check_settings(self.settings, len(self.states))
+
+    @property
+    def custom(self) -> CustomDeclarations:
+        """The adapter's own events and promises."""
+        return custom_declarations(self.events, self.promises, len(self.states))
 
     @property
     def provided(self) -> frozenset[str]:
@@ -181,6 +197,7 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     restored: RestoredPart | None = None
     read_ready: tuple[AnsweredRead, ...] = ()
     answers: tuple[AnswerPart, ...] = ()
+    broken: tuple[BrokenPromisePart, ...] = ()
 
     def all_messages(self) -> list[MessagePart]:
         """The messages that have left the server, and those that wait for its disk."""
@@ -192,6 +209,10 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
 
 class ResetOk(EventReply, frozen=True, kw_only=True, tag="reset_ok"):
     """The server is in its state after `InitRequest`."""
+
+    def __post_init__(self) -> None:
+        if self.broken:
+            raise ValueError("a reset is no step of a run: report a broken promise at an event")
 
 
 class RepeatOk(EventReply, frozen=True, kw_only=True, tag="repeat_ok"):
@@ -207,6 +228,10 @@ class ProposeOk(EventReply, frozen=True, kw_only=True, tag="propose_ok"):
 
 class DeliverOk(EventReply, frozen=True, kw_only=True, tag="deliver_ok"):
     """The server has received the message."""
+
+
+class CustomOk(EventReply, frozen=True, kw_only=True, tag="custom_ok"):
+    """The reply to an event of the adapter's own."""
 
 
 class CrashOk(AdapterReply, frozen=True, kw_only=True, tag="crash_ok"):
@@ -244,7 +269,7 @@ EVENT_REPLIES = {name: _reply_to(kind) for name, kind in EVENT_KINDS.items()}
 if TYPE_CHECKING:
     AnyEventReply: TypeAlias = EventReply
 else:
-    AnyEventReply = union_of(ResetOk, RepeatOk, DeliverOk, *EVENT_REPLIES.values())
+    AnyEventReply = union_of(ResetOk, RepeatOk, DeliverOk, CustomOk, *EVENT_REPLIES.values())
 AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | ErrorReply
 
 

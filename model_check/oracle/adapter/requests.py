@@ -13,6 +13,7 @@ from model_check.oracle.adapter.impossible import impossible_number
 from model_check.oracle.adapter.replies import (
     EVENT_REPLIES,
     AnyReply,
+    CustomOk,
     DeliverOk,
     EventReply,
     ImpossibleReply,
@@ -25,6 +26,8 @@ from model_check.oracle.wire.events import (
 )
 from model_check.oracle.wire.messages import message_in
 from model_check.oracle.wire.values import AgePart, Natural, NodeNumber
+from model_check.raft.custom_events import CustomEvent, DeclaredName, EventArgument, as_custom
+from raft_ref.event_kinds import EnvironmentEvent
 
 PROTOCOL_VERSION: Literal[1] = 1
 
@@ -94,9 +97,52 @@ class DeliverAgain(
 REPEATED_EVENTS = EventTypes(RepeatedEvent, "Again")
 
 if TYPE_CHECKING:
+    StandardEventPart: TypeAlias = RepeatedEvent
+else:
+    StandardEventPart = union_of(*REPEATED_EVENTS.types.values())
+
+
+class CustomRequest(NodeRequest, frozen=True, kw_only=True, tag="custom"):
+    """Cause an event that the adapter has declared."""
+
+    name: DeclaredName
+    argument: EventArgument
+    """0 if it takes none."""
+    like: StandardEventPart | UnsetType = UNSET
+
+
+class CustomAgain(RepeatedEvent, frozen=True, kw_only=True, tag="custom"):
+    """Cause an event that the adapter has declared."""
+
+    name: DeclaredName
+    argument: EventArgument
+    like: StandardEventPart | UnsetType = UNSET
+
+
+def like_part(event: CustomEvent) -> StandardEventPart | UnsetType:
+    """The standard event that ``event`` is like, as JSON data."""
+    return UNSET if event.like is None else REPEATED_EVENTS.part(event.like)
+
+
+def event_request(event: EnvironmentEvent, msg_id: int, node: int) -> NodeRequest:
+    """The request that causes ``event``."""
+    if custom := as_custom(event):
+        name, argument, like = custom.name, custom.argument or 0, like_part(custom)
+        return CustomRequest(msg_id=msg_id, node=node, name=name, argument=argument, like=like)
+    return EVENT_REQUESTS.part(event, msg_id=msg_id, node=node)
+
+
+def repeated_event(event: EnvironmentEvent) -> RepeatedEvent:
+    """``event`` as a part of `RepeatRequest`."""
+    if custom := as_custom(event):
+        return CustomAgain(name=custom.name, argument=custom.argument or 0, like=like_part(custom))
+    return REPEATED_EVENTS.part(event)
+
+
+if TYPE_CHECKING:
     _AnyRepeated: TypeAlias = RepeatedEvent
 else:
-    _AnyRepeated = union_of(DeliverAgain, *REPEATED_EVENTS.types.values())
+    _AnyRepeated = union_of(DeliverAgain, CustomAgain, *REPEATED_EVENTS.types.values())
 
 
 class RepeatRequest(NodeRequest, frozen=True, kw_only=True, tag="repeat"):
@@ -114,6 +160,7 @@ else:
         RepeatRequest,
         DeliverRequest,
         CrashRequest,
+        CustomRequest,
         *EVENT_REQUESTS.types.values(),
     )
 
@@ -121,6 +168,7 @@ _ENCODER = msgspec.json.Encoder()
 _REPLIES: msgspec.json.Decoder[AnyReply] = msgspec.json.Decoder(AnyReply)
 _REPLY_TYPES: Mapping[type, type[EventReply]] = {
     DeliverRequest: DeliverOk,
+    CustomRequest: CustomOk,
     **{request: EVENT_REPLIES[name] for name, request in EVENT_REQUESTS.types.items()},
 }
 """By the type of a request that causes an event. What a server is at its start, and so after a

@@ -15,6 +15,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from model_check.drive.configurations import is_requestable
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, foreign_message
+from model_check.oracle.adapter.requests import REPEATED_EVENTS, StandardEventPart, like_part
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.events import (
     EventTypes,
@@ -27,11 +28,19 @@ from model_check.oracle.wire.values import (
     age_part,
 )
 from model_check.raft.age import ClusterAge
+from model_check.raft.custom_events import (
+    DeclaredName,
+    EventArgument,
+    as_custom,
+    custom_event,
+    require_name,
+)
 from raft_ref import (
     Members,
     NodeId,
 )
 from raft_ref.event_kinds import (
+    EnvironmentEvent,
     kind_of,
 )
 from raft_ref.files.limits import MAX_RUN_SERVERS
@@ -75,12 +84,27 @@ class ScheduledLoss(ScheduleValue, frozen=True, kw_only=True, tag_field="action"
     message: MessagePart
 
 
+class CustomPart(EventPart, frozen=True, kw_only=True, tag="custom"):
+    """An event that the adapter declares."""
+
+    name: DeclaredName
+    argument: EventArgument | UnsetType = UNSET
+    like: StandardEventPart | UnsetType = UNSET
+    description: str = ""
+    """The adapter's words for it. A replay ignores them."""
+
+    def __post_init__(self) -> None:
+        require_name("event", self.name)
+
+
 _EVENTS = EventTypes(EventPart, "Part")
 
 if TYPE_CHECKING:
     ScheduledAction: TypeAlias = EventPart | ScheduledDelivery | ScheduledLoss
 else:
-    ScheduledAction = union_of(*_EVENTS.types.values(), ScheduledDelivery, ScheduledLoss)
+    ScheduledAction = union_of(
+        *_EVENTS.types.values(), CustomPart, ScheduledDelivery, ScheduledLoss
+    )
 
 
 class NetworkPart(ScheduleValue, frozen=True, kw_only=True):
@@ -132,6 +156,14 @@ def encode_action(action: ForeignAction) -> ScheduledAction:
 def _event_part(node: int, event: ForeignEvent) -> ScheduledAction:
     if isinstance(event, Arrival):
         return ScheduledDelivery(message=_message_part(event.message))
+    if custom := as_custom(event):
+        return CustomPart(
+            node=node,
+            name=custom.name,
+            argument=UNSET if custom.argument is None else custom.argument,
+            like=like_part(custom),
+            description=custom.description,
+        )
     return _EVENTS.part(event, node=node)
 
 
@@ -162,7 +194,14 @@ def decode_action(part: ScheduledAction, servers: int) -> ForeignAction:
 
 
 def _decode_event(part: EventPart, servers: int) -> ForeignEvent:
-    event = _EVENTS.event(part)
+    if not isinstance(part, CustomPart):
+        return _within(_EVENTS.event(part), servers)
+    like = None if part.like is UNSET else _within(REPEATED_EVENTS.event(part.like), servers)
+    return custom_event(part.name, None if part.argument is UNSET else part.argument, like)
+
+
+def _within(event: EnvironmentEvent, servers: int) -> EnvironmentEvent:
+    """``event``, once it is checked against a cluster of this many ``servers``."""
     kind = kind_of(event)
     argument = kind.argument_of(event)
     if kind.argument_kind is Kind.SERVER:

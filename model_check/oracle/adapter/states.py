@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import UNSET, UnsetType
 
+from model_check.oracle.adapter.custom import ListedEventPart, OpenCallPart
 from model_check.oracle.wire.entries import EntryRun
 from model_check.oracle.wire.messages import MessagePart
 from model_check.oracle.wire.number_sets import NumberRanges, lowest_absent
@@ -96,3 +97,8 @@ class StatePart(StoredPart, frozen=True, kw_only=True):
     """Whether the server has stopped, and ignores all events but a restart."""
     skips_pre_vote: bool = False
     """Whether the server is configured to campaign without asking for pre-votes."""
+    due: tuple[ListedEventPart, ...] = ()
+    """The custom events that the application owes, the most urgent first."""
+    offered: tuple[ListedEventPart, ...] = ()
+    """The custom events that matter in this state."""
+    open_calls: tuple[OpenCallPart, ...] = ()

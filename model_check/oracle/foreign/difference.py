@@ -51,6 +51,7 @@ def _as_reply(step: ForeignStep) -> dict[str, object]:
         "restored": msgspec.to_builtins(step.restored),
         "read_ready": [{"read": each.id, "index": each.index} for each in step.answers],
         "answers": [*map(_as_data, step.write_answers)],
+        "broken": [{"promise": it.promise.name, "details": it.details} for it in step.broken],
         "fingerprint": step.state.fingerprint,
     }
 
@@ -71,6 +72,9 @@ def _as_state(state: ObservedState) -> dict[str, object]:
     if state.skips_pre_vote:
         volatile["skips_pre_vote"] = True
     volatile["backlog"] = state.backlog
+    volatile["due"] = [*map(str, state.due)]
+    volatile["offered"] = [{"name": kind.name, "argument": it} for kind, it in state.offered]
+    volatile["open_calls"] = [each.call for each in state.open_calls]
     volatile["reads"] = _as_data(state.reads.as_data())
     volatile["members"] = _as_data(state.members)
     in_order = dict.fromkeys(get_args(StateField))

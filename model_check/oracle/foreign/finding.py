@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
+from model_check.findings.promises import PromiseViolation
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.schedule import local_event
@@ -44,7 +45,9 @@ class Finding:
 
     @property
     def label(self) -> str:
-        """The name of what it violates, with the kind of a failure."""
+        """The name of what it violates, with the kind of a failure or the name of a promise."""
+        if isinstance(self.violation, PromiseViolation):
+            return self.violation.promise.label
         return (
             failure_label(self.violation.explanation)
             if self.is_failure

@@ -49,12 +49,15 @@ class StepReader:
         self.servers = len(init.states)
         self._provided = init.provided
         self._harmless = frozenset(init.harmless_kinds)
+        self.custom = init.custom
         wanted = _OBSERVABLE.union(events_of(init.features))
         self.hidden: frozenset[str] = wanted - self._provided | {"last_applied"}
         """The fields of states and replies that the adapter does not give, and the events of its
         features that it cannot cause."""
         self.initial = tuple(
-            observed_state(each.state, each.fingerprint, self._provided, self._harmless)
+            observed_state(
+                each.state, each.fingerprint, self._provided, self._harmless, custom=self.custom
+            )
             for each in init.states
         )
         if init.settings:
@@ -98,7 +101,9 @@ class StepReader:
             AdapterProtocolError: if the reply violates the protocol, or gives the fingerprint of
                 another state.
         """
-        state = observed_state(reply.state, reply.fingerprint, self._provided, self._harmless)
+        state = observed_state(
+            reply.state, reply.fingerprint, self._provided, self._harmless, custom=self.custom
+        )
         known = self._states.get((node, reply.fingerprint))
         if known is not None:
             if known != state:
@@ -108,7 +113,8 @@ class StepReader:
                 )
             state = known
         messages = self._interned([foreign_message(part, node) for part in reply.messages])
-        return ForeignStep(state, messages, *reported_outputs(reply, self._provided))
+        broken = self.custom.broken(reply.broken) if reply.broken else ()
+        return ForeignStep(state, messages, *reported_outputs(reply, self._provided), broken=broken)
 
     def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
         """None are kept here, since a long run has many large messages."""

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.foreign.finding import Finding, finding_in, verdict_on
+from model_check.oracle.foreign.promises import promise_finding
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.setup import ConformanceVerdict, ForeignSetup, judgeable, unjudged
 from spec.milestones import RaftMilestone, reachable_milestones
@@ -59,6 +60,8 @@ class ReplayResult(ForeignResult):
     """The first rule that the run breaks. Unless a property is violated, the run ends there."""
     uncut: ForeignReplay
     """The run with the actions after that, too."""
+    undeclared: str = ""
+    """Why the adapter lacks the custom event at which the run has stopped, if it has."""
 
     @classmethod
     def of(
@@ -70,7 +73,7 @@ class ReplayResult(ForeignResult):
         undecided: Mapping[str, tuple[str, ...]] | None = None,
     ) -> ReplayResult:
         """The result of ``run``, in which some steps left the rules in ``undecided`` open."""
-        finding = finding_in(run, breach)
+        finding = finding_in(run, breach) or promise_finding(run, setup)
         judged, _ = judgeable(setup.space.run_properties, reader.hidden)
         return cls(
             setup=setup,

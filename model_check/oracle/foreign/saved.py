@@ -9,9 +9,11 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TypeVar
 
+from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.foreign.finding import Finding, cut_after, monitored_steps
+from model_check.oracle.foreign.promises import promise_finding
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.setup import ForeignSetup
 from spec.monitor.run import rule_violations
@@ -36,7 +38,7 @@ def up_to_finding(
             run = at_last_breach(name, replayed(result)).run
             is_last = len(run.moments) >= len(replayed(first).run.moments)
             return result if is_last else first
-        if found in {*setup.space.ignored, TOTALITY, PROGRESS}:
+        if is_promise(found) or found in {*setup.space.ignored, TOTALITY, PROGRESS}:
             break
         setup = replace(setup, space=replace(setup.space, ignored=setup.space.ignored | {found}))
         result = play(setup)
@@ -45,8 +47,13 @@ def up_to_finding(
 
 def at_last_breach(name: str, result: ReplayResult) -> ReplayResult:
     """``result`` with the last violation of the rule ``name``, if it has the first. A baseline may
-    have accepted the earlier ones."""
+    have accepted the earlier ones. If ``name`` is the label of a promise, with its breach."""
     run = result.uncut
+    if is_promise(name) and (found_promise := promise_finding(run, result.setup, name)):
+        # A later violation is a consequence, for which the user has extended the run.
+        is_extended = run.violation and len(run.moments) > len(found_promise.run.moments)
+        if not is_extended:
+            return replace(result, run=found_promise.run, breach=None, findings=(found_promise,))
     if run.violation is not None or result.breach is None or result.breach.rule.id != name:
         return result
     found = rule_violations(run.initial, monitored_steps(run), result.setup.checker(result.hidden))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from model_check.drive.consequences.causes import earlier_harm
 from model_check.findings.monitor import BaselineMonitor
+from model_check.findings.promises import PromiseViolation
 from model_check.findings.signature import RunSignatures, Signature
 from model_check.findings.stall import Stall
 from model_check.kernel.monitor import TOTALITY, Violation
@@ -21,6 +22,8 @@ def signatures_at_end(monitor: BaselineMonitor, violation: Violation) -> list[Si
     """The signatures of a failure, a stall or a violated property after the last step."""
     if isinstance(violation, Stall):
         return [monitor.of_stall(violation)]
+    if isinstance(violation, PromiseViolation):
+        return [monitor.of_promise(violation.promise)]
     if violation.property == TOTALITY:
         return [monitor.of_failure(failure_label(violation.explanation))]
     return monitor.of_property(violation.property)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from itertools import takewhile
-from typing import TypeVar
+from typing import TypeVar, cast
 
+from model_check.findings.promises import BrokenPromise, broken_promises
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import (
     ForeignEvent,
@@ -22,6 +23,7 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.raft.custom_events import as_custom
 from raft_ref import (
     Apply,
     ApplyTurn,
@@ -61,6 +63,7 @@ class ForeignStep:
     write_answers: tuple[ClientAnswer, ...] = ()
     failure: str | None = None
     """How the server failed, if it did. The step has no other effect then."""
+    broken: tuple[BrokenPromise, ...] = ()
 
 
 def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
@@ -76,6 +79,7 @@ def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
         tuple(output for output in outputs if isinstance(output, ReadReady)),
         tuple(output for output in outputs if isinstance(output, ClientAnswer)),
         outcome.failure,
+        tuple(broken_promises(outputs)),
     )
 
 
@@ -114,8 +118,8 @@ def outcome_of(
     not carry it.
 
     Raises:
-        AdapterFailed: if the step answers or keeps a read that was not pending, or sends a round
-            that has not begun.
+        AdapterFailed: if the step answers or keeps a read that was not pending, sends a round that
+            has not begun, or does not do the work that was due.
     """
     try:
         require_begun_rounds(learnt.state, learnt.messages)
@@ -132,7 +136,13 @@ def outcome_of(
         *learnt.answers,
         *lost,
         *learnt.write_answers,
+        *learnt.broken,
     )
+    if before.due and not outputs and event in before.due and learnt.state == before:
+        raise AdapterFailed(
+            f"the event {event} was due, but has changed nothing: take it off state.due, or show "
+            "its effect in the fingerprint"
+        )
     return Outcome(learnt.state, outputs, carried)
 
 
@@ -175,9 +185,12 @@ def monitored_step(
     after: NodeState,
     outputs: tuple[ForeignOutput, ...],
 ) -> MonitoredStep:
-    """`in_core_terms` of the step with these parts."""
+    """`in_core_terms` of the step with these parts. A custom event, which the rules see as a
+    standard event, is noted among the outputs."""
     seen: list[Output | Released] = [*filter(None, map(as_core_output, outputs))]
     if disk_of(after) is not None:
         left = frozenset(filter(None, map(understood, leaving(outputs)))) if outputs else None
         seen.append(Released(left) if left else _NONE_RELEASED)
+    if as_custom(event):
+        seen.append(cast("Output", event))
     return Step(node, before, observed_event(event, before), after, tuple(seen))

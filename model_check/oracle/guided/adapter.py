@@ -13,6 +13,7 @@ from typing import Literal, Self, cast
 from model_check.drive.ages import OLD_SHARE, draw_age, without_snapshot
 from model_check.drive.run import Run
 from model_check.drive.servers import Checks, Servers, Stepped
+from model_check.findings.promises import OpenCall, is_promise
 from model_check.findings.settings import SettingValue
 from model_check.kernel.actions import Action
 from model_check.kernel.node import Outcome
@@ -39,9 +40,10 @@ from model_check.oracle.foreign.failures import failure_label, waste_of
 from model_check.oracle.foreign.finding import Finding, finding_in, first_rule_violation
 from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
+from model_check.oracle.foreign.promises import promise_finding
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.recheck import recheck
-from model_check.oracle.foreign.step import ForeignStep
+from model_check.oracle.foreign.step import ForeignStep, monitored_step
 from model_check.oracle.guided.process import SharedProcess
 from model_check.oracle.guided.settings import draw_settings
 from model_check.oracle.guided.shortcuts import Shortcuts
@@ -49,6 +51,7 @@ from model_check.oracle.setup import ForeignSetup, judgeable
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.oracle.wire.parts import MOST
 from model_check.raft.age import ClusterAge
+from model_check.raft.custom_events import EventDeclaration
 from raft_ref import NodeId, NodeState
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
@@ -56,10 +59,8 @@ from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.milestones import reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ProfileError
-from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
 from spec.properties import PROPERTY_NAMES
-from spec.property_forms import Step
 from spec.rules import RULES_BY_ID
 
 MOST_DRAWS = 4
@@ -84,22 +85,22 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     setup = setup.configured_like(run.servers.initial).aged(run.servers.setup.age)
     # In a shortened run, something else may be violated first.
     space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
-    baseline = setup.baseline if name in RULES_BY_ID else ()
+    baseline = setup.baseline if name in RULES_BY_ID or is_promise(name) else ()
     with closing(setup.adapter.start()) as cluster:
         reader = StepReader.of(setup.adapter, cluster)
         alone = replace(setup, space=space, baseline=baseline).declaring(reader.init.features)
         servers = LiveServers(cluster, reader)
         servers.reset()
         taken, breach, _ = recheck(alone, reader, (it.action for it in run.moves), servers.step)
-    finding = finding_in(taken, breach)
+    finding = promise_finding(taken, alone, name) if is_promise(name) else finding_in(taken, breach)
     if run.stall is not None and finding is None and _ends_in(taken, run):
         finding = Finding(replace(taken, violation=run.stall), None)
-    if finding is None or finding.violation.property != name:
+    if finding is None or name not in (finding.violation.property, finding.label):
         raise AdapterFailed(
             f"the servers are not deterministic: a run violated {name}, but not on a new process"
         )
     confirm(setup.adapter, reader, finding.run)
-    if finding.is_broken_rule:
+    if finding.is_broken_rule or is_promise(name):
         return finding
     checker = setup.checker(reader.hidden)
     return Finding(finding.run, first_rule_violation(finding.run, checker))
@@ -154,8 +155,10 @@ class AdapterServers(Servers[ForeignMessage]):
             milestones=reachable_milestones(setup.features, has_disk="disk" not in reader.hidden),
             baseline=setup.baseline,
             monitor=MemoizedMonitor,
+            promises=frozenset(it.label for it in reader.init.promises if setup.space.rules),
         )
         self.events = provided_events(reader.init)
+        self.custom_events = reader.custom.events
         self.has_unique_ids = UNIQUE_IDS in reader.init.requires
         self.is_white_box = self._adapter.command == core_adapter.COMMAND
         self.reports_lost_snapshots = self._adapter.is_shipped
@@ -311,7 +314,7 @@ class AdapterServers(Servers[ForeignMessage]):
             self.process.failed = failed
             self.outcome = Outcome(state, failure=failed.description)
             self.process.waste += waste_of(failed)
-            unchanged: MonitoredStep = Step(node, state, observed_event(event), state, ())
+            unchanged = monitored_step(node, state, event, state, ())
             return Stepped(unchanged, (), failure_label(failed.how))
         self.outcome = outcome
         if self._shortcuts is not None:
@@ -326,6 +329,15 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def backlog(self, state: NodeState) -> int:
         return cast(ObservedState, state).backlog
+
+    def due(self, state: NodeState) -> Sequence[EnvironmentEvent]:
+        return cast(ObservedState, state).due
+
+    def offered(self, state: NodeState) -> Sequence[tuple[EventDeclaration, int | None]]:
+        return cast(ObservedState, state).offered
+
+    def open_calls(self, state: NodeState) -> Sequence[OpenCall]:
+        return cast(ObservedState, state).open_calls
 
     def reads(self, state: NodeState) -> ReadProgress:
         return cast(ObservedState, state).reads

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TypeAlias
 
 from model_check.drive.failures import is_known
+from model_check.findings.promises import LibraryPromise, is_promise
 from model_check.kernel.counterexample import replay, replayed
 from model_check.kernel.deadline import REPLAY_GRACE
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
@@ -19,6 +20,7 @@ from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, des
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
 from model_check.oracle.foreign.failures import failure_label
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
+from model_check.oracle.foreign.promises import PromiseKept, promise_finding
 from model_check.oracle.foreign.result import ForeignResult
 from model_check.oracle.foreign.servers import ForeignSystem, foreign_system
 from model_check.oracle.learn.escalation import escalation
@@ -150,6 +152,7 @@ class _ConformanceCheck:
         """The results for the first of these."""
         self._runs: list[ForeignReplay] = []
         """Runs with a violated property or a failed step."""
+        self._promise_runs: list[ForeignReplay] = []
         self._confirmed: list[ForeignReplay] = []
 
     def result(self) -> Conformance:
@@ -214,6 +217,11 @@ class _ConformanceCheck:
             for kind in list(self._node.failures)[:MOST_FAILURES]:
                 if not is_known(failure_label(kind), space.ignored):
                     self._find_failure(kind)
+        with deadline.phase("looking for runs that break promises"):
+            known = {entry.key for entry in self._setup.baseline if is_promise(entry.violates)}
+            for label, promise in [*self._node.broken.items()] if space.rules else ():
+                if label not in space.ignored and promise.name not in known:
+                    self._find_broken_promise(promise)
         if not self._runs_in_order():
             with deadline.phase("confirming what was learnt"):
                 self._node.avoids_failures = True  # those that are known already
@@ -260,21 +268,35 @@ class _ConformanceCheck:
             self._runs.append(replayed(system, found))
         self._node.failing = None
 
+    def _find_broken_promise(self, promise: LibraryPromise) -> None:
+        """Find a shortest run that breaks ``promise``, among the steps in the table."""
+        self._node.avoids_failures = True
+        system = foreign_system(self._node, self._space, (PromiseKept(promise),))
+        found = self._explore(system)
+        run = replayed(system, found) if found.violation else None
+        if run and (finding := promise_finding(run, self._setup, promise.label)):
+            self._promise_runs.append(finding.run)
+
     def _explore(self, system: ForeignSystem) -> ForeignExploration:
         return explore_system(system, self._budget, self._means, self._on_progress)
 
     def _runs_in_order(self) -> list[ForeignReplay]:
-        """The runs found: violated properties, then broken rules, then failed steps."""
+        """The runs found: violated properties, broken rules, failed steps, broken promises."""
         with_broken_rule = [each.run for each in self._witnesses if each.run is not None]
         failed = [run for run in self._runs if Finding(run, None).is_failure]
         violating = [run for run in self._runs if not Finding(run, None).is_failure]
-        return [*violating, *with_broken_rule, *failed]
+        return [*violating, *with_broken_rule, *failed, *self._promise_runs]
 
     def _findings(self, *, confirmed: bool) -> tuple[Finding, ...]:
         """The findings that are confirmed, or those that are not."""
         rules = self._space.rules
         return tuple(
-            Finding(run, first_rule_violation(run, self._checker) if rules else None)
+            Finding(
+                run,
+                first_rule_violation(run, self._checker)
+                if rules and run not in self._promise_runs
+                else None,
+            )
             for run in self._runs_in_order()
             if (run in self._confirmed) == confirmed
         )

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from math import inf
 
+from model_check.findings.promises import LibraryPromise
 from model_check.kernel.actions import Action, Occur
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ForeignOutcome, ObservedState
@@ -56,6 +57,8 @@ class ForeignNode(ForeignServers):
         """Whether steps that fail are not enabled at all, as in runs that a process must repeat."""
         self.failures: dict[str, str] = {}
         """The description of the first failure of each kind."""
+        self.broken: dict[str, LibraryPromise] = {}
+        """The promises that a step has broken, by their labels."""
 
     def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
         """The events that the bounds allow and the adapter can cause."""
@@ -65,6 +68,7 @@ class ForeignNode(ForeignServers):
             yield WriteCompleted()
         if state.backlog:
             yield ApplyTurn()
+        yield from (event for event in state.due if can_occur(event, state))
 
     def _feature_events(self, node: NodeId, state: ObservedState) -> Iterator[ExtensionEvent]:
         """As for the core. Where the adapter does not say whether a timer runs, it may."""
@@ -127,6 +131,8 @@ class ForeignNode(ForeignServers):
             kind = kind_of_failure(learnt.failure)
             self.failures.setdefault(kind, learnt.failure)
             return Outcome(state, failure=learnt.failure if kind == self.failing else None)
+        for broken in learnt.broken:
+            self.broken[broken.promise.label] = broken.promise
         return outcome_of(state, event, learnt, self.count)
 
     def prefetch(self, steps: Iterable[LocalEvent]) -> None:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from dataclasses import replace
 
 from model_check.findings.stall import Stall
-from model_check.kernel.actions import Deliver, Lose
+from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.counterexample import replay
+from model_check.oracle.adapter.custom import CustomDeclarations
 from model_check.oracle.adapter.observed import ForeignReplay, leaving
 from model_check.oracle.adapter.schedule import ForeignAction, Schedule
 from model_check.oracle.foreign.finding import first_rule_violation
@@ -16,7 +18,9 @@ from model_check.oracle.foreign.servers import foreign_system
 from model_check.oracle.learn.foreign_node import ScheduledNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.setup import ForeignSetup, judgeable
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.raft.custom_events import as_custom
 
 
 def replay_schedule(
@@ -32,14 +36,34 @@ def replay_schedule(
         setup = setup.declaring(learner.table.init.features)
         hidden = learner.table.hidden
         judged, _ = judgeable(setup.space.run_properties, hidden)
-        node = ScheduledNode(learner, setup.space.bounds, schedule.actions)
-        system, actions = foreign_system(node, setup.space, judged), [*schedule.actions]
+        actions, undeclared = _declared(schedule.actions, learner.table.custom)
+        node = ScheduledNode(learner, setup.space.bounds, actions)
+        system = foreign_system(node, setup.space, judged)
         while (action := _redescribed(run := replay(system, actions))) is not None:
             actions[len(run.moments)] = action
         run = replace(run, violation=run.violation or stall)
         learner.confirm(run)
         breach = first_rule_violation(run, setup.checker(hidden)) if setup.space.rules else None
-        return ReplayResult.of(setup, learner.table, run, breach)
+        if not undeclared or run.violation or run.not_enabled:
+            return ReplayResult.of(setup, learner.table, run, breach)
+        run = replace(run, not_enabled=schedule.actions[len(actions)])
+        return replace(ReplayResult.of(setup, learner.table, run, breach), undeclared=undeclared)
+
+
+def _declared(
+    actions: Iterable[ForeignAction], custom: CustomDeclarations
+) -> tuple[list[ForeignAction], str]:
+    """The actions before the first custom event that the adapter lacks, and why it lacks that."""
+    found: list[ForeignAction] = []
+    try:
+        for action in actions:
+            if isinstance(action, Occur) and (event := as_custom(action.event)):
+                found.append(Occur(action.node, custom.declared(event)))
+            else:
+                found.append(action)
+    except AdapterProtocolError as error:
+        return found, f"action {len(found) + 1}: {error}"
+    return found, ""
 
 
 def _redescribed(run: ForeignReplay) -> ForeignAction | None:

@@ -7,13 +7,16 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import lru_cache, partial
 from itertools import filterfalse
+from random import Random
 from typing import TypeAlias, cast
 
+from model_check.drive.choosers.custom import CustomEventMixer
 from model_check.drive.choosers.phases.kinds import SeededRun
 from model_check.drive.consequences.guides import GuideFollower, guide_for
 from model_check.drive.goals import RunEnded
 from model_check.drive.run import Run
 from model_check.drive.run_checker import PropertyChecker
+from model_check.findings.promises import is_promise
 from model_check.findings.signature import Baseline
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Replay
@@ -24,6 +27,7 @@ from model_check.oracle.coverage import Coverage
 from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.finding import Finding, finding_in
 from model_check.oracle.foreign.memoized_monitor import MOST_STEPS
+from model_check.oracle.foreign.promises import promise_finding
 from model_check.oracle.foreign.recheck import Rechecked, recheck
 from model_check.oracle.foreign.step import can_occur
 from model_check.oracle.guided.adapter import AdapterServers
@@ -144,6 +148,8 @@ class Player:
         run.violated = self.initial_violation.property if self.initial_violation else None
 
         def goes_on(run: Run[ForeignMessage]) -> bool:
+            if is_promise(run.violated):
+                return True
             violated.append(run.violated)
             return passes_rules and run.violated in RULES_BY_ID
 
@@ -154,7 +160,8 @@ class Player:
         coverage.known |= run.checker.known.seen
         if not violated:
             replay = Replay(self.reader.initial, moments, self.initial_violation, None)
-            return Played(replay, None, coverage)
+            broken = None if passes_rules else promise_finding(replay, self.setup)
+            return Played(broken.run if broken else replay, None, coverage)
         replay, breach, more = self._rechecked(moments)
         assert replay.violation or breach or more.known, f"a replay does not violate {violated}"
         coverage.add(more)
@@ -265,7 +272,8 @@ def _slowly(script: Script, driver: RecordingDriver) -> None:
 
 def _choose(run: SeededRun, driver: RecordingDriver) -> None:
     chooser = run.chooser(driver.run)
-    for move in chooser.moves():
+    mixer = CustomEventMixer(driver.run, Random(f"custom {run}"))  # noqa: S311 - no secret
+    for move in mixer.mixed(chooser.moves):
         driver.coverage.actions += 1
         driver.take(move)
     driver.coverage.unsupported.update(filter(None, map(driver.unsupported, chooser.unsupported)))

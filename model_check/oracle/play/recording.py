@@ -21,6 +21,7 @@ from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
+from model_check.raft.custom_events import as_custom
 from raft_ref import ApplyTurn, NodeId
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
@@ -51,6 +52,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         self.writes_wait: Callable[[ObservedState], bool] = lambda _: False
         self.applies_wait = False
         """Unless they wait, the disk and the apply thread of a server catch up after each move."""
+        self.due_events_wait = False
         self.moments: list[ForeignMoment] = []
         self.coverage = Coverage(undecided=run.checker.rules.undecided)
         self.unknown: dict[ForeignMessage, int] = {}
@@ -65,6 +67,8 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
 
     def unsupported(self, event: EnvironmentEvent) -> str | None:
         """The name of ``event`` if the adapter cannot cause it."""
+        if custom := as_custom(event):
+            return None if custom.name in self.servers.custom_events else custom.name
         return None if type(event) in self.servers.events else _EVENT_NAMES[type(event)]
 
     def sent_since(self, start: int) -> Iterator[ForeignMessage]:
@@ -96,12 +100,17 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         return RunMove(sent_message.link[1], None, sent_message, is_loss)
 
     def take(self, move: ForeignMove) -> None:
-        """Take a move, and the writes and apply turns that do not wait."""
+        """Take a move, and the writes, apply turns and due events that do not wait."""
         self.take_alone(move)
         if not move.is_loss:
             self.complete_writes(move.node, self.writes_wait)
             if not self.applies_wait:
                 self.apply_backlog(move.node)
+            for _ in range(0 if self.due_events_wait else MOST_WRITES):
+                if (due := self.run.due_move(move.node)) is None:
+                    break
+                self.take_alone(due)
+                self.complete_writes(move.node, self.writes_wait)
 
     def complete_writes(
         self, node: NodeId, until: Callable[[ObservedState], bool] = lambda _: False

@@ -42,7 +42,9 @@ from model_check.oracle.schedules.steps import (
     TextSchedule,
 )
 from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
+from model_check.raft.custom_events import as_custom
 from raft_ref import (
     ApplyTurn,
     ChangeRequest,
@@ -157,6 +159,7 @@ class _Interpreter:
     def play_all(self, driver: RecordingDriver) -> None:
         """Play the lines in order, until one ends the run."""
         self._driver, driver.applies_wait = driver, APPLIES in self._manual
+        driver.due_events_wait = True
         driver.writes_wait = lambda _: WRITES in self._manual
         for number, text, step, times in self._lines:
             self.line = number
@@ -176,6 +179,8 @@ class _Interpreter:
         """Whether a step is about something that only another implementation has."""
         if isinstance(step, MessageStep):
             return step.kind in self._manual and step.kind not in self._driver.coverage.sent
+        if isinstance(step, EventStep) and as_custom(step.event):
+            return False
         if isinstance(step, EventStep) and isinstance(step.event, ApplyTurn):
             return self._driver.unsupported(step.event) is not None
         is_write = isinstance(step, EventStep) and isinstance(step.event, WriteCompleted)
@@ -184,7 +189,7 @@ class _Interpreter:
     def _play(self, step: ScheduleStep) -> None:
         match step:
             case EventStep():
-                self._cause(step)
+                self._cause(self._declared(step))
             case MessageStep():
                 move_of = loss_of if step.verb == "lose" else delivery_of
                 for message in self._messages(step):
@@ -200,6 +205,15 @@ class _Interpreter:
                 found = observe(self._driver.state(node))
                 if not test.accepts(found):
                     raise _EndOfRun("unexpected", f"S{node} has {test.name} {json.dumps(found)}")
+
+    def _declared(self, step: EventStep) -> EventStep:
+        """``step`` with the adapter's declaration of its event, if that is a custom event."""
+        if (custom := as_custom(step.event)) is None:
+            return step
+        try:
+            return replace(step, event=self._driver.servers.reader.custom.declared(custom))
+        except AdapterProtocolError as error:
+            raise _EndOfRun("inconclusive", str(error)) from None
 
     def _cause(self, step: EventStep) -> None:
         """Cause the event of a line. An election timeout also gets the pre-votes that it needs."""
@@ -258,13 +272,21 @@ class _Interpreter:
         self._deliver_oldest(is_automatic, MOST_UNKNOWN * len(self._driver.run.nodes), is_done)
 
     def _settle(self, nodes: frozenset[int]) -> None:
-        """Deliver the messages among ``nodes`` until none is left."""
+        """Deliver the messages among ``nodes``, and cause their due events, until none is left."""
 
         def is_inside(message: ForeignMessage) -> bool:
             return nodes.issuperset(link_of(message))
 
-        if self._deliver_oldest(is_inside, MOST_SETTLED) is Stabilized.LIMIT:
-            raise _EndOfRun("inconclusive", f"messages remain after {MOST_SETTLED:,} deliveries")
+        for _ in range(MOST_SETTLED):
+            if self._deliver_oldest(is_inside, MOST_SETTLED) is Stabilized.LIMIT:
+                raise _EndOfRun(
+                    "inconclusive", f"messages remain after {MOST_SETTLED:,} deliveries"
+                )
+            due = next(filter(None, map(self._driver.run.due_move, sorted(nodes))), None)
+            if due is None:
+                return
+            self._driver.take(due)
+        raise _EndOfRun("inconclusive", f"events are still due after {MOST_SETTLED:,} of them")
 
     def _heal(self, down: frozenset[int]) -> None:
         """Play a fault-free phase without the servers that are ``down``, and check for progress.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from dataclasses import replace
 from functools import partial
 
 from model_check.drive.configurations import is_requestable
@@ -29,6 +30,7 @@ from model_check.oracle.wire.messages import FIGURE_2_KINDS, MESSAGE_FIELDS
 from model_check.oracle.wire.parts import MOST
 from model_check.oracle.wire.spelling import word_among
 from model_check.raft.age import ClusterAge
+from model_check.raft.custom_events import MOST_ARGUMENT, custom_event, require_name
 from raft_ref import ChangeRequest, Members
 from raft_ref.event_kinds import (
     EventKind,
@@ -71,6 +73,7 @@ _FORMS = {
     **dict.fromkeys(
         ("deliver", "redeliver", "lose"), "[oldest|newest|all] [KIND] FROM -> TO [FIELD=VALUE]..."
     ),
+    "custom": "SERVER NAME [ARGUMENT] [as EVENT ...]",
     "settle": "[SERVER]...",
     "heal": "[without SERVER...]",
     "expect": "leader|candidate|pre_candidate|follower SERVER, or "
@@ -217,6 +220,30 @@ def _event_step(words: list[str], servers: int) -> EventStep:
             raise _wrong_form(words)
 
 
+def _custom_step(words: list[str], servers: int) -> EventStep:
+    """The step of a line such as ``custom 1 ProposeBatch 2 as request v3``."""
+    end = words.index("as", 3) if "as" in words[3:] else len(words)
+    own, standard = words[1:end], words[end + 1 :]
+    if len(own) not in (2, 3) or end == len(words) - 1:
+        raise _wrong_form(words)
+    node, name, argument = _server(servers, own[0]), _text(own[1]), None
+    require_name("event", name)
+    for word in own[2:]:
+        is_server = _SERVER.fullmatch(word)
+        argument = (
+            _server(servers, word) if is_server else _number(word, "an argument", MOST_ARGUMENT, 0)
+        )
+    if not standard:
+        return EventStep(node, custom_event(name, argument))
+    if (first := word_among(standard[0], EVENT_WORDS)) is None:
+        raise ValueError(f"after 'as' comes one of {', '.join(EVENT_WORDS)}; not {standard[0]!r}")
+    try:
+        like = _event_step([first, own[0], *standard[1:]], servers)
+    except ValueError as error:
+        raise ValueError(f"{error}; after 'as', the first SERVER is left out") from None
+    return replace(like, event=custom_event(name, argument, like.event))
+
+
 def _step(words: list[str], servers: int) -> ScheduleStep:
     server = partial(_server, servers)
     match words:
@@ -233,8 +260,8 @@ def _step(words: list[str], servers: int) -> ScheduleStep:
                 kind = _text(kinds[0]) if kinds else None
                 link = server(rest[arrow - 1]), server(rest[arrow + 1])
                 return MessageStep(verb, position, kind, *link, _tests(rest[arrow + 2 :], kind))
-        case [word, *_] if word in EVENT_WORDS:
-            return _event_step(words, servers)
+        case [word, *_] if word in EVENT_WORDS or word == "custom":
+            return (_custom_step if word == "custom" else _event_step)(words, servers)
         case _:
             pass
     raise _wrong_form(words)
@@ -308,9 +335,9 @@ def _server(servers: int, word: str) -> int:
     return _number(word[1:] if _SERVER.fullmatch(word) else word, "a server", servers)
 
 
-def _number(word: str, what: str, most: int) -> int:
-    if not word.isdecimal() or not 1 <= int(word) <= most:
-        raise ValueError(f"{what} must be a number from 1 to {most}, not {word!r}")
+def _number(word: str, what: str, most: int, least: int = 1) -> int:
+    if not word.isdecimal() or not least <= int(word) <= most:
+        raise ValueError(f"{what} must be a number from {least} to {most}, not {word!r}")
     return int(word)
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
@@ -14,6 +14,7 @@ from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.oracle.wire.spelling import kind_spelt
 from model_check.raft.age import ClusterAge
+from model_check.raft.custom_events import as_custom
 from raft_ref import (
     ChangeRequest,
     Compact,
@@ -106,6 +107,8 @@ class EventStep:
 
     def event_at(self, state: ObservedState, features: Collection[str]) -> EnvironmentEvent:
         """The event, with the default in ``state`` for a number that the line does not give."""
+        if (custom := as_custom(self.event)) and custom.like:
+            return custom.in_place_of(replace(self, event=custom.like).event_at(state, features))
         match self.event:
             case ChangeRequest(goal) if self.is_goal:
                 return change_towards(goal, state.log, features)

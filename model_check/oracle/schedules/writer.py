@@ -36,6 +36,7 @@ from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
 from model_check.raft.age import age_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
+from model_check.raft.custom_events import as_custom
 from raft_ref import (
     Members,
     Message,
@@ -110,6 +111,9 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         lines.insert(0, f"# {finding[1:-1]}")
     if manual:
         lines.append(f"manual {' '.join(map(_word, sorted(manual)))}")
+    events = (as_custom(it.action.event) for it in run.moments if isinstance(it.action, Occur))
+    about = {event.name: printable_json(event.description)[1:-1] for event in events if event}
+    lines += (f"# {name}: {description}" for name, description in about.items())
     counted = ((line, len([*equal])) for line, equal in groupby(_with_bursts(steps)))
     lines += ["", *(line if times == 1 else f"{line} x{times}" for line, times in counted)]
     return "\n".join(lines) + "\n"
@@ -154,6 +158,13 @@ def _foreign(message: Message | ForeignMessage) -> ForeignMessage:
 
 def event_words(node: NodeId, event: EnvironmentEvent) -> str:
     """The line of an event at a server."""
+    if custom := as_custom(event):
+        words = ["custom", str(node), _word(custom.name)]
+        words += [] if custom.argument is None else [str(custom.argument)]
+        if custom.like and kind_of(custom.like).argument:
+            word, _, field = event_words(node, custom.like).split(" ", 2)
+            words += ["as", word, field]
+        return " ".join(words)
     kind = kind_of(event)
     start = f"{CRASH if isinstance(event, Restart) else kind.word} {node}"
     match kind.argument_of(event):

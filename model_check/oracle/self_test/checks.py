@@ -6,6 +6,7 @@ a reset, then the other servers, then the way to a state. So the first that fail
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
@@ -14,6 +15,7 @@ from itertools import chain
 from typing import Literal, TypeAlias
 
 from model_check.drive.configurations import last_members
+from model_check.findings.conditions import CUSTOM
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, OptionsRefused, StepFailed
 from model_check.oracle.adapter.declarations import EVENT_TYPES, REPEAT
@@ -28,6 +30,7 @@ from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.self_test.old_cluster import try_old_start
 from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, step_in
 from model_check.oracle.wire.messages import understood
+from model_check.raft.custom_events import as_custom
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -92,11 +95,14 @@ class SelfTest:
     shortfalls: tuple[str, ...] = ()
     """The reasons why the runs tested too little. The Raft may be at fault, or the adapter."""
     endless_fingerprints: tuple[EndlessFingerprint, ...] = ()
+    custom_failure: str = ""
+    """How a server failed in the run with custom events. It is no shortfall: such events provoke
+    bugs, which searches report, and a baseline may know."""
 
     @property
     def warnings(self) -> tuple[str, ...]:
         """The oddities that do not fail the test, as sentences."""
-        return tuple(map(str, self.endless_fingerprints))
+        return (*map(str, self.endless_fingerprints), *filter(None, [self.custom_failure]))
 
     @property
     def verdict(self) -> SelfTestVerdict:
@@ -115,7 +121,9 @@ class SelfTest:
         """How often each event was caused."""
         kinds = {**EVENT_TYPES, "deliver": Arrival, "persist": WriteCompleted}
         caused = [type(step.history[-1]) for step in self.steps]
-        return {name: caused.count(kind) for name, kind in kinds.items() if kind in caused}
+        custom = filter(None, (as_custom(step.history[-1]) for step in self.steps))
+        standard = {name: caused.count(kind) for name, kind in kinds.items() if kind in caused}
+        return standard | Counter(CUSTOM + event.name for event in custom)
 
     @property
     def kinds(self) -> dict[str, bool]:
@@ -137,6 +145,9 @@ def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
             result = replace(result, init=reader.init, hidden=reader.hidden)
             refused = _refused_presets(adapter, cluster)
             runs, failed = _record(cluster, reader.initial, check_time)
+            if cluster.init.events and not failed:
+                steps, failure_text = _record_custom_events(cluster, reader.initial, check_time)
+                runs, result = [*runs, steps], replace(result, custom_failure=failure_text)
         result = replace(result, steps=tuple(chain(*runs)), passed=("protocol",))
         result = replace(result, shortfalls=failed or (*_shortfalls(result), *refused))
         with closing(adapter.start()) as cluster:
@@ -193,6 +204,20 @@ def _record(
             raise
         return runs, (f"server {failed.node} failed on an event: {failed.description}",)
     return runs, ()
+
+
+def _record_custom_events(
+    cluster: Cluster, initial: tuple[ObservedState, ...], check_time: Callable[[], None]
+) -> tuple[list[RecordedStep], str]:
+    """A run with the adapter's own events, up to the failure of a server; and that failure."""
+    steps = []
+    try:
+        for step in RunRecorder(cluster, initial).custom():
+            steps.append(step)
+            check_time()
+    except StepFailed as failed:
+        return steps, f"server {failed.node} failed in the run with custom events: {failed.how}"
+    return steps, ""
 
 
 def _shortfalls(result: SelfTest) -> Iterator[str]:

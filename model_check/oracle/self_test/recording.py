@@ -29,10 +29,12 @@ from raft_ref import (
     Members,
     NodeId,
     Restart,
+    role_name,
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import (
     EVENT_KINDS,
+    EnvironmentEvent,
 )
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
 
@@ -64,10 +66,15 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
     try:
         return ForeignStep(
             observed_state(
-                reply.state, reply.fingerprint, provided, frozenset(cluster.init.harmless_kinds)
+                reply.state,
+                reply.fingerprint,
+                provided,
+                frozenset(cluster.init.harmless_kinds),
+                custom=cluster.init.custom,
             ),
             tuple(foreign_message(part, node) for part in reply.messages),
             *reported_outputs(reply, provided),
+            broken=cluster.init.custom.broken(reply.broken),
         )
     except AdapterProtocolError as error:
         raise cluster.failed(str(error), reply) from None
@@ -162,7 +169,7 @@ class RunRecorder:
         return [each for each in names if each in self._cluster.init.provided]
 
     def _pending(self) -> list[tuple[NodeId, ForeignEvent]]:
-        """The oldest write and the backlog of each server, then the oldest message of each link."""
+        """Each server's next write, apply turn and due event; then each link's oldest message."""
         oldest: dict[tuple[NodeId, NodeId], ForeignMessage] = {}
         for message in self._in_flight:
             oldest.setdefault((message.source, message.destination), message)
@@ -170,23 +177,48 @@ class RunRecorder:
         return [
             *((node, WriteCompleted()) for node in writing),
             *((node, ApplyTurn()) for node, state in self._states.items() if state.backlog),
+            *(
+                (node, event)
+                for node, state in self._states.items()
+                for event in state.due[:1]
+                if can_occur(event, state)
+            ),
             *((message.destination, Arrival(message)) for message in oldest.values()),
         ]
 
+    def custom(self) -> Iterator[RecordedStep]:
+        """Each custom event at the first server that allows it, once a command is committed."""
+        yield from self._in_turn("election_timeout", "propose")
+        for kind in self._cluster.init.events:
+            for node, state in self._states.items():
+                other = node % len(self._states) + 1
+                usual = {"server": other, "number": kind.max, None: None}[kind.argument]
+                listed = [argument for offer, argument in state.offered if offer == kind]
+                like = self._standard_event(node, kind.like) if kind.like else None
+                event = kind.event(listed[0] if listed else usual, like)
+                has_role = not kind.roles or role_name(state.role) in kind.roles
+                if has_role and (listed or not kind.listed_only) and can_occur(event, state):
+                    yield self._take(node, event)
+                    yield from self._settle()
+                    break
+
     def _cause(self, node: NodeId, name: str) -> Iterator[RecordedStep]:
+        if name in self._cluster.init.provided:
+            event = self._standard_event(node, name)
+            if can_occur(event, self._states[node]):
+                yield self._take(node, event)
+
+    def _standard_event(self, node: NodeId, name: str) -> EnvironmentEvent:
         state = self._states[node]
-        if name not in self._cluster.init.provided:
-            return
         arguments = {
             "propose": "v1",
             "transfer": node % len(self._states) + 1,
             "compact": state.commit_index,
             "read": state.reads.free_id(),
             "lease_expired": state.reads.round,
+            "change": last_members(state.log) if name == "change" else None,
         }
-        event = EVENT_KINDS[name].event_with(arguments.get(name))
-        if can_occur(event, state):
-            yield self._take(node, event)
+        return EVENT_KINDS[name].event_with(arguments.get(name))
 
     def _take(self, node: NodeId, event: ForeignEvent) -> RecordedStep:
         if isinstance(event, Arrival):

@@ -18,6 +18,7 @@ from typing import Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
+from model_check.findings.promises import LibraryPromise, promise_of
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.signature import Baseline
 from model_check.libraries.catalogue import LibraryChoice, choice_of
@@ -112,6 +113,8 @@ class FindingPart(ReportPart, frozen=True, kw_only=True):
     report."""
     consequence: str | UnsetType = UNSET
     """What this finding's cause leads to, in words. Only in the default plan's report."""
+    promise: LibraryPromise | UnsetType = UNSET
+    """The promise of the library's documentation that the run breaks, if it is about one."""
     healing: StallPart | None = None
     """The fault-free phase in which the cluster stalled; null unless the property is Progress."""
     schedule: SchedulePart | UnsetType = UNSET
@@ -373,6 +376,7 @@ def finding_part(setup: ForeignSetup, finding: Finding) -> FindingPart:
         depth=len(moments),
         first_breach=breach_part(finding.breach),
         actions=[encode_action(moment.action) for moment in moments],
+        promise=promise_of(finding.violation) or UNSET,
         healing=stall_part(finding.violation),
         schedule=schedule_part(schedule_of(setup, finding.run)),
         settings=changed_settings(settings) if settings else UNSET,

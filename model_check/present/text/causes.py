@@ -16,6 +16,7 @@ from dataclasses import dataclass
 
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, SAFETY_VIOLATIONS, THROWS, Cost
+from model_check.findings.promises import PromiseViolation, is_promise, promise_of
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
@@ -130,6 +131,8 @@ class ExplainedRun:
     def harm(self) -> str:
         """The consequence that the run shows; empty if it only breaks a rule."""
         name, explanation = self._violation.property, self._violation.explanation
+        if is_promise(name):
+            return risk_of([name])
         return harm_of_failure(explanation) if name == TOTALITY else CONSEQUENCES.get(name, "")
 
     def headline(self, verdict: str) -> str:
@@ -174,6 +177,8 @@ class ExplainedRun:
             symptom = brief_crash_line(self._violation.explanation)
         elif isinstance(self._violation, Stall):
             symptom = self._explanation()
+        elif isinstance(self._violation, PromiseViolation):
+            symptom = f"{self._explanation()} (see {self._violation.promise.source})"
         else:
             return breaks or self._explanation()
         return "; ".join(filter(None, (symptom, breaks)))
@@ -185,7 +190,8 @@ class ExplainedRun:
             return crash_line(violation.explanation)
         if isinstance(violation, Stall) and violation.goal:
             return f"even after the faults have ended, {self._describe_missed_goal(violation)}"
-        return plain(violation.explanation)
+        is_adapters_text = isinstance(violation, PromiseViolation)
+        return violation.explanation if is_adapters_text else plain(violation.explanation)
 
     def _describe_missed_goal(self, stall: Stall) -> str:
         """Return the goal that a stalled run misses, with a read named as in the run's steps."""
@@ -200,9 +206,11 @@ class ExplainedRun:
     def _rows(self) -> Iterator[AnswerRow]:
         """Yield the labelled rows above the steps: the rule or property, and further evidence."""
         violation, rules = self._violation, self._rules
+        if promise := promise_of(violation):
+            yield "promise", str(promise)
         if rules:
             yield rule_row(rules[0])
-        elif violation.property != TOTALITY:
+        elif violation.property != TOTALITY and not promise:
             yield "property", " ".join(statement_of(violation.property).split("\n\n")[0].split())
         if age := age_of(self.run.initial):
             yield "start", f"all servers begin in {age}"
@@ -252,6 +260,8 @@ class ExplainedRun:
             }
         elif violation.property == TOTALITY:
             marks = {last: "the server fails here"}
+        elif isinstance(violation, PromiseViolation):
+            marks = {last: f"breaks the promise {violation.promise.name}"}
         elif violation.property in RULES_BY_ID:
             marks = {last: f"breaks {violation.property}: {plain(violation.explanation)}"}
         else:

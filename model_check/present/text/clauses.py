@@ -21,6 +21,7 @@ from model_check.oracle.describe import (
     server_name,
 )
 from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.raft.custom_events import as_custom
 from raft_ref import (
     NOOP,
     AppendEntries,
@@ -103,7 +104,9 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
         assert isinstance(moment.action, Occur)
         trigger = _event_clause(moment.action.event)
         requests = ElectionTimeout | ClientRequest | ChangeRequest | Compact | WriteCompleted
-        is_implied = isinstance(moment.action.event, requests)
+        is_implied = isinstance(moment.action.event, requests) and not as_custom(
+            moment.action.event
+        )
     return effects if effects and is_implied and not is_decisive else [trigger, *effects]
 
 
@@ -153,6 +156,8 @@ def _message_noun(message: AnyMessage) -> StepClause:
 def _event_clause(event: AnyEvent) -> StepClause:
     """Return the clause for a local event, such as a timeout or a client's request."""
     text = event_predicate(event)
+    if as_custom(event):  # a shortened run keeps it only if no standard event will do
+        return StepClause(text, 2 * MAJOR, is_of_read=isinstance(event, ReadRequest))
     match event:
         case ClientRequest():
             return StepClause(text, topics="client")

@@ -10,7 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from model_check.findings.cost import SAFETY_VIOLATIONS, risks_no_data
+from model_check.findings.cost import CONSEQUENCES, SAFETY_VIOLATIONS, risks_no_data
+from model_check.findings.promises import is_promise
 from model_check.findings.severity import severity_of
 from model_check.present.text.answer import AnswerRow
 from model_check.present.text.worst_cases import at_worst
@@ -34,6 +35,8 @@ def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
     name is the main violation."""
     if names[0] in SAFETY_VIOLATIONS:
         return SAFETY_VIOLATIONS[names[0]]
+    if is_promise(names[0]):
+        return CONSEQUENCES.get(names[0], "breaks a documented promise")
     if severity_of(names, harmful) == "minor":
         return f"no data is at risk, since the rule serves only liveness; {at_worst(names)}"
     if severity_of(names) == "minor":  # minor in itself, but among the harmful rules

@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import partial
 
 from model_check.findings import stall
+from model_check.findings.promises import PROMISE_STATEMENTS, promise_of
 from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import M
@@ -279,6 +280,8 @@ def describe_violation(violation: Violation, depth: int) -> str:
     """Return two lines: what was violated after ``depth`` actions and how; and its statement."""
     label = "rule" if violation.property in RULES_BY_ID else "property"
     statement = statement_of(violation.property).split("\n\n")[0]
+    if promise := promise_of(violation):
+        label, statement = "promise", str(promise)
     return (
         f"{violation.property} after {depth} actions: {as_line(violation.explanation)}\n"
         f"  {label:<12} {' '.join(statement.split())}"
@@ -288,6 +291,8 @@ def describe_violation(violation: Violation, depth: int) -> str:
 def statement_of(name: str) -> str:
     """Return the sentence that states the property or rule with this name."""
     rule = RULES_BY_ID.get(name)
+    if name in PROMISE_STATEMENTS:
+        return PROMISE_STATEMENTS[name]
     return STATEMENTS[name] if rule is None else f"{rule.statement} ({rule.citation})"
 
 

@@ -1,0 +1,112 @@
+"""A library's own promises: what its documentation guarantees beyond Raft, such as a limit.
+
+The adapter or harness declares and checks them. A broken promise violates one of three properties,
+by its harm, and has the promise's name as its stable key. Its *label* joins the two, and tells it
+from all other findings.
+
+>>> limit = LibraryPromise(name="window", text="Two at most.", source="Config", harm="minor")
+>>> limit.label, promise_label_in("MinorPromise: window: S1: three are in flight")
+('MinorPromise: window', 'MinorPromise: window')
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Literal, NamedTuple
+
+from msgspec import Struct
+
+from model_check.kernel.monitor import Violation
+from model_check.raft.custom_events import DeclaredName, require_name
+
+SAFETY_PROMISE = "SafetyPromise"
+PROGRESS_PROMISE = "ProgressPromise"
+MINOR_PROMISE = "MinorPromise"
+PROMISE_STATEMENTS: Mapping[str, str] = {
+    SAFETY_PROMISE: "The library keeps its documented promises on the data that it returns.",
+    PROGRESS_PROMISE: "The library keeps its documented promises that calls end.",
+    MINOR_PROMISE: "The library keeps its documented promises on limits, status and notifications.",
+}
+"""The statement of each property, the worst first."""
+_BY_HARM = {"safety": SAFETY_PROMISE, "progress": PROGRESS_PROMISE, "minor": MINOR_PROMISE}
+
+
+class LibraryPromise(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A guarantee in a library's documentation."""
+
+    name: DeclaredName
+    text: str
+    """The promise in a sentence."""
+    source: str
+    """The place in the documentation."""
+    harm: Literal["safety", "progress", "minor"]
+    """The harm that every breach shows by itself."""
+
+    def __post_init__(self) -> None:
+        require_name("promise", self.name, text=self.text, source=self.source)
+
+    @property
+    def violates(self) -> str:
+        """The name of the property that a breach violates."""
+        return _BY_HARM[self.harm]
+
+    @property
+    def label(self) -> str:
+        """The label of a breach."""
+        return f"{self.violates}: {self.name}"
+
+    def __str__(self) -> str:
+        return f"{self.name} ({self.source}): {self.text}"
+
+
+@dataclass(frozen=True, slots=True)
+class BrokenPromise:
+    """The output of a step that breaks a promise."""
+
+    promise: LibraryPromise
+    details: str
+
+    def at(self, node: int) -> PromiseViolation:
+        """Return the violation, if the step is one of this server."""
+        explanation = f"{self.promise.name}: S{node}: {self.details}"
+        return PromiseViolation(self.promise.violates, explanation, self.promise, self.details)
+
+    def __str__(self) -> str:
+        return f"breaks the promise {self.promise.name}: {self.details}"
+
+
+class OpenCall(NamedTuple):
+    """A call or future that has not ended yet, and must end by a promise."""
+
+    promise: LibraryPromise
+    call: str
+
+
+@dataclass(frozen=True, slots=True)
+class PromiseViolation(Violation):
+    """The violation at the end of a run whose last step breaks a promise."""
+
+    promise: LibraryPromise
+    details: str
+
+
+def promise_of(violation: Violation) -> LibraryPromise | None:
+    """Return the promise that ``violation`` breaks, in a step or by a call that never ends."""
+    promise: LibraryPromise | None = getattr(violation, "promise", None)
+    return promise
+
+
+def broken_promises(outputs: Iterable[object]) -> list[BrokenPromise]:
+    """Return the broken promises among the outputs of a step."""
+    return [output for output in outputs if type(output) is BrokenPromise]
+
+
+def is_promise(label: str | None) -> bool:
+    """Return whether ``label`` is that of a broken promise, or the name of its property."""
+    return label is not None and label.partition(":")[0] in PROMISE_STATEMENTS
+
+
+def promise_label_in(finding: str) -> str | None:
+    """Return the label in the heading of a saved run; None if that is about no promise."""
+    return ":".join(finding.split(":")[:2]) if is_promise(finding) else None

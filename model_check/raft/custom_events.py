@@ -1,0 +1,175 @@
+"""Custom events: calls, faults and completions that only one library has, and its adapter declares.
+
+A custom event may be *like* a standard event, whose rules then apply to its step. It is also an
+instance of that event's class, so code that asks for a `Restart` sees a clean shutdown, too. Only
+code that sends, saves or shows events needs to tell them apart.
+
+>>> from raft_ref import Restart
+>>> stop = EventDeclaration(name="Stop", description="a clean shutdown", like="restart").event()
+>>> isinstance(stop, Restart), stop == Restart(), str(stop)
+(True, False, 'Stop')
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from functools import cache
+from typing import Annotated, Literal, cast
+
+from msgspec import Meta, Struct
+
+from raft_ref import ApplyTurn, RoleName
+from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent, kind_of
+
+NAME_PATTERN = "[A-Za-z][A-Za-z0-9_.-]{0,63}"
+"""The names of custom events and promises. Each is one word in a schedule or a baseline."""
+MOST_ARGUMENT = 2**53 - 1
+DeclaredName = Annotated[str, Meta(extra_json_schema={"pattern": f"^{NAME_PATTERN}$"})]
+EventArgument = Annotated[int, Meta(ge=0, le=MOST_ARGUMENT)]
+
+
+def require_name(what: str, name: str, **texts: str) -> None:
+    """Check the ``name`` of an event or a promise, and the ``texts`` that reports show with it.
+
+    Raises:
+        ValueError: with what to do.
+    """
+    if not re.fullmatch(NAME_PATTERN, name):
+        raise ValueError(
+            f"the {what} name {name!r} is invalid: begin with a letter, and use at most 64 "
+            "letters, digits, '_', '.' and '-'"
+        )
+    for field, text in texts.items():
+        if not text.strip() or not text.isprintable():
+            raise ValueError(f"the {what} {name} needs one line of printable text as its {field}")
+
+
+class EventDeclaration(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """An event of the adapter's own."""
+
+    name: DeclaredName
+    description: str
+    like: Annotated[str, Meta(extra_json_schema={"enum": [*EVENT_KINDS]})] | None = None
+    """The standard event whose rules apply."""
+    argument: Literal["server", "number"] | None = None
+    max: EventArgument = 0
+    """The greatest number that a search draws."""
+    roles: tuple[RoleName, ...] = ()
+    """The roles in which a search causes it; all, if empty."""
+    weight: Annotated[float, Meta(gt=0, le=1e6)] = 1
+    """Its frequency, relative to the other custom events."""
+    arms: bool = False
+    """Whether it takes effect in a later step of its server."""
+    listed_only: bool = False
+    """Whether a search causes it only while a state lists it as due or offered."""
+
+    def __post_init__(self) -> None:
+        """Refuse fields that do not fit together.
+
+        Raises:
+            ValueError: with what to do.
+        """
+        require_name("event", self.name, description=self.description)
+        start = f"the event {self.name}"
+        if self.like is not None and self.like not in EVENT_KINDS:
+            raise ValueError(f"{start} is like {self.like!r}: use one of {', '.join(EVENT_KINDS)}")
+        if self.max and self.argument != "number":
+            raise ValueError(f"{start} has a max: leave it out, or make its argument 'number'")
+        if self.argument == "number" and not (self.max or self.listed_only):
+            raise ValueError(f"{start} takes a number: give the greatest as max")
+
+    @property
+    def needs_field(self) -> bool:
+        """Whether it is like a standard event with a field, such as a command."""
+        return self.like is not None and EVENT_KINDS[self.like].argument is not None
+
+    def event(
+        self, argument: int | None = None, like: EnvironmentEvent | None = None
+    ) -> EnvironmentEvent:
+        """Return an event of this kind. ``like`` may be left out, unless it `needs_field`."""
+        if like is None and self.like is not None:
+            like = EVENT_KINDS[self.like].event_with()
+        return custom_event(self.name, argument, like, self)
+
+
+class CustomEvent:
+    """One custom event; `custom_event` makes it."""
+
+    name: str
+    argument: int | None
+    like: EnvironmentEvent | None
+    declaration: EventDeclaration | None
+    """None if it was read from a file, and no adapter has declared it yet. It is not compared."""
+
+    @property
+    def for_rules(self) -> EnvironmentEvent:
+        """The event that the rules see. `ApplyTurn` is the one that allows and demands nothing."""
+        return self.like or ApplyTurn()
+
+    @property
+    def description(self) -> str:
+        """The adapter's words for it."""
+        return self.declaration.description if self.declaration else ""
+
+    def in_place_of(self, like: EnvironmentEvent) -> EnvironmentEvent:
+        """Return the same event with the field of ``like``, such as another command."""
+        return custom_event(self.name, self.argument, like, self.declaration)
+
+    def simpler(self) -> list[EnvironmentEvent]:
+        """Return the events to try in its place: the standard event, then lower numbers."""
+        found, kind = [self.like] if self.like else [], self.declaration
+        if kind and kind.argument == "number" and (number := self.argument):
+            found += (kind.event(it, self.like) for it in sorted({0, number // 2, number - 1}))
+        return found
+
+    @property
+    def _key(self) -> tuple[object, ...]:
+        return self.name, self.argument, self.like
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, CustomEvent) and self._key == other._key
+
+    def __hash__(self) -> int:
+        return hash(self._key)
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return custom_event, (*self._key, self.declaration)
+
+    def __repr__(self) -> str:
+        return f"custom_event{self._key!r}"
+
+    def __str__(self) -> str:
+        prefix = "S" if self.declaration and self.declaration.argument == "server" else ""
+        return self.name if self.argument is None else f"{self.name}({prefix}{self.argument})"
+
+
+def custom_event(
+    name: str,
+    argument: int | None = None,
+    like: EnvironmentEvent | None = None,
+    declaration: EventDeclaration | None = None,
+) -> EnvironmentEvent:
+    """Return a `CustomEvent`. It goes wherever an event of the environment does."""
+    event: object = CustomEvent()
+    if like is not None:
+        kind = kind_of(like)
+        event = _class_like(kind.name)(*([kind.argument_of(like)] if kind.argument else []))
+    vars(event).update(name=name, argument=argument, like=like, declaration=declaration)
+    return cast("EnvironmentEvent", event)
+
+
+@cache
+def _class_like(name: str) -> type:
+    standard = EVENT_KINDS[name].type
+    return type(f"Custom{standard.__name__}", (CustomEvent, standard), {})
+
+
+def custom_event_in(outputs: Sequence[object]) -> CustomEvent | None:
+    """Return the custom event of a step as the rules see it, which is noted as its last output."""
+    return as_custom(outputs[-1]) if outputs else None
+
+
+def as_custom(event: object) -> CustomEvent | None:
+    """Return ``event`` if it is a custom event, and otherwise None."""
+    return event if isinstance(event, CustomEvent) else None
