@@ -5,12 +5,14 @@ from __future__ import annotations
 import os
 import re
 import shutil
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from pathlib import Path
 
 from model_check.libraries.cargo import Cargo
 from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.coverage.meter import CoverageFile, CoverageMeter
+from model_check.libraries.locating.stacks import library_file
 from model_check.libraries.processes import run_tool
 from model_check.libraries.source_code import SourceFunction
 
@@ -61,24 +63,24 @@ class LlvmMeter(CoverageMeter):
         root, source = Path(self.table.origin), self.choice.source
         if source is not None:
             root = Cargo.find_package(self.choice.library, Path(source).resolve())
-        lines, covered, total = [], 0, 0
+        # A file has a record for the library, and one for its generic code in the adapter.
+        by_file = defaultdict[str, Counter[int]](Counter)
         for path, record in re.findall(r"(?ms)^SF:(.*?)\n(.*?)^end_of_record", lcov):
-            file = self.table.file_named(path)
-            counts = {
-                int(line): int(count)
-                for line, count in re.findall(r"(?m)^DA:(\d+),(\d+)", record)
-                if self.is_protocol_code(file, int(line))
-            }
-            if counts:
-                lines += [f"SF:{root / file}", *self._record(file, counts), "end_of_record"]
-                covered += sum(map(bool, counts.values()))
-                total += len(counts)
+            file = library_file(self.table, path)
+            for line, count in re.findall(r"(?m)^DA:(\d+),(\d+)", record):
+                if self.is_protocol_code(file, int(line)):
+                    by_file[file][int(line)] += int(count)
+        lines, covered, total = [], 0, 0
+        for file, counts in sorted(by_file.items()):
+            lines += [f"SF:{root / file}", *self._record(file, counts), "end_of_record"]
+            covered += sum(map(bool, counts.values()))
+            total += len(counts)
         return CoverageFile("".join(f"{line}\n" for line in lines), covered, total)
 
     def _record(self, file: str, counts: dict[int, int]) -> list[str]:
         """Return the LCOV lines for a file. Unlike LLVM, it lists a generic function only once."""
         calls: dict[SourceFunction, int] = {}
-        for line, count in counts.items():
+        for line, count in sorted(counts.items()):
             if function := self.table.function_at(file, line):
                 calls.setdefault(function, count)
         return [
@@ -86,7 +88,7 @@ class LlvmMeter(CoverageMeter):
             *(f"FNDA:{count},{function.name}:{function.line}" for function, count in calls.items()),
             f"FNF:{len(calls)}",
             f"FNH:{sum(map(bool, calls.values()))}",
-            *(f"DA:{line},{count}" for line, count in counts.items()),
+            *(f"DA:{line},{count}" for line, count in sorted(counts.items())),
             f"LF:{len(counts)}",
             f"LH:{sum(map(bool, counts.values()))}",
         ]
