@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 from dataclasses import replace
+from functools import lru_cache
 from typing import get_args
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
@@ -41,13 +42,19 @@ _TAKEN: BoundedCache[Hashable, tuple[tuple[ForeignOutcome, MonitoredStep], objec
 """Translated steps, each with the objects whose `id` is in its key, so that they stay alive."""
 
 
+@lru_cache(maxsize=1 << 8)
+def _shared(names: frozenset[str]) -> frozenset[str]:
+    """One object for equal sets. Each step looks it up in caches, which compare identity first."""
+    return names
+
+
 class StepReader:
     """Reads the replies of an adapter that has answered ``init``, from any of its processes."""
 
     def __init__(self, init: InitOk, chosen: ChosenSettings = ()) -> None:
         self.init = init
         self.servers = len(init.states)
-        self._provided = init.provided
+        self._provided = _shared(init.provided)
         self._harmless = frozenset(init.harmless_kinds)
         self.custom = init.custom
         wanted = _OBSERVABLE.union(events_of(init.features))
