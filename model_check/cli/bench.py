@@ -233,8 +233,9 @@ def _subjects(texts: Sequence[str], count: int) -> list[list[str]]:
 @click.option(
     "--keep",
     type=click.Path(file_okay=False, path_type=Path),
-    help="Keep the edited sources, the baselines and the reports in this new directory.",
+    help="Keep the edited sources, the reports and the runs in this new directory.",
 )
+@click.option("--workers", type=click.IntRange(1), help="The processes of each check.")
 @json_option
 def bugs_command(
     *,
@@ -243,12 +244,13 @@ def bugs_command(
     depth: Depth,
     seed: int,
     keep: Path | None,
+    workers: int | None,
     json_path: Path | None,
 ) -> int:
     """Measure how many of the libraries' real bugs conform finds.
 
-    Each bug is an upstream fix that is undone in a copy of a release. It is found if conform has a
-    finding that the unchanged release does not show. Each bug takes a build and a whole check; name
+    Each bug is an upstream fix that is undone in a copy of a release. It is found if conform fails
+    --against that release. Each bug takes a build, and a check up to its first new finding; name
     libraries or commits to try only some.
 
     Exit codes: 0 measured; 2 usage; 4 a check was inconclusive, or a build failed.
@@ -258,15 +260,16 @@ def bugs_command(
     except LibraryError as error:
         raise click.ClickException(str(error)) from None
     if only_lists:
-        refuse(given("depth", "seed", "keep", "json_path"), "does not apply to --list")
+        refuse(given("depth", "seed", "keep", "workers", "json_path"), "does not apply to --list")
         show_table(corpus_table(bugs))
         return 0
     require("adapters")
     require_writable(json_path)
-    if keep is not None and keep.exists():  # its old baselines would hide findings
+    if keep is not None and keep.exists():  # its old reports would count
         raise click.BadParameter(f"{keep} exists: name a new directory", param_hint="--keep")
     with TemporaryDirectory() as temporary, _measuring() as on_progress:
         work, options = keep or Path(temporary), [f"--depth={depth}", f"--seed={seed}"]
+        options += [f"--workers={workers}"] if workers else []
         with usable(work):
             results = list(measure_bugs(bugs, options, work, on_progress))
     if write_json(BugsBenchReport(depth=depth, seed=seed, results=results), json_path):

@@ -12,10 +12,12 @@ from typing import TypeVar
 import click
 from msgspec import structs
 
+from model_check.cli.against import AgainstOptions
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.known_bugs import with_names
 from model_check.cli.ladder import (
     LADDER_OPTIONS,
     LadderOptions,
@@ -67,6 +69,7 @@ from model_check.oracle.learn.table_file import TableError
 from model_check.oracle.play.campaign import Campaign, run_campaign
 from model_check.oracle.play.plan import DEFAULT_KINDS, SCHEDULE_KINDS, Plan, ScheduleKind
 from model_check.oracle.setup import ForeignSetup
+from model_check.present.json.against import against_part
 from model_check.present.json.conform import (
     campaign_report,
     conform_report,
@@ -74,6 +77,7 @@ from model_check.present.json.conform import (
     known_parts,
 )
 from model_check.present.json.report import Report
+from model_check.present.text.against import with_base
 from model_check.present.text.baseline import with_baseline
 from model_check.present.text.campaign import describe_progress, text_of_campaign
 from model_check.present.text.conformance import text_of_conformance
@@ -168,6 +172,7 @@ class PlayOptions(_SearchOptions):
 @dataclass(frozen=True, kw_only=True)
 class _ConformOptions(PlayOptions):
     ladder: LadderOptions = group_field(LadderOptions)
+    base: AgainstOptions = group_field(AgainstOptions)
     coverage_path: Path | None = option_field(
         "--coverage",
         type=click.Path(dir_okay=False, path_type=Path),
@@ -275,14 +280,16 @@ def conform_command(options: _ConformOptions, /) -> int:
     of_play = ["schedules", "walks", "servers", "voters", "properties", "rules"]
     of_play += [] if given("library_name", *LADDER_OPTIONS) else ["seed"]
     of_play += [] if options.plan.engine == "ray" else ["engine"]
-    if not is_ladder(of_play, [*LADDER_OPTIONS, "coverage_path"]):
+    if not is_ladder(of_play, [*LADDER_OPTIONS, "coverage_path", "against"]):
         return _play(options)
     known = options.known_findings(options.ladder.junit_path, options.coverage_path)
+    base = options.base.built(library)
     coverage = options.coverage_path and CoverageRecorder(library, options.coverage_path)
     setup, sinks, write_junit = _prepared(options), options.sinks, options.ladder.write_junit
     require_writable(options.ladder.junit_path)
     adapter = replace(setup.adapter, command=coverage.command) if coverage else setup.adapter
     try:
+        setup = base.compared_in(setup) if base else setup
         result, subject = _ladder(options, replace(setup, adapter=adapter, baseline=known))
     except KeyboardInterrupt:  # also at the deadline
         write_junit(error_as_junit("stopped while the adapter was being tested"))
@@ -290,13 +297,14 @@ def conform_command(options: _ConformOptions, /) -> int:
     except AdapterFailed as failed:
         write_junit(error_as_junit(describe_failure(text_of_failure(setup, failed))))
         return adapter_failed(failed, setup, sinks, github=options.github)
-    failure = subject.failure
+    failure, against = subject.failure, against_part(base.name, result.old) if base else None
     error = None if failure is None else describe_failure(text_of_failure(setup, failure))
     if options.ladder.junit_path is not None:  # its detection power takes a second
-        write_junit(as_junit(result, describe_finding, error))
+        write_junit(as_junit(result, describe_finding, error, against))
     if failure is not None and not result.rung_findings:
         return adapter_failed(failure, setup, sinks, github=options.github)
     text = text_of_foreign_ladder(result, subject)
+    text = with_base(text, against) if against else text
     text = with_baseline(text, result.known, known, is_complete=not result.unfinished_rungs)
     if coverage:
         unmeasured = replace(text.setup.adapter, command=setup.adapter.command)
@@ -325,9 +333,10 @@ def _ladder(
             )
         return result, subject
 
-    return options.baseline.checked(
+    result, subject = options.baseline.checked(
         setup, check, lambda done: entries_of_ladder(done[0], deadline), deadline, most_updates=8
     )
+    return with_names(result, subject, deadline), subject
 
 
 @click.command("conform explore", cls=LongCommand)

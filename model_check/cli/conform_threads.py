@@ -11,33 +11,47 @@ from typing import Protocol
 import click
 from msgspec import structs
 
+from model_check.cli.against import AgainstOptions
 from model_check.cli.answers import show_lines
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.exit_codes import exit_code
+from model_check.cli.known_bugs import BugNames
 from model_check.cli.ladder import MOST_WORKERS, LadderOptions
+from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.budget import deadline_of
 from model_check.cli.options.library import library_command
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.sinks import Sinks
+from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
+from model_check.findings.known import unknown_first
 from model_check.findings.races import accepts
-from model_check.kernel.deadline import enforced
+from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.machine import cores
 from model_check.ladder.junit import causes_as_junit
 from model_check.libraries.catalogue import LibraryChoice, LibraryError
+from model_check.libraries.known_bugs import known_bugs_of
 from model_check.oracle.play.plan import Plan
+from model_check.wiretap.threaded.against import ThreadedBase
 from model_check.wiretap.threaded.answer import cause_texts, threaded_answer, threaded_lines
-from model_check.wiretap.threaded.plan import RUNS, ThreadedOutcome, ThreadedPlan, carry_out
+from model_check.wiretap.threaded.causes import FoundCause
+from model_check.wiretap.threaded.plan import (
+    RUNS,
+    ThreadedOutcome,
+    ThreadedPlan,
+    carry_out,
+    findings_of_seed,
+)
 from model_check.wiretap.threaded.report import threaded_report
 from raft_ref.entry.github import annotation
 
 _APPLICABLE = frozenset(
     {
-        *("library_name", "source", "baseline_path", "update_baseline", "depth", "seed"),
+        *("path", "library_name", "source", "baseline_path", "update_baseline", "depth", "seed"),
         *("max_seconds", "workers", "stop_at_first", "verbose", "json_path", "junit_path"),
-        *("github", "schedule_path", "coverage_path"),
+        *("github", "schedule_path", "coverage_path", "against", "adapter_options"),
     }
 )
 """The parameters of ``raft-ref conform`` that apply to such a library. All others are refused."""
@@ -51,6 +65,10 @@ class _Options(Protocol):
     def plan(self) -> Plan: ...
     @property
     def baseline(self) -> BaselineOptions: ...
+    @property
+    def base(self) -> AgainstOptions: ...
+    @property
+    def adapter(self) -> AdapterOptions: ...
     @property
     def sinks(self) -> Sinks: ...
     @property
@@ -67,13 +85,16 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
     """Check the library, write the results, and return the exit code."""
     plan, baseline = options.plan, options.baseline
     json_path, keep = options.sinks.json_path, options.schedule_path
-    _require_applicable(library, plan)
+    _require_applicable(library)
+    if plan.seed > _LARGEST_SEED:
+        raise click.UsageError(f"--seed must be at most {_LARGEST_SEED}")
     require_writable(json_path, ladder.junit_path)
     known = baseline.read(library, json_path, ladder.junit_path, options.coverage_path)
     coverage = options.coverage_path and CoverageRecorder(library, options.coverage_path)
     if keep is not None:
         with usable(Path(keep)):
             Path(keep).mkdir(parents=True, exist_ok=True)
+    base = options.base.built(library)
     runs = ThreadedPlan(
         harness=Path((coverage.command if coverage else library_command(library))[0]),
         unusual=frozenset(library.library.unusual_conditions),
@@ -82,14 +103,11 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
         workers=plan.workers or min(cores(), MOST_WORKERS),
         stop_at_first=ladder.stop_at_first,
         baseline=known,
+        options=dict(options.adapter.adapter_options),
+        base=ThreadedBase(base.name, Path(base.command[0]), base.known) if base else None,
         keep=None if keep is None else Path(keep),
     )
-    deadline = deadline_of(options.max_seconds)
-    try:
-        with live_status("making the first runs") as update, enforced(deadline):
-            outcome = carry_out(runs, deadline, update)
-    except LibraryError as error:
-        raise click.ClickException(str(error)) from None
+    outcome = _carried_out(runs, library, deadline_of(options.max_seconds))
     if baseline.update_baseline:
         if keep is None:  # the answer names none of these recordings
             for place in {cause.run.files["wire"].parent for cause in outcome.causes}:
@@ -100,7 +118,7 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
         report = structs.replace(report, code_coverage=coverage.write())
     has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]
     inconclusive_reason = report.reason if report.verdict == "inconclusive" else None
-    ladder.write_junit(causes_as_junit(texts, inconclusive_reason))
+    ladder.write_junit(causes_as_junit(texts, inconclusive_reason, report.against))
     if has_stdout:
         show_lines(partial(threaded_answer, report, outcome), threaded_lines(report, outcome))
     if options.github and report.verdict != "conforms":
@@ -111,13 +129,75 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
     return exit_code(is_wrong=bool(texts), is_unfinished=inconclusive_reason is not None)
 
 
-def _require_applicable(library: LibraryChoice, plan: Plan) -> None:
+def replay_threads(library: LibraryChoice, name: str, sinks: Sinks) -> int:
+    """Show a run of the known bug of this ``name``, and return the exit code.
+
+    Its seed comes first. An edit changes the run of a seed, so further runs follow if need be.
+    """
+    bugs = {bug.name: bug for bug in known_bugs_of(library.library)}
+    if (bug := bugs.get(name)) is None:
+        raise click.UsageError(
+            f"{library.name} owns its threads, so it takes no schedule: give the --seed of a run "
+            f"to raft-ref conform, or replay one of the known bugs {', '.join(bugs)}"
+        )
+    _require_applicable(library)
+    refuse(given("baseline_path", "adapter_options"), f"does not apply to a replay of {name}")
+    require_writable(sinks.json_path)
+    plan = ThreadedPlan(
+        harness=Path(library_command(library)[0]),
+        unusual=frozenset(library.library.unusual_conditions),
+        runs=RUNS["quick"],
+        seed=bug.seeds.get(library.version or "", bug.seeds.get(bug.versions[0], 0)),
+        stop_at_first=True,
+        wanted=tuple(bug.signatures),
+    )
+    outcome = _carried_out(plan, library, Deadline())
+    if not outcome.causes:
+        unseen = f"{outcome.runs:,} runs do not show {name}: it is fixed, or rare"
+        outcome = replace(outcome, inconclusive_reasons=[unseen, *outcome.inconclusive_reasons])
+    report = threaded_report(outcome, library)
+    if write_json(report, sinks.json_path):
+        show_lines(partial(threaded_answer, report, outcome), threaded_lines(report, outcome))
+    return exit_code(is_wrong=bool(outcome.causes), is_unfinished=not outcome.causes)
+
+
+def _carried_out(plan: ThreadedPlan, library: LibraryChoice, deadline: Deadline) -> ThreadedOutcome:
+    """Return the outcome of ``plan``, with the known causes named and after the others."""
+    try:
+        with live_status("making the first runs") as update, enforced(deadline):
+            outcome = carry_out(plan, deadline, update)
+    except LibraryError as error:
+        raise click.ClickException(str(error)) from None
+    if plan.base or not outcome.causes:
+        return outcome
+    named = map(partial(_named, BugNames(library, deadline)), outcome.causes)
+    pairs = sorted(
+        zip(named, outcome.entries, strict=True), key=lambda pair: unknown_first(pair[0].known)
+    )
+    causes, entries = zip(*pairs, strict=True)
+    return replace(outcome, causes=causes, entries=entries)
+
+
+def _named(names: BugNames, cause: FoundCause) -> FoundCause:
+    """Return ``cause`` with its names. Only the conditions that all its runs have count."""
+    run, found = cause.run, replace(cause.finding.signature, needs=cause.needs)
+
+    def is_shown_by(command: tuple[str, ...]) -> bool:
+        shown = findings_of_seed(Path(command[0]), run.seed, None, run.unusual, run.options)
+        return kind_of(found) in map(kind_of, shown)
+
+    return (
+        cause
+        if cause.exceeded
+        else replace(cause, known=names.of_cause([(found, ())], is_shown_by))
+    )
+
+
+def _require_applicable(library: LibraryChoice) -> None:
     reason = f"does not apply to {library.name}, which runs on its own threads and is not stepped"
     refuse(given("html_path"), f"{reason}; raft-ref wire FILE --html draws a recording")
     names = (param.name or "" for param in click.get_current_context().command.params)
     refuse(given(*(name for name in names if name not in _APPLICABLE)), reason)
-    if plan.seed > _LARGEST_SEED:
-        raise click.UsageError(f"--seed must be at most {_LARGEST_SEED}")
 
 
 def _update_baseline(

@@ -46,7 +46,7 @@ from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.unique_ids import UniqueIds
 from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
-from spec.properties import RaftStep
+from spec.properties import PROPERTY_NAMES, RaftStep
 from spec.rules import RULES_BY_ID
 
 _CLOCKS, _IDS = BoundedClockDrift(), UniqueIds()
@@ -197,9 +197,12 @@ class Run(Generic[MessageT]):
         return None if self.stall is None else self.checker.known.of_stall(self.stall)
 
     def is_known(self) -> bool:
-        """Whether the baseline, the user's list of accepted findings, includes the `ending`."""
+        """Whether the baseline, the user's list of accepted findings, includes the `ending`; or
+        the base, an earlier build, shows that ending or the violated property too."""
         known = self.checker.known
-        return bool(known.baseline) and (end := self.ending) is not None and known.accepts(end)
+        if known.may_accept and (end := self.ending) is not None:
+            return known.accepts(end, stall=self.stall)
+        return self.violated in PROPERTY_NAMES and known.is_old_property(self.violated or "")
 
     def observer(self, kind: type[_Observer]) -> _Observer:
         """The run's observer of this class. It sees all steps after the first call, in copies
@@ -347,6 +350,8 @@ class Run(Generic[MessageT]):
         """Store the new state, send the messages, notify the observers, and check the step."""
         step = stepped.step
         self.checker.known.add(step)
+        if base := self.checker.known.base:
+            base.follow(self)
         if stepped.failure is not None:
             self.violated, self.failure = TOTALITY, stepped.failure
             return None

@@ -36,7 +36,9 @@ class RunChecker:
         """For each property of the whole history, what it remembers of the steps so far."""
         self._promises = checks.promises - checks.checker.ignored
         self.rules = checks.monitor(initial, checks.checker)
-        self.known = BaselineMonitor(checks.baseline, len(initial))
+        self.known = BaselineMonitor(
+            checks.baseline, len(initial), checks.base() if checks.base else None
+        )
 
     def copy(self) -> RunChecker:
         """An independent checker in the same state, for another continuation of the run."""

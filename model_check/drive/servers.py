@@ -9,13 +9,14 @@ another *age*, which is the term and log index at which it starts.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Hashable, Iterable, Mapping, Sequence, Set
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from itertools import count, filterfalse
 from random import Random
 from types import MappingProxyType
 from typing import Generic, Literal, NamedTuple, Protocol, TypeVar
 
+from model_check.findings.base import BaseOfRun
 from model_check.findings.promises import OpenCall
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Baseline
@@ -89,6 +90,8 @@ class Checks:
     """The events that measure coverage, such as a commit."""
     baseline: Baseline = ()
     """The known findings that the user has accepted."""
+    base: Callable[[], BaseOfRun] | None = None
+    """Makes the judge of which violations in a run an earlier build shows too."""
     monitor: type[RunMonitor] = RunMonitor
     promises: frozenset[str] = frozenset()
     """The labels of the library's own promises."""

@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
+from model_check.findings.known import KnownMatch
 from model_check.findings.promises import MINOR_PROMISE, PROGRESS_PROMISE, SAFETY_PROMISE
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
@@ -124,6 +125,8 @@ class Cost:
     """Whether a server that fails does not answer any more."""
     survives: bool = False
     """Whether all failures are `SURVIVED`."""
+    known: tuple[KnownMatch, ...] = ()
+    """Its names among the known bugs of a library."""
     promise: str = ""
     """The name of the library's promise, if the cause is that it is broken."""
 

@@ -2,11 +2,13 @@
 
 A *signature* identifies a violation across runs: the rule, a key, what had happened in the run, and
 the kind of step. A *baseline* is the user's list of the signatures of known findings. A search asks
-this monitor about each violation, and continues the run if the baseline accepts it.
+this monitor about each violation, and continues the run if the baseline accepts it, or if the
+*base*, the build from before a change, shows it too.
 """
 
 from __future__ import annotations
 
+from model_check.findings.base import BaseOfRun
 from model_check.findings.conditions import AFTER, RunConditions, of_step
 from model_check.findings.cost import CLIENT_ANSWERS
 from model_check.findings.crashes import failure_key
@@ -38,8 +40,8 @@ class BaselineMonitor:
     """Gives the violations of one run their signatures, and compares these with a ``baseline``.
     Conditions are computed lazily, so a step without a violation costs almost nothing."""
 
-    def __init__(self, baseline: Baseline, servers: int) -> None:
-        self.baseline, self._servers = baseline, servers
+    def __init__(self, baseline: Baseline, servers: int, base: BaseOfRun | None = None) -> None:
+        self.baseline, self._servers, self.base = baseline, servers, base
         self._steps: list[MonitoredStep] = []
         """The buffered steps, which `_conditions` does not include yet."""
         self._last: MonitoredStep | None = None
@@ -56,6 +58,7 @@ class BaselineMonitor:
         """Return an independent monitor in the same state, for another continuation of the run."""
         other = shallow_copy(self)
         other._steps = [*self._steps]
+        other.base = self.base and self.base.copy()
         return other
 
     def add(self, step: MonitoredStep) -> None:
@@ -72,7 +75,7 @@ class BaselineMonitor:
     def of_breach(self, rule: Rule, mismatch: Mismatch) -> Signature:
         """Note that the last step breaks a rule, and return the signature."""
         key, detail = without_numbers(mismatch.key), without_numbers(mismatch.conjunct)
-        signature = self._of_last_step(rule.id, key, detail)
+        signature = self.of_last_step(rule.id, key, detail)
         if signature not in self._breaches:
             self._breaches = {**self._breaches, signature: rule}
         return signature
@@ -81,7 +84,7 @@ class BaselineMonitor:
         """Return the signature of the last step, at which a server has crashed or hung. ``label``
         is ``Totality:`` with the first words of the failure."""
         words = label.removeprefix(f"{TOTALITY}: ")
-        return self._of_last_step(TOTALITY, failure_key(words), words or "no message")
+        return self.of_last_step(TOTALITY, failure_key(words), words or "no message")
 
     def of_stall(self, stall: Stall) -> Signature:
         """Return the signature of a run that has ended without making progress."""
@@ -91,7 +94,7 @@ class BaselineMonitor:
 
     def of_promise(self, promise: LibraryPromise) -> Signature:
         """Return the signature of the last step, which has broken a promise of the library."""
-        return self._of_last_step(promise.violates, promise.name, promise.name)
+        return self.of_last_step(promise.violates, promise.name, promise.name)
 
     def of_property(self, name: str) -> list[Signature]:
         """Return the signatures of a violation of the property ``name`` by the last step.
@@ -99,10 +102,38 @@ class BaselineMonitor:
         The rules imply the properties, so these are the signatures of the breaches that can explain
         the violation. The property gets its own signature only if no such breach was observed.
         """
-        causes = [breach for breach, rule in self._breaches.items() if protects(rule, name)]
-        return causes or [self._of_last_step(name)]
+        return self._causes_of(name) or [self.of_last_step(name)]
 
-    def accepts(self, *signatures: Signature) -> bool:
+    def _causes_of(self, name: str) -> list[Signature]:
+        return [breach for breach, rule in self._breaches.items() if protects(rule, name)]
+
+    @property
+    def may_accept(self) -> bool:
+        """Whether there is a baseline or a base."""
+        return bool(self.baseline or self.base)
+
+    @property
+    def has_accepted(self) -> bool:
+        """Whether it has accepted a violation of Raft itself, which may have spoilt the run."""
+        return bool(self.seen_in_raft or (self.base and self.base.has_old))
+
+    def accepts(self, *signatures: Signature, stall: Stall | None = None) -> bool:
+        """Return whether these violations by the last step, or this ``stall``, are known or old."""
+        return self._is_covered(*signatures) or (
+            self.base is not None and all(self.base.shows(found, stall) for found in signatures)
+        )
+
+    def accepts_property(self, name: str) -> bool:
+        """Return whether the last step's violation of the property ``name`` is known or old."""
+        return self._is_covered(*self.of_property(name)) or self.is_old_property(name)
+
+    def is_old_property(self, name: str) -> bool:
+        """Return whether the base shows the last step's violation of the property ``name``."""
+        return self.base is not None and self.base.shows_harm(
+            self.of_last_step(name), self._causes_of(name)
+        )
+
+    def _is_covered(self, *signatures: Signature) -> bool:
         """Return whether the baseline covers all ``signatures``, and add the entries to `seen`."""
         entries = [covering(self.baseline, signature) for signature in signatures]
         self.seen = self.seen.union(*entries)
@@ -110,18 +141,19 @@ class BaselineMonitor:
 
     def accepts_breach(self, rule: Rule, mismatch: Mismatch) -> bool:
         """Return whether the baseline covers this breach by the last step."""
-        return bool(self.baseline) and self.accepts(self.of_breach(rule, mismatch))
+        return self.may_accept and self.accepts(self.of_breach(rule, mismatch))
 
     def accepts_promise(self, promise: LibraryPromise) -> bool:
         """Return whether the baseline covers that the last step has broken ``promise``."""
-        return bool(self.baseline) and self.accepts(self.of_promise(promise))
+        return self.may_accept and self.accepts(self.of_promise(promise))
 
     @property
     def seen_in_raft(self) -> list[int]:
         """The entries in `seen` other than broken promises, which spoil no run."""
         return [entry for entry in self.seen if not is_promise(self.baseline[entry].violates)]
 
-    def _of_last_step(self, name: str, key: str = "", detail: str = "") -> Signature:
+    def of_last_step(self, name: str, key: str = "", detail: str = "") -> Signature:
+        """Return the signature of a violation of ``name`` by the last step itself."""
         step = of_step(self._last, self._servers) if self._last else frozenset()
         return Signature(name, key, self._needs(name), step, detail=detail)
 

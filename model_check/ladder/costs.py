@@ -251,7 +251,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             bug_rules=bug_rules,
             forbidden=frozenset(RULES_BY_ID.keys() & all_blamed - bug_rules - allowed),
             unwanted=frozenset(name for name in CONSEQUENCES if rank(name) >= worst_rank),
-            takes_any_damage=not avoided and not has_damage,
+            takes_any_damage=not (avoided or has_damage or self._subject.base),
             avoided=tuple(
                 signature
                 for signature in avoided
@@ -323,7 +323,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         shortest, is_minimal = shortened_within(run, self._deadline)
         with self._deadline.finishing():
             finding = replace(self._subject.confirmed(shortest), is_shortened=is_minimal)
-        if self._subject.accepting_entries(finding := self._subject.with_signatures(finding)):
+        if self._subject.accepts(finding := self._subject.with_signatures(finding)):
             return False
         involved = self._groups.add(finding)
         return all(not searched_names.isdisjoint(cause.names) for cause in involved)

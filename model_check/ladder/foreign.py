@@ -21,6 +21,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Self, cast
 
+from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.consequences.guides import ClusterShape, shape_of
 from model_check.drive.guided.variants import VariantRun
 from model_check.drive.run import Run
@@ -45,6 +46,7 @@ from model_check.oracle.foreign.finding import Finding, first_rule_violation, mo
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.signatures import signatures_of
 from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
+from model_check.oracle.guided.against import ComparedFinding, compare_finding
 from model_check.oracle.learn.exploration import NEEDED, conform
 from model_check.oracle.play.caching import CachingServers
 from model_check.oracle.play.campaign import player_for, run_campaign
@@ -83,7 +85,7 @@ class ForeignSubject(Subject[Finding]):
 
     def __post_init__(self) -> None:
         self.profile, self.network = self.given.profile, self.given.space.network
-        self.baseline = self.given.baseline
+        self.baseline, self.base = self.given.baseline, self.given.base
         self._has_disk = "disk" not in self.tested.hidden
         self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
 
@@ -170,6 +172,19 @@ class ForeignSubject(Subject[Finding]):
                 return first
         return RungResult(rung=rung, incomplete="the adapter has failed")
 
+    def complete(
+        self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
+    ) -> RungResult[Finding]:
+        """As for any subject, with the violations that the base shows too."""
+        if self.base is None:
+            return super().complete(rung, known, deadline, stop_at_first=stop_at_first)
+        with closing(self.base):
+            self.base.begin(deadline)
+            result = super().complete(rung, known, deadline, stop_at_first=stop_at_first)
+            result = replace(result, old=self.base.old)
+            self.base.begin(deadline)
+        return result
+
     def _search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool
     ) -> RungResult[Finding]:
@@ -199,7 +214,7 @@ class ForeignSubject(Subject[Finding]):
         """Return ``finding`` with the simplest settings, if it has the adapter's fixed ones."""
         found = finding.counterexample
         settings = found.run.initial[0].settings
-        if settings is None or settings.chosen or self.accepting_entries(finding):
+        if settings is None or settings.chosen or self.accepts(finding):
             return finding
         name, actions = found.violation.property, [moment.action for moment in found.run.moments]
         variant = VariantRun(
@@ -214,17 +229,38 @@ class ForeignSubject(Subject[Finding]):
 
     def with_signatures(self, finding: RungFinding[Finding]) -> RungFinding[Finding]:
         """Return ``finding`` with its signatures. The broken rule that it names as its explanation
-        becomes the first that the baseline does not accept."""
-        signatures = signatures_of(finding.counterexample, self._checker_of(finding.counterexample))
-        if self.baseline and finding.counterexample.breach is not None:
-            new = (
-                breach
-                for breach, signature in signatures.breaches
-                if not covering(self.baseline, signature)
+        becomes the first that is neither in the baseline nor old."""
+        found = finding.counterexample
+        signatures, compared = (
+            signatures_of(found, self._checker_of(found)),
+            ComparedFinding(finding.is_old, ()),
+        )
+        if self.base and not finding.is_old:
+            with self.base.deadline.finishing():
+                compared = self._compared(self.base, found, is_thorough=False)
+        accepted = tuple(
+            breach
+            for breach, signature in signatures.breaches
+            if covering(self.baseline, signature) or breach in compared.old_breaches
+        )
+        if (self.baseline or accepted) and found.breach is not None:
+            new = (breach for breach, _ in signatures.breaches if breach not in accepted)
+            finding = rung_finding(
+                replace(found, breach=next(new, None)), is_shortened=finding.is_shortened
             )
-            counterexample = replace(finding.counterexample, breach=next(new, None))
-            finding = rung_finding(counterexample, is_shortened=finding.is_shortened)
-        return replace(finding, signatures=signatures)
+        return replace(
+            finding, signatures=signatures, is_old=compared.is_old, accepted_breaches=accepted
+        )
+
+    def is_shown_by(self, other: BaseComparison, finding: RungFinding[Finding]) -> bool:
+        """Whether an ``other`` build shows ``finding``, in its run or near it."""
+        return self._compared(other, finding.counterexample, is_thorough=True).is_old
+
+    def _compared(
+        self, base: BaseComparison, found: Finding, *, is_thorough: bool
+    ) -> ComparedFinding:
+        setup = replace(self._setup_like(shape_of(found.run.initial), found.run.initial), base=base)
+        return compare_finding(setup, found, self._checker_of(found), is_thorough=is_thorough)
 
     def finding_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
@@ -247,7 +283,7 @@ class ForeignSubject(Subject[Finding]):
         is_known = all(
             covering(setup.baseline, signature) for signature in finding.signatures.of_finding
         )
-        return None if is_known or self.clears(finding) else finding
+        return None if is_known or finding.is_old or self.clears(finding) else finding
 
     def servers_like(self, counterexample: Finding, shape: ClusterShape) -> AdapterServers | None:
         """Start a cluster of the size ``shape`` at the initial term and index of
@@ -343,7 +379,7 @@ class ForeignSubject(Subject[Finding]):
     ) -> RungResult[Finding]:
         """Play the schedules of ``rung``: up to the first violation, or all if it ``goes_on``."""
         plan = Plan(kinds=runs.kinds, walks=runs.walks, workers=1, seed=runs.seed + self.seed)
-        if not goes_on:
+        if not (goes_on or self.base):
             return played_result(rung, run_campaign(setup, plan, deadline=deadline))
         search = partial(self._play_past_violations, rung, plan, setup, deadline)
         may_cache = plan.kinds == ("mutants",) and self.tested.failure is None
@@ -387,6 +423,9 @@ class ForeignSubject(Subject[Finding]):
         found = explored.exploration
         is_cut = limit_of(found.stopped_by) == "states"
         result = rung_result(rung, explored, deadline.ended if is_cut else found.stopped_by)
+        if base := self.base:  # runs are compared as they are taken, but explorations are not
+            marked = (replace(it, is_old=self.is_shown_by(base, it)) for it in result.findings)
+            result = replace(result, findings=tuple(marked))
         if is_cut:
             result = replace(result, remark=f"only the first {rung.max_states:,} states")
         open_rules = [unresolved.potential_violation.rule.id for unresolved in explored.unresolved]
@@ -444,5 +483,7 @@ def foreign_subject(
         raise tested.failure
     assert tested.init is not None
     setup = setup.declaring(tested.init.features)
+    if setup.base:
+        setup.base.begin(deadline)
     with TemporaryDirectory(prefix="raft-ref-") as tables:
         yield ForeignSubject(setup, tested.init, tested, Path(tables), tested.failure, seed)

@@ -42,7 +42,6 @@ from model_check.drive.failures import is_failure, is_stall
 from model_check.drive.guided.earlier_violations import EarlierViolations
 from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank
 from model_check.findings.promises import is_promise
-from model_check.findings.signature import covering
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.ladder.subject import CounterexampleT, RungFinding, Subject
 from model_check.ladder.verdict import PlanResult
@@ -139,16 +138,10 @@ class FindingGroups(Generic[CounterexampleT]):
     ) -> AnalysedFinding[CounterexampleT]:
         """Find the breaches in the run of ``reported``, except those of bugs listed as known."""
         run, steps, checker = self._subject.observed(reported.counterexample)
-        baseline = self._subject.baseline
-        of_known_bugs = [
-            breach
-            for breach, signature in reported.signatures.breaches
-            if covering(baseline, signature)
-        ]
         breaches = [
             breach
             for breach in rule_violations(run.initial, steps, checker)
-            if breach not in of_known_bugs
+            if breach not in reported.accepted_breaches
         ]
         violates_property = (
             reported.names[0] in SAFETY_VIOLATIONS and reported.names[0] not in RULES_BY_ID

@@ -7,7 +7,7 @@ is then shortened, and confirmed by an independent replay, which gives a `RungFi
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from typing import Generic
@@ -18,6 +18,7 @@ from model_check.drive.guided.search import GuidedSearch, SearchCoverage
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT, Servers
 from model_check.drive.shorten import shortened_within
+from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
 from model_check.ladder.aged import OldClusterSearch
@@ -54,13 +55,16 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         self._findings: dict[str, RungFinding[CounterexampleT]] = {}
         self._deferred: set[str] = set()
         """The labels that are left to an earlier rung, which runs in parallel and claims them."""
+        self._offered: set[Signature] = set()
+        if subject.base:
+            subject.base.begin(deadline)
 
     def result(self, *, goes_on: bool) -> RungResult[CounterexampleT]:
         """Run the search, and return all findings if it ``goes_on``, or else the first finding."""
         given = self._servers, self._seed, self.before_each
         if self._rung.is_aged:
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
-        if goes_on or self._subject.baseline:  # known bugs must not end the search
+        if goes_on or self._subject.baseline or self._subject.base:  # old bugs must not end it
             return self.result_of(ContinuingSearch(*given), goes_on=goes_on)
         return self._result_of_first_violation()
 
@@ -98,7 +102,8 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         deviation that the subject allows from now on, since that changes the rules for all runs."""
         subject, deadline = self._subject, self._deadline
         for labels in search.discoveries(self._rung.steps, self._rung.strata):
-            for run in (search.witnesses[label] for label in labels if subject.may_clear(label)):
+            witnesses = (search.witnesses[label] for label in labels if subject.may_clear(label))
+            for run in (*witnesses, *self._old_deviations()):
                 # A deviation may be allowed only without some features. On a Python core,
                 # shortening turns off the features that the run does not need.
                 finding = self._finding_of(run, shortens=subject.kind == "core")
@@ -111,6 +116,16 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
             if deadline.seconds and (deadline.left or 0) < SHORTEN_AT_ONCE_SHARE * deadline.seconds:
                 self._add_witnesses(search)
         return False
+
+    def _old_deviations(self) -> Iterator[Run[MessageT]]:
+        """Yield, once each, the old violations that may be allowed deviations. If they are, their
+        side conditions must be checked."""
+        for kind, old in [*self._subject.base.first_old.items()] if self._subject.base else ():
+            if kind not in self._offered and self._subject.may_clear(kind.violates):
+                self._offered.add(kind)
+                run = Run(old.servers)  # confirming it takes its moves on a new process
+                run.moves, run.violated = [*old.moves], kind.violates
+                yield run
 
     def _add_witnesses(self, search: ContinuingSearch[MessageT]) -> None:
         """Add a finding for each witness. Broken rules come first, since the finding of a violated
@@ -135,7 +150,11 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
     ) -> RungFinding[CounterexampleT]:
         """Return the shortened and confirmed finding of ``run``. Confirming ignores the
         deadline."""
-        shortest, is_minimal = shortened_within(run, self._deadline) if shortens else (run, False)
+        shortest, is_minimal = run, False
+        if (base := self._subject.base) and shortens and run.label in base.new_runs:
+            shortest, is_minimal = base.new_runs[run.label]  # the run that was shown to be new
+        elif shortens:
+            shortest, is_minimal = shortened_within(run, self._deadline)
         with self._deadline.finishing():
             return replace(self._confirmed(shortest), is_shortened=is_minimal)
 

@@ -16,6 +16,8 @@ from model_check.findings.cost import Cost
 from model_check.ladder.subject import CounterexampleT, RungFinding
 from model_check.ladder.text import notes_on_profile
 from model_check.ladder.verdict import PlanResult
+from model_check.present.json.against import AgainstPart
+from model_check.present.text.against import against_rows
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.summary import as_rows
 
@@ -27,6 +29,7 @@ def as_junit(
     result: PlanResult[CounterexampleT],
     describe: Callable[[CounterexampleT, Cost | None], str],
     error: str | None = None,
+    against: AgainstPart | None = None,
 ) -> str:
     """Return the XML for ``result``. ``describe`` gives the text of a finding, and ``error`` is a
     failure of the adapter that drives the implementation."""
@@ -56,6 +59,7 @@ def as_junit(
     )
     if rows := [*as_rows(known)]:
         SubElement(case("baseline"), "system-out").text = "\n".join(rows)
+    _add_base(suite, against)
     if not result.rung_findings or result.is_tolerated:
         verdict = case("verdict")
         if (reason := error or result.why_worse_may_be_missed) is not None:
@@ -91,18 +95,28 @@ def error_as_junit(error: str) -> str:
     return causes_as_junit((), error)
 
 
-def causes_as_junit(causes: Sequence[str], error: str | None) -> str:
+def causes_as_junit(
+    causes: Sequence[str], error: str | None, against: AgainstPart | None = None
+) -> str:
     """Return the XML for a check that has no list of searches: a failure for each bug described in
     ``causes``, or else a single test case for the verdict."""
     suite = Element("testsuite", name="raft-ref")
     for number, text in enumerate(causes, start=1):
         case = SubElement(suite, "testcase", classname="raft-ref", name=f"cause {number}")
         _add_outcome(case, "failure", text)
+    _add_base(suite, against)
     if not causes:
         verdict = SubElement(suite, "testcase", classname="raft-ref", name="verdict")
         if error is not None:
             _add_outcome(verdict, "error", error)
     return _serialized(suite)
+
+
+def _add_base(suite: Element, against: AgainstPart | None) -> None:
+    """Add a passing test case that lists the violations which the base of ``--against`` has too."""
+    if against is not None:
+        case = SubElement(suite, "testcase", classname="raft-ref", name="against")
+        SubElement(case, "system-out").text = "\n".join(as_rows(against_rows(against)))
 
 
 def _add_outcome(case: Element, tag: str, text: str) -> None:

@@ -21,6 +21,7 @@ import msgspec
 
 from model_check.drive.guided.extent import RunExtent
 from model_check.findings.cost import Cost, CostKind
+from model_check.findings.known import KnownMatch
 from model_check.kernel.explore import Exploration, Verdict
 from model_check.ladder.detection import Detection
 from model_check.ladder.rungs import Depth
@@ -32,6 +33,7 @@ from model_check.libraries.coverage.meter import CodeCoverage
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
+from model_check.present.json.against import AgainstPart
 from model_check.present.json.check import CheckReport, report
 from model_check.present.json.conform import (
     AdapterCommand,
@@ -156,6 +158,8 @@ class ForeignCausePart(CausePart, frozen=True, kw_only=True):
     runs: Sequence[FindingPart]
     """The runs that the search for consequences has found, the worst first. Each was repeated on a
     fresh process."""
+    known: Sequence[KnownMatch] = ()
+    """Its names among the library's known bugs. Such causes come after the others."""
 
 
 class LadderReport(Report, frozen=True, kw_only=True):
@@ -229,6 +233,7 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
     played: PlayedPart
     baseline: Sequence[KnownPart] = ()
+    against: AgainstPart | None = None
     code_coverage: CodeCoverage | None = None
 
 

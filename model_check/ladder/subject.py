@@ -16,17 +16,20 @@ from __future__ import annotations
 
 import time
 from abc import ABC, abstractmethod
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Self, TypeVar
 
+from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.consequences.guides import ClusterShape
 from model_check.drive.failures import is_known
 from model_check.drive.guided.search import SearchCoverage
 from model_check.drive.guided.variants import VariantRun
 from model_check.drive.run import Run
 from model_check.drive.servers import Servers
+from model_check.findings.base import OldViolations
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE
 from model_check.findings.cost import CLIENT_ANSWERS, SPOILS_ANSWERS, Cost, risks_no_data
 from model_check.findings.signature import Baseline, RunSignatures, Signature, covering
@@ -43,7 +46,7 @@ from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
 from spec.monitor.fallbacks import FALLBACKS, Accusation, Fallbacks, clearing
 from spec.monitor.profiles import PAPER, Profile
-from spec.monitor.run import MonitoredStep, rule_violations
+from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
 
 if TYPE_CHECKING:
     from model_check.oracle.play.campaign import Campaign
@@ -68,6 +71,10 @@ class RungFinding(Generic[CounterexampleT]):
     """The label of a stall, or of a failed step if its kind is known."""
     signatures: RunSignatures = field(default_factory=RunSignatures)
     """The signatures of the violations in its run, which `Subject.with_signatures` adds."""
+    is_old: bool = False
+    """Whether the subject's `Subject.base` shows it too."""
+    accepted_breaches: tuple[RuleViolation, ...] = ()
+    """The breaches of rules in its run that are in the baseline, or that the base shows too."""
 
     @property
     def labels(self) -> tuple[str, ...]:
@@ -118,6 +125,8 @@ class RungResult(Generic[CounterexampleT]):
     """The rules and properties that could not be checked, each with what was not observable."""
     known: frozenset[int] = frozenset()
     """The positions of the baseline entries that matched a violation."""
+    old: OldViolations = field(default_factory=Counter)
+    """The violations that the subject's base shows too."""
     deferred: frozenset[str] = frozenset()
     """The labels of the violations that it has left to an earlier rung; see `FindingClaims`."""
     seconds: float = 0.0
@@ -151,6 +160,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     network: NetworkName = "replayable"
     fallbacks: Fallbacks = FALLBACKS
     baseline: Baseline = ()
+    base: BaseComparison | None = None
+    """The comparison with the build from before a change, whose violations do not count."""
     claims: FindingClaims | None = None
     """The violations that parallel rungs are about to report; set only in a worker's copy."""
     tolerated: tuple[RungFinding[CounterexampleT], ...] = ()
@@ -194,6 +205,10 @@ class Subject(ABC, Generic[CounterexampleT]):
             covering(self.baseline, signature) for signature in finding.signatures.of_finding
         ]
         return frozenset[int]().union(*entries) if all(entries) else frozenset()
+
+    def accepts(self, finding: RungFinding[CounterexampleT]) -> bool:
+        """Return whether ``finding`` is in the baseline, or the base shows it too."""
+        return finding.is_old or bool(self.accepting_entries(finding))
 
     def finding_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
@@ -358,7 +373,7 @@ class Subject(ABC, Generic[CounterexampleT]):
                     findings += new
                     known = known.union(*(finding.labels for finding in last.findings))
                     unsafe = (finding for finding in new if not finding.is_safe)
-                    is_found = stop_at_first and not all(map(self.accepting_entries, unsafe))
+                    is_found = stop_at_first and not all(map(self.accepts, unsafe))
                     if is_found or last.has_gone_on or not new:
                         break
                     deadline.check()
@@ -373,7 +388,7 @@ class Subject(ABC, Generic[CounterexampleT]):
         # Explorations cannot pass over a known finding as runs do.
         return replace(
             last,
-            findings=tuple(finding for finding in findings if not self.accepting_entries(finding)),
+            findings=tuple(finding for finding in findings if not self.accepts(finding)),
             known=last.known.union(*map(self.accepting_entries, findings)),
             seconds=time.monotonic() - started,
         )

@@ -21,6 +21,7 @@ from typing import Generic, Literal
 from model_check.drive.guided.extent import RunExtent, greatest
 from model_check.drive.healing.exemptions import REMEDIES
 from model_check.drive.healing.healed import Healed
+from model_check.findings.base import OldViolations
 from model_check.findings.cost import Cost
 from model_check.kernel.stop_reason import limit_of
 from model_check.ladder.detection import Detection, detection
@@ -84,6 +85,11 @@ class PlanResult(Generic[CounterexampleT]):
     def known(self) -> frozenset[int]:
         """The positions of the entries in the user's list of known bugs that were met."""
         return frozenset[int]().union(*(result.known for result in self.results))
+
+    @property
+    def old(self) -> OldViolations:
+        """The violations that the base of ``--against`` shows too."""
+        return sum((result.old for result in self.results), Counter())
 
     @property
     def completed(self) -> tuple[RungResult[CounterexampleT], ...]:

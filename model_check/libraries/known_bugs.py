@@ -8,19 +8,19 @@ Each library's folder declares them in ``findings/known.toml``, with one ``[[bug
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable, Sequence
 from functools import cached_property
 from pathlib import Path
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Literal
 
 import msgspec
 
 from model_check.findings.baseline_file import signature_in
+from model_check.findings.known import KnownKind
+from model_check.findings.races import accepts
+from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.libraries.catalogue import Library, LibraryError, harness_conditions
-
-KnownKind: TypeAlias = Literal[
-    "bug", "documented behaviour", "duty of the application", "harmless deviation"
-]
 
 
 class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=True):
@@ -57,6 +57,12 @@ class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=Tr
             signature_in({"step": {}, "needs": [], **table}, conditions) for table in self.finding
         ]
 
+    def fits(self, settings: Iterable[SettingValue]) -> bool:
+        """Return whether a run has the needed settings, as far as it declares them."""
+        values = {setting.name or setting.option: setting.values for setting in settings}
+        needed = (text.split("=") for text in self.settings)
+        return all(value in values.get(name, [value]) for name, value in needed)
+
 
 class _KnownBugsFile(msgspec.Struct, forbid_unknown_fields=True):
     bug: list[KnownBug]
@@ -79,6 +85,29 @@ def known_bugs_of(library: Library) -> list[KnownBug]:
     if repeated := [name for name, count in names.items() if count > 1]:
         raise LibraryError(f"{path}: two bugs are called {repeated[0]}; rename one")
     return bugs
+
+
+def matching_bugs(
+    bugs: Sequence[KnownBug],
+    findings: Iterable[tuple[Signature, Sequence[SettingValue]]],
+    unusual: frozenset[str] = frozenset(),
+) -> list[KnownBug]:
+    """Return the ``bugs`` that explain the signatures of a cause, each with the settings of its
+    run; none if any signature is left over. Of several entries that fit, the narrowest counts.
+    For ``unusual`` conditions, see `model_check.findings.races`."""
+    matches = {}
+    for found, settings in findings:
+        fitting = [
+            ((entry.covers(found), len(entry.needs), len(bug.settings)), bug)
+            for bug in bugs
+            for entry in bug.signatures
+            if accepts(entry, found, unusual) and bug.fits(settings)
+        ]
+        if not fitting:
+            return []
+        _, best = max(fitting, key=lambda pair: pair[0])
+        matches[best.name] = best
+    return [*matches.values()]
 
 
 def shipped_schedules(library: Library) -> dict[str, Path]:

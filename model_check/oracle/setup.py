@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias, cast
 
+from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.configurations import voters_at_start
 from model_check.findings.signature import Baseline
 from model_check.findings.stall import Stall
@@ -53,6 +54,8 @@ class ForeignSetup:
     """How many random runs are repeated, each on a new process, if an exploration found nothing."""
     baseline: Baseline = ()
     """The known findings, which played and guided runs pass over."""
+    base: BaseComparison | None = None
+    """The comparison with an earlier build, whose violations such runs pass over, too."""
 
     def __post_init__(self) -> None:
         if self.space.rules:

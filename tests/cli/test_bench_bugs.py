@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -17,14 +18,10 @@ from model_check.libraries.build import adapter_variants
 from model_check.libraries.catalogue import LibraryError, libraries
 
 GRAVE, MINOR, THREADED = "06c21e9", "3189a66", "0f31a01"
-RELEASE = {"raft.go": b"line\n" * 2000}
-FINDING = {"property": "Totality", "explanation": "S1 panics", "schedule": {"actions": [1]}}
-CLEAN = {"verdict": "conforms", "reason": None, "findings": [], "causes": [], "plan": {"left": []}}
-VIOLATES = CLEAN | {"verdict": "violates", "findings": [FINDING]}
-STOPPED = CLEAN | {"verdict": "inconclusive", "reason": "no leader"}
-PASSED = {"verdict": "not_reproduced", "finding": None, "not_enabled": None}
-DIVERGED = PASSED | {"verdict": "inconclusive", "not_enabled": {"action": "deliver"}}
-REPEATED = PASSED | {"verdict": "violates", "finding": FINDING}
+RELEASE = {"raft.go": b"func edited() {\n" + b"line\n" * 2000 + b"}\n"}
+FINDING = {"property": "Totality", "explanation": "S1 panics"}
+VIOLATES = {"verdict": "violates", "reason": None, "findings": [FINDING], "locations": []}
+STOPPED = {"verdict": "inconclusive", "reason": "no leader"}
 
 
 def test_the_corpus_covers_all_libraries_and_leaves_the_blind_sample():
@@ -70,26 +67,17 @@ def test_an_edit_that_does_not_fit_is_refused(ranges):
 
 @pytest.fixture
 def reports(monkeypatch):
-    """The reports of a fake ``conform``, which requires the right sources and baseline."""
-    reports = {"baseline": CLEAN, "check": VIOLATES, "replay": PASSED}
+    """The exit code and report of a fake ``conform``, which requires the right sources and base."""
+    reports = {"code": 1, "report": VIOLATES}
 
     def conform(words):
-        def path_after(word):
-            return Path(words[words.index(word) + 1])
-
-        if "replay" in words:
-            step = "replay"
-            assert json.loads(path_after("replay").read_bytes()) == FINDING["schedule"]
-        elif "--update-baseline" in words:
-            step = "baseline"
-            path_after("--baseline").touch(exist_ok=False)
-        else:
-            step = "check"
-            assert path_after("--baseline").exists()
-        is_edited = (path_after("--source") / "raft.go").read_bytes() != RELEASE["raft.go"]
-        assert is_edited == (step == "check")
-        output = json.dumps(reports[step]).encode() if reports[step] else b""
-        return TimedProcess(int(reports[step] != CLEAN), output, "killed", 0, 0)
+        after = dict(pairwise(words))
+        ((_, bug),) = select_bugs([Path(after["--source"]).parent.name])
+        assert Path(after["--source"], "raft.go").read_bytes() != RELEASE["raft.go"]
+        assert (after["--against"], "--stop-at-first" in words) == (bug.release, True)
+        if reports["report"]:
+            Path(after["--json"]).write_text(json.dumps(reports["report"]))
+        return TimedProcess(reports["code"], b"", "killed", 9, 7)
 
     monkeypatch.setattr(measure, "timed", conform)
     monkeypatch.setattr(measure, "built", lambda _: ())
@@ -99,40 +87,37 @@ def reports(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("bug", "changes", "outcome", "detail"),
+    ("bug", "code", "report", "outcome", "detail"),
     [
-        (GRAVE, {}, "found", "Totality: S1 panics"),
-        (GRAVE, {"replay": DIVERGED}, "found", "Totality: S1 panics"),
-        (GRAVE, {"check": VIOLATES | {"plan": {"left": ["reads"]}}}, "found", "S1 panics"),
-        (GRAVE, {"check": CLEAN}, "missed", ""),
-        (GRAVE, {"replay": REPEATED}, "missed", "the release violates Totality, too"),
-        (
-            GRAVE,
-            {"replay": REPEATED | {"finding": {"property": "X"}}},
-            "inconclusive",
-            "violates X",
-        ),
-        (GRAVE, {"check": CLEAN | {"plan": {"left": ["reads"]}}}, "inconclusive", "reads"),
-        (GRAVE, {"check": STOPPED | {"verdict": "adapter-failed"}}, "inconclusive", "adapter"),
-        (GRAVE, {"check": None}, "inconclusive", "killed"),
-        (GRAVE, {"baseline": VIOLATES}, "inconclusive", "the baseline of 3.6.0 is incomplete"),
-        (THREADED, {"check": CLEAN | {"causes": [{"name": "A", "summary": "b"}]}}, "found", "A: b"),
-        (THREADED, {"check": CLEAN}, "missed", ""),
-        (THREADED, {"check": STOPPED}, "inconclusive", "no leader"),
+        (GRAVE, 1, VIOLATES, "found", "Totality: S1 panics"),
+        (GRAVE, 0, VIOLATES | {"findings": []}, "missed", ""),
+        (GRAVE, 4, STOPPED, "inconclusive", "no leader"),
+        (GRAVE, 3, STOPPED | {"verdict": "adapter-failed"}, "inconclusive", "adapter"),
+        (GRAVE, 1, None, "inconclusive", "killed"),
+        (THREADED, 1, {"causes": [{"name": "A", "summary": "b"}]}, "found", "A: b"),
     ],
 )
-def test_only_a_new_finding_counts(*, bug, changes, outcome, detail, reports, capsys):
-    reports.update(changes)
+def test_only_a_new_finding_counts(*, bug, code, report, outcome, detail, reports, capsys):
+    reports.update(code=code, report=report)
     assert run(["bench", "bugs", bug, "--json", "-"]) == (4 if outcome == "inconclusive" else 0)
     (result,) = json.loads(capsys.readouterr().out)["results"]
     assert result["outcome"] == outcome
     assert detail in "".join(result["details"])
 
 
+@pytest.mark.parametrize(("before", "is_located"), [(4, True), (5, False)])
+def test_the_edited_function_counts_among_the_first_five(before, is_located, reports, capsys):
+    functions = [{"file": "raft.go", "name": name} for name in [*["other"] * before, "edited"]]
+    reports["report"] = VIOLATES | {"locations": [{"cause": 1, "functions": functions}]}
+    run(["bench", "bugs", GRAVE, "--json", "-"])
+    (result,) = json.loads(capsys.readouterr().out)["results"]
+    assert (result["is_located"], result["processor_seconds"]) == (is_located, 7)
+
+
 @pytest.mark.usefixtures("reports")
 def test_a_failed_build_is_counted_apart(monkeypatch, capsys, tmp_path):
     def built(choice):
-        if GRAVE in choice.source:
+        if GRAVE in str(choice):
             raise LibraryError("syntax error")
 
     monkeypatch.setattr(measure, "built", built)
@@ -141,7 +126,7 @@ def test_a_failed_build_is_counted_apart(monkeypatch, capsys, tmp_path):
     words = re.sub(r"\W+", " ", capsys.readouterr().out)
     assert "crash not built syntax error" in words
     assert "minor found Totality S1 panics" in words
-    assert "tried found missed inconclusive not built grave 1 0 0 0 1 all 2 1 0 0 1" in words
+    assert "inconclusive not built located grave 1 0 0 0 1 0 of 0 all 2 1 0 0 1" in words
     assert json.loads((tmp_path / "kept" / MINOR / "report.json").read_bytes()) == VIOLATES
 
 

@@ -25,16 +25,26 @@ def results_table(results: Sequence[BugResult]) -> Table:
     table = Table("library", "fix", "bug", "harm", "result", "findings or reason", show_lines=True)
     for result in results:
         bug, details = result.bug, "\n".join(result.details)
-        table.add_row(result.library, bug.commit, bug.mechanism, bug.harm, result.outcome, details)
+        table.add_row(
+            result.library, bug.commit, bug.mechanism, bug.harm, _outcome(result), details
+        )
     return table
+
+
+def _outcome(result: BugResult) -> str:
+    seconds = f"{result.processor_seconds:.0f} s" if result.processor_seconds else ""
+    located = {True: "located", False: "not located", None: ""}[result.is_located]
+    return "\n".join(filter(None, (result.outcome, seconds, located)))
 
 
 def totals_table(results: Sequence[BugResult]) -> Table:
     """Return a table that counts each outcome, among the grave bugs and among all."""
     outcomes = get_args(BugOutcome)
-    table = Table("bugs", "tried", *outcomes)
+    table = Table("bugs", "tried", *outcomes, "located")
     grave = [result for result in results if result.bug.is_grave]
     for name, group in (("grave", grave), ("all", results)):
         counts = Counter(result.outcome for result in group)
-        table.add_row(name, str(len(group)), *(str(counts[outcome]) for outcome in outcomes))
+        located = [result.is_located for result in group if result.is_located is not None]
+        cells = (str(counts[outcome]) for outcome in outcomes)
+        table.add_row(name, str(len(group)), *cells, f"{sum(located)} of {len(located)}")
     return table

@@ -271,7 +271,7 @@ class ConsequenceSearch(Generic[MessageT]):
         run.take(move)
         self._taken += 1
         self.charged_steps += run.servers.waste - waste if run.violated else 0
-        if checker.known.seen or run.is_known():
+        if checker.known.has_accepted or run.is_known():
             raise RunEnded
         if checker.breaches > breaches:
             self._triggers[trigger] = move.event

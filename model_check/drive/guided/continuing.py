@@ -51,6 +51,8 @@ class ContinuingChecker(RunChecker):
         checks = servers.checks
         checker = replace(checks.checker, ignored=checks.checker.ignored - servers.setup.ignored)
         super().__init__(replace(checks, checker=checker, monitor=monitor), servers.initial)
+        if self.known.base:
+            self.known.base.is_thorough = True
         self.broken = frozenset[str]()
         """The rules that the run has broken."""
         self.earlier = frozenset[str]()
@@ -85,7 +87,7 @@ class ContinuingChecker(RunChecker):
             for signature in new
             if signature.violates not in self.broken
         }
-        properties = [name for name in violated if not known.accepts(*known.of_property(name))]
+        properties = [name for name in violated if not known.accepts_property(name)]
         self.breaches = {} if self.is_harmed else rules
         self._signatures.update(() if self.is_harmed else new)
         harm = [name for name in violated if name in CASCADING_VIOLATIONS]
@@ -175,14 +177,12 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         """Record how a finished run ended: in a crash, a stall, or a wrong answer to a client
         during its fault-free phase."""
         checker = cast(ContinuingChecker, run.checker)
-        if (ending := run.ending) is not None and not checker.known.accepts(ending):
+        if (ending := run.ending) is not None and not run.is_known():
             self._offer_witness(run, checker.broken)
             if not checker.is_harmed:
                 self.coverage.variants.add(run, ending, checker.broken)
         is_late_wrong_answer = run.violated == CLIENT_ANSWERS and not run.is_checked
-        if is_late_wrong_answer and not checker.known.accepts(
-            *checker.known.of_property(CLIENT_ANSWERS)
-        ):
+        if is_late_wrong_answer and not checker.known.accepts_property(CLIENT_ANSWERS):
             self._offer_witness(run, checker.broken)
         self.coverage.known |= checker.known.seen
 

@@ -80,7 +80,7 @@ class RunHealer(Generic[MessageT]):
             return
         # Healing commits what the run has left open. The harm of a known bug would go unnoticed
         # there, and then look like a wrong answer.
-        run.checks_answers = not run.checker.known.seen
+        run.checks_answers = not run.checker.known.has_accepted
         failed: NodeId | None = None
         while run.violated is None:
             choices: list[HealingWorkload] = ["none", *workloads(run)]

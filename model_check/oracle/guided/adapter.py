@@ -37,10 +37,16 @@ from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.failures import failure_label, waste_of
-from model_check.oracle.foreign.finding import Finding, finding_in, first_rule_violation
+from model_check.oracle.foreign.finding import (
+    Finding,
+    cut_after,
+    finding_in,
+    first_rule_violation,
+    monitored_steps,
+)
 from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
-from model_check.oracle.foreign.promises import promise_finding
+from model_check.oracle.foreign.promises import promise_finding, promise_findings
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.recheck import recheck
 from model_check.oracle.foreign.step import ForeignStep, monitored_step
@@ -59,6 +65,7 @@ from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.milestones import reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ProfileError
+from spec.monitor.run import rule_violations
 from spec.observation.events import ObservedEvent
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
@@ -93,6 +100,8 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
         servers.reset()
         taken, breach, _ = recheck(alone, reader, (it.action for it in run.moves), servers.step)
     finding = promise_finding(taken, alone, name) if is_promise(name) else finding_in(taken, breach)
+    if setup.base and finding is not None:  # earlier violations of the same kind were old
+        finding = _last_like(finding, taken, alone, reader.hidden)
     if run.stall is not None and finding is None and _ends_in(taken, run):
         finding = Finding(replace(taken, violation=run.stall), None)
     if finding is None or name not in (finding.violation.property, finding.label):
@@ -104,6 +113,16 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
         return finding
     checker = setup.checker(reader.hidden)
     return Finding(finding.run, first_rule_violation(finding.run, checker))
+
+
+def _last_like(
+    first: Finding, run: ForeignReplay, alone: ForeignSetup, hidden: frozenset[str]
+) -> Finding:
+    """The last breach in ``run`` of the rule or promise that is checked ``alone``."""
+    if first.is_broken_rule:
+        *_, last = rule_violations(run.initial, monitored_steps(run), alone.checker(hidden))
+        return Finding(cut_after(run, last), last)
+    return [first, *(it for it in promise_findings(run, alone) if it.label == first.label)][-1]
 
 
 def _ends_in(replay: ForeignReplay, run: Run[ForeignMessage]) -> bool:
@@ -126,7 +145,7 @@ class AdapterServers(Servers[ForeignMessage]):
     """
 
     def __init__(self, setup: ForeignSetup, *, shortcuts: bool = False) -> None:
-        self._given, self._adapter = setup, setup.adapter
+        self.given, self._adapter = setup, setup.adapter
         self.process = SharedProcess(self._adapter)
         self._memoized: list[MemoizedServers] = []
         """The last that were asked for, if any. Servers of all ages share the list."""
@@ -144,7 +163,7 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def _declare(self, reader: StepReader) -> None:
         """Set all that depends on the adapter's declarations, and so on its settings."""
-        setup = self._given.declaring(reader.init.features)
+        setup = self.given.declaring(reader.init.features)
         if (checker := self._checkers.get(key := (setup.features, reader.hidden))) is None:
             checker = self._checkers[key] = setup.checker(reader.hidden)
         self._free = free_settings(reader.init.settings, dict(self._adapter.options))
@@ -154,6 +173,7 @@ class AdapterServers(Servers[ForeignMessage]):
             properties=judgeable(setup.space.run_properties, reader.hidden)[0],
             milestones=reachable_milestones(setup.features, has_disk="disk" not in reader.hidden),
             baseline=setup.baseline,
+            base=setup.base.of_new_run if setup.base else None,
             monitor=MemoizedMonitor,
             promises=frozenset(it.label for it in reader.init.promises if setup.space.rules),
         )
@@ -207,33 +227,33 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def aged(self, age: ClusterAge | None) -> Self | None:
         """In the same process."""
-        return self._started(age, self._chosen)
+        return self.started(age, self._chosen)
 
     def with_settings(
         self, settings: Sequence[SettingValue], *, others: Literal["default", "fixed"] = "default"
     ) -> Self | None:
         """In the same process."""
         if others == "default":
-            return self._started(self.setup.age, options_for(settings))
-        return self._started(self.setup.age, tuple(setting.as_option for setting in settings))
+            return self.started(self.setup.age, options_for(settings))
+        return self.started(self.setup.age, tuple(setting.as_option for setting in settings))
 
     @property
     def _chosen(self) -> ChosenSettings:
-        return self._given.adapter.settings
+        return self.given.adapter.settings
 
-    def _started(self, age: ClusterAge | None, chosen: ChosenSettings) -> Self | None:
+    def started(self, age: ClusterAge | None, chosen: ChosenSettings) -> Self | None:
         """Servers of this age and these settings in the same process, if they can begin so."""
         if (age, chosen) == (self.setup.age, self._chosen):
             return self
         if (reader := self.process.begin_at(age, chosen)) is None:
             return None
         other = copy(self)
-        other._given, other.setup = self._given.aged(age), replace(self.setup, age=age)
+        other.given, other.setup = self.given.aged(age), replace(self.setup, age=age)
         if chosen != self._chosen:
             if len(self._adapter.initial_voters) == 1 and not allows_sole_voter(reader.initial[0]):
                 return None
             try:
-                other._given = other._given.configured_like(reader.initial)
+                other.given = other.given.configured_like(reader.initial)
                 other._declare(reader)
             except ProfileError as error:
                 self.process.note_failed_start(str(error), chosen)
@@ -249,9 +269,9 @@ class AdapterServers(Servers[ForeignMessage]):
         """In a process of their own, until those of another age or other settings are asked for;
         None once they were misled."""
         if not self._memoized:
-            self._memoized.append(MemoizedServers(self._given))
+            self._memoized.append(MemoizedServers(self.given))
         (last,) = self._memoized
-        if last.is_misled or (servers := last._started(self.setup.age, self._chosen)) is None:
+        if last.is_misled or (servers := last.started(self.setup.age, self._chosen)) is None:
             last.is_misled = True
             return None
         self._memoized[0] = servers

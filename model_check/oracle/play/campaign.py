@@ -240,6 +240,7 @@ def player_for(setup: ForeignSetup, kind: type[AdapterServers] = AdapterServers)
         setup.profile,
         asks_for_leader=True,
         baseline=setup.baseline,
+        base=setup.base,
         kind=kind,
     )
 

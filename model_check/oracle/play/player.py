@@ -10,6 +10,7 @@ from itertools import filterfalse
 from random import Random
 from typing import TypeAlias, cast
 
+from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.choosers.custom import CustomEventMixer
 from model_check.drive.choosers.phases.kinds import SeededRun
 from model_check.drive.consequences.guides import GuideFollower, guide_for
@@ -91,6 +92,7 @@ class Player:
         *,
         asks_for_leader: bool = False,
         baseline: Baseline = (),
+        base: BaseComparison | None = None,
         kind: type[AdapterServers] = AdapterServers,
     ) -> None:
         """With ``asks_for_leader``, a client sends a command to each non-leader at the end of a
@@ -101,7 +103,9 @@ class Player:
         """
         bounds = replace(space.bounds, servers=adapter.servers, voters=adapter.voters)
         space = replace(space, bounds=bounds)
-        setup = ForeignSetup(adapter=adapter, space=space, profile=profile, baseline=baseline)
+        setup = ForeignSetup(
+            adapter=adapter, space=space, profile=profile, baseline=baseline, base=base
+        )
         self._asks_for_leader, self._kind = asks_for_leader, kind
         self._servers: AdapterServers | None = kind(setup)
         self.reader = self._servers.reader

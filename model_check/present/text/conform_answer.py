@@ -21,6 +21,7 @@ from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import Caveat, ShortAnswer
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
+from model_check.present.text.known import known_caveat, marked
 from model_check.present.text.notes import note_rows
 from model_check.present.text.verdict_text import VerdictText, verdict_on_finding
 from model_check.present.text.wording import plain, unjudged_rows
@@ -43,17 +44,18 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
     if worst:
         # The verdict is that of the first finding, as in the verbose text.
         headline = explained[0].headline(verdict_on_finding(text.findings[0]))
-    is_known = text.verdict == "violates" and bool(text.known)
+    is_known = text.verdict == "violates" and bool(text.known or text.against)
     is_pass = not worst and (is_known or text.verdict in ("conforms", "played", "not reproduced"))
     options = ", ".join(map("=".join, setup.adapter.options))
     name = f"{choice_of(setup.adapter) or text.name}{options and f' ({options})'}"
     advice = text.advice if is_pass else text.advice_if_undecided
+    known = [run.cost.known if run.cost else () for run in explained]
     return ShortAnswer(
         headline=headline,
         is_pass=is_pass,
-        causes=[run.cause() for run in explained],
+        causes=[marked(run.cause(), names) for run, names in zip(explained, known, strict=True)],
         checked=f"{name}: {text.scope}",
-        caveats=[*_caveats(text), *map(_commit_by_vote_hint, explained)],
+        caveats=[known_caveat(known), *_caveats(text), *map(_commit_by_vote_hint, explained)],
         effort=text.effort,
         advice="" if worst else advice,
         replay=[*replay_command(setup, "1.txt")] if worst else (),

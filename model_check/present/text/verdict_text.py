@@ -18,6 +18,7 @@ from itertools import repeat
 import click
 
 from model_check.findings.cost import Cost
+from model_check.findings.known import known_text
 from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.libraries.catalogue import arguments_of, choice_of
@@ -30,6 +31,7 @@ from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult, ReplayResult
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, reported_rules
+from model_check.present.json.against import AgainstPart
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.answer import Caveat
 from model_check.present.text.crashes import harm_of_failure
@@ -81,6 +83,7 @@ class VerdictText:
     known: frozenset[int] = frozenset()
     """The indexes of the entries of the baseline (the user's accepted findings) that were seen."""
     code_coverage: CodeCoverage | None = None
+    against: AgainstPart | None = None
     scope: str = ""
     """The work that was done, in a few words. Only the default output uses this and the following
     fields."""
@@ -183,7 +186,12 @@ def _as_pytest(setup: ForeignSetup, findings: Sequence[Finding]) -> str:
 
 def describe_cost(cost: Cost | None) -> Iterator[str]:
     """Yield the line that names the consequence of a finding, if that is known."""
-    return as_rows([("consequence", f"{cost} (cause {cost.cause})" if cost else "")])
+    return as_rows(
+        [
+            ("consequence", f"{cost} (cause {cost.cause})" if cost else ""),
+            ("known", known_text(cost.known) if cost else ""),
+        ]
+    )
 
 
 def describe_finding(finding: Finding, cost: Cost | None = None) -> str:
@@ -228,7 +236,10 @@ def annotate(text: VerdictText, *, err: bool) -> None:
     if text.findings or text.verdict == "conforms":
         return
     if text.verdict == "violates":  # with known findings only
-        click.echo(annotation("baseline", text.otherwise, is_error=False), err=err)
+        click.echo(
+            annotation("against" if text.against else "baseline", text.otherwise, is_error=False),
+            err=err,
+        )
         return
     rows = as_rows(text.rows if text.verdict == "adapter-failed" else ())
     click.echo(annotation(text.verdict, "\n".join([text.reason, *rows]), is_error=True), err=err)

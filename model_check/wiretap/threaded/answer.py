@@ -15,8 +15,10 @@ from dataclasses import replace
 from model_check.findings.cost import CONSEQUENCES
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import PROGRESS
+from model_check.present.text.against import against_caveats, against_rows
 from model_check.present.text.answer import FIRST_ONLY, AnswerCause, AnswerRow, Caveat, ShortAnswer
 from model_check.present.text.baseline import baseline_rows
+from model_check.present.text.known import known_caveat, marked
 from model_check.present.text.layout import MOST_FURTHER
 from model_check.present.text.rows import as_line, as_rows
 from model_check.present.text.severity import risk_of
@@ -32,12 +34,14 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
         _answer_cause(found, part, report)
         for found, part in zip(outcome.causes, report.causes, strict=True)
     ]
-    unnamed = [("more", part.name) for part in report.causes[1 + MOST_FURTHER :]]
+    unnamed = [("more", _brief_name(part)) for part in report.causes[1 + MOST_FURTHER :]]
     advice = "--depth deep makes more runs, and --seed N other ones"
-    if causes and outcome.plan.baseline:
+    if causes and (report.against or outcome.plan.wanted):
+        advice = ""
+    elif causes and outcome.plan.baseline:
         advice = "this finding is new: fix it, or accept it with --update-baseline"
     elif causes:
-        advice = "to fail only on new findings, add --baseline FILE --update-baseline once"
+        advice = "to fail only on new findings, add --against REVISION, or --baseline FILE"
     elif report.runs < report.planned:
         advice = "raise --budget, or use --depth quick"
     return ShortAnswer(
@@ -45,7 +49,12 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
         is_pass=not (causes or report.doubts),
         causes=causes,
         checked=_describe_scope(report),
-        caveats=[*unnamed, *_caveats(report, outcome)],
+        caveats=[
+            *unnamed,
+            known_caveat(part.known for part in report.causes),
+            *against_caveats(report.against),
+            *_caveats(report, outcome),
+        ],
         advice=advice,
         replay=report.causes[0].replay if causes else (),
     )
@@ -57,6 +66,7 @@ def threaded_lines(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator
     reached = ", ".join(f"{name} {count:,}" for name, count in report.reached.items() if count)
     caveats = ((label, text) for label, text, *_ in _caveats(report, outcome))
     yield from as_rows([("checked", _describe_scope(report)), ("reached", reached), *caveats])
+    yield from as_rows(against_rows(report.against))
     for number, text in enumerate(cause_texts(report, outcome), start=1):
         yield from ("", *f"[{number}] {text}".splitlines())
 
@@ -68,7 +78,11 @@ def cause_texts(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[st
         files = ("history", part.history or ""), ("output", part.output or "")
         rows = as_rows([*cause.rows, *files, ("replay", shlex.join(part.replay))])
         steps = (as_line(f"    {step}") for step in part.steps)
-        yield r"\count".join([as_line(f"{cause.severity}: {cause.summary}"), *rows, *steps])
+        yield "\n".join([as_line(f"{cause.severity}: {cause.summary}"), *rows, *steps])
+
+
+def _brief_name(part: ThreadedCause) -> str:
+    return next((match.name for match in part.known if match.is_confirmed), part.name)
 
 
 def _describe_scope(report: ThreadedReport) -> str:
@@ -117,8 +131,10 @@ def _answer_cause(found: FoundCause, part: ThreadedCause, report: ThreadedReport
         *cause.rows,
         ("seen", f"{seen}, all with: {needs}" if needs else seen),
         ("known", known),
+        ("new", found.why_new),
         ("also as", ", ".join(part.also)),
         ("recording", part.recording),
         ("note", "" if is_repeated else "its seed did not repeat the run"),
     ]
-    return replace(cause, rows=rows, summary=f"{part.name}: {cause.title}", briefer=[part.name])
+    cause = replace(cause, rows=rows, summary=f"{part.name}: {cause.title}", briefer=[part.name])
+    return marked(cause, part.known)

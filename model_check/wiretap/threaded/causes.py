@@ -16,13 +16,14 @@ frequent, since that suggests a second bug.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
 from typing import TypeVar
 
 from model_check.findings.cost import SAFETY_VIOLATIONS, rank
+from model_check.findings.known import KnownMatch
 from model_check.findings.races import accepts
 from model_check.findings.rates import exceeds, max_rate
 from model_check.findings.severity import severity_class
@@ -46,6 +47,9 @@ class FoundCause:
     """The rules that the group's other findings violate without a further unusual condition."""
     exceeded: Signature | None = None
     """The baseline entry that matches these findings, but allows them in fewer runs."""
+    known: tuple[KnownMatch, ...] = ()
+    why_new: str = ""
+    """The evidence that the base of ``--against`` lacks it."""
 
     @property
     def order(self) -> tuple[int, ...]:
@@ -146,6 +150,10 @@ class FindingTally:
             if any(self._accepts(entry, signature) for signature in found)
         )
         return replace(entry, max_rate=max_rate(seen, self._runs.total()))
+
+    def keep_only(self, is_wanted: Callable[[Signature], object]) -> None:
+        """Forget the other kinds of findings, before they are grouped with the wanted ones."""
+        self._kinds = {kind: cause for kind, cause in self._kinds.items() if is_wanted(kind)}
 
     def causes(self) -> list[FoundCause]:
         """Return the groups of new or too frequent findings, the worst first."""

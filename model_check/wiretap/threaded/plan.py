@@ -12,19 +12,25 @@ import hashlib
 import shutil
 import tempfile
 from collections import Counter
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
-from concurrent.futures import Future
-from contextlib import closing
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import Executor, Future
+from contextlib import ExitStack
+from dataclasses import dataclass, field, replace
 from itertools import islice
 from pathlib import Path
+from typing import TypeVar
 
-from model_check.findings.signature import Baseline
+from model_check.findings.base import OldViolations
+from model_check.findings.races import accepts
+from model_check.findings.signature import Baseline, Signature
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.wiretap.runner.series import RunProgress, keep_directory, results_in_order
+from model_check.wiretap.threaded.against import FrequencyComparison, ThreadedBase
 from model_check.wiretap.threaded.causes import FindingTally, FoundCause
 from model_check.wiretap.threaded.runs import HarnessRun, run_and_check
+
+_ResultT = TypeVar("_ResultT")
 
 RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
 """The number of runs, by the value of ``--depth``."""
@@ -46,6 +52,12 @@ class ThreadedPlan:
     baseline: Baseline = ()
     keep: Path | None = None
     """The directory for the recordings of findings; by default, a new temporary one."""
+    options: Mapping[str, str] = field(default_factory=dict)
+    """The settings that the user has fixed for all runs."""
+    base: ThreadedBase | None = None
+    """The build whose findings do not count."""
+    wanted: Baseline = ()
+    """If not empty, only the findings that these entries accept count."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -66,6 +78,8 @@ class ThreadedOutcome:
     """The reasons why the check is incomplete: an interrupt, or runs that could not be checked."""
     unrepeated: frozenset[int] = frozenset()
     """The seeds of the examples whose finding did not show when the run was repeated."""
+    old: OldViolations = field(default_factory=Counter)
+    """The findings that the base has too."""
 
 
 def seeds_from(seed: int) -> Iterator[int]:
@@ -91,22 +105,32 @@ def carry_out(
     tally, reached = FindingTally(plan.baseline, plan.unusual), Counter[str]()
     progress = RunProgress(planned=plan.runs)
     reasons, unjudged = list[str](), list[str]()
+    comparison = None
     with tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
         try:
-            with closing(_make_runs(plan, Path(name))) as runs:
-                for run in progress.track(runs, deadline, on_progress):
+            with ExitStack() as stack:
+                pool = stack.enter_context(workers(plan.workers)) if plan.workers > 1 else None
+                runner = _Runner(plan, Path(name), pool, deadline)
+                if plan.base:
+                    comparison = FrequencyComparison(
+                        plan.harness, plan.base, plan.unusual, runner.findings
+                    )
+                for run in progress.track(runner.planned(), deadline, on_progress):
                     reached.update(run.reached)
                     if run.inconclusive_reason:
                         unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
-                    tally.add(run)
-                    if plan.stop_at_first and tally.has_new_finding:
+                    if _counts_as_last(run, plan, tally, comparison):
                         break
+                else:
+                    if comparison:
+                        on_progress("comparing the findings with the base")
+                        comparison.judge_all()
         except KeyboardInterrupt as interrupt:
             reasons.append(f"stopped by {deadline.interrupted(interrupt)}")
         if unjudged:
             reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
         with deadline.finishing():
-            causes = _with_kept_files(tally.causes(), plan.keep)
+            causes = _with_kept_files(_new_causes(tally, comparison), plan.keep)
             unrepeated = {
                 cause.run.seed for cause in causes if not _repeats(cause, plan, Path(name))
             }
@@ -119,22 +143,85 @@ def carry_out(
         reached=dict(reached),
         inconclusive_reasons=reasons,
         unrepeated=frozenset(unrepeated),
+        old=comparison.old if comparison else Counter(),
     )
 
 
-def _make_runs(plan: ThreadedPlan, directory: Path) -> Generator[HarnessRun, None, None]:
-    """Yield the checked runs in the order of their seeds, with their files in ``directory``."""
-    seeds = islice(seeds_from(plan.seed), plan.runs)
-    if plan.workers == 1:
-        yield from (run_and_check(plan.harness, seed, directory, plan.unusual) for seed in seeds)
-        return
+def _counts_as_last(
+    run: HarnessRun, plan: ThreadedPlan, tally: FindingTally, comparison: FrequencyComparison | None
+) -> bool:
+    """Count the findings of ``run``, and return whether the plan stops there."""
 
-    def start(seed: int) -> Future[HarnessRun]:
-        with leaving_interrupts_to_the_parent():
-            return pool.submit(run_and_check, plan.harness, seed, directory, plan.unusual)
+    def is_among(entries: Baseline, found: Signature) -> bool:
+        return any(accepts(entry, found, plan.unusual) for entry in entries)
 
-    with workers(plan.workers) as pool:
-        yield from results_in_order(start, seeds, _QUEUED_PER_WORKER * plan.workers)
+    if plan.wanted:
+        wanted = [finding for finding in run.findings if is_among(plan.wanted, finding.signature)]
+        run = replace(run, findings=wanted)
+    tally.add(run)
+    if comparison is None:
+        return plan.stop_at_first and tally.has_new_finding
+    signatures = (finding.signature for finding in run.findings)
+    comparison.add(run.seed, (found for found in signatures if not is_among(plan.baseline, found)))
+    return plan.stop_at_first and comparison.has_new_kind()
+
+
+def _new_causes(tally: FindingTally, comparison: FrequencyComparison | None) -> list[FoundCause]:
+    """Return the causes, except those that the base has too."""
+    if comparison is None:
+        return tally.causes()
+    tally.keep_only(comparison.why_new)
+    return [
+        replace(cause, why_new=comparison.why_new(cause.finding.signature))
+        for cause in tally.causes()
+    ]
+
+
+@dataclass(frozen=True)
+class _Runner:
+    """Makes runs on the ``pool``, or else in this process, with their files in ``directory``."""
+
+    plan: ThreadedPlan
+    directory: Path
+    pool: Executor | None
+    deadline: Deadline
+
+    def planned(self) -> Iterator[HarnessRun]:
+        """Yield the checked runs of the plan, in the order of their seeds."""
+        seeds = islice(seeds_from(self.plan.seed), self.plan.runs)
+        return self._results(run_and_check, ((self.plan.harness, seed) for seed in seeds))
+
+    def findings(self, runs: Iterable[tuple[Path, int]]) -> Iterator[frozenset[Signature]]:
+        """Yield the findings of a run for each harness and seed."""
+        for found in self._results(findings_of_seed, runs):
+            self.deadline.check()
+            yield found
+
+    def _results(
+        self, make: Callable[..., _ResultT], runs: Iterable[tuple[Path, int]]
+    ) -> Iterator[_ResultT]:
+        pool, others = self.pool, (self.directory, self.plan.unusual, self.plan.options)
+        if pool is None:
+            return (make(*run, *others) for run in runs)
+
+        def start(run: tuple[Path, int]) -> Future[_ResultT]:
+            with leaving_interrupts_to_the_parent():
+                return pool.submit(make, *run, *others)
+
+        return results_in_order(start, runs, _QUEUED_PER_WORKER * self.plan.workers)
+
+
+def findings_of_seed(
+    harness: Path,
+    seed: int,
+    directory: Path | None,
+    unusual: frozenset[str],
+    options: Mapping[str, str],
+) -> frozenset[Signature]:
+    """Return the signatures of one run's findings, and keep none of its files."""
+    with tempfile.TemporaryDirectory(dir=directory) as own:  # another build may have the same seed
+        run = run_and_check(harness, seed, Path(own), unusual, options)
+    return frozenset(finding.signature for finding in run.findings)
 
 
 def _with_kept_files(causes: Sequence[FoundCause], directory: Path | None) -> list[FoundCause]:
@@ -163,7 +250,9 @@ def _repeats(cause: FoundCause, plan: ThreadedPlan, directory: Path) -> bool:
     if cause.finding.judge != "harness":
         return True
     try:
-        again = run_and_check(plan.harness, cause.run.seed, directory, plan.unusual)
+        again = run_and_check(
+            plan.harness, cause.run.seed, directory, plan.unusual, cause.run.options
+        )
     except KeyboardInterrupt:  # the finding must not be lost
         return False
     return any(finding.signature == cause.finding.signature for finding in again.findings)

@@ -11,10 +11,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
+from model_check.findings.known import KnownMatch
 from model_check.libraries.catalogue import LibraryChoice
 from model_check.libraries.coverage.meter import CodeCoverage
+from model_check.present.json.against import AgainstPart, against_part
 from model_check.present.json.conform import KnownPart, known_parts
 from model_check.present.json.report import Count, Report, ReportPart
+from model_check.present.text.against import nothing_new
 from model_check.present.text.summary import count
 from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.plan import ThreadedOutcome
@@ -59,6 +62,9 @@ class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     """The path of what the run has printed, such as the stack of a panic."""
     replay: Sequence[str]
     """The command that shows the violation again."""
+    known: Sequence[KnownMatch] = ()
+    why_new: str | None = None
+    """With `--against`, the runs of both builds by which it counts as new."""
 
 
 class ThreadedReport(Report, frozen=True, kw_only=True):
@@ -75,10 +81,11 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     reached: Mapping[str, Count]
     """The numbers of events such as elected leaders, summed over all runs."""
     causes: Sequence[ThreadedCause]
-    """The causes that the baseline does not accept, the worst first."""
+    """The causes that the baseline does not accept: unknown ones first, and then the worst."""
     doubts: Sequence[str]
     """The reasons why the check is incomplete."""
     baseline: Sequence[KnownPart]
+    against: AgainstPart | None = None
     code_coverage: CodeCoverage | None = None
 
 
@@ -86,12 +93,15 @@ def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> Threade
     """Return the report on all runs. A new cause outweighs an incomplete check."""
     causes = [_cause_part(cause, outcome, library) for cause in outcome.causes]
     verdict: Literal["violates", "inconclusive", "conforms"] = "violates"
+    against = against_part(base.name, outcome.old) if (base := outcome.plan.base) else None
     if causes:
         reason = f"{causes[0].violates} at line {causes[0].line} of a recording"
         if len(causes) > 1:
             reason += f", and {count(len(causes) - 1, 'more cause')}"
     elif outcome.inconclusive_reasons:
         verdict, reason = "inconclusive", outcome.inconclusive_reasons[0]
+    elif against and against.old:
+        reason = nothing_new(against)
     elif outcome.seen:
         reason = f"nothing new; the baseline accepts {count(len(outcome.seen), 'known finding')}"
     else:
@@ -105,6 +115,7 @@ def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> Threade
         planned=outcome.plan.runs,
         reached=outcome.reached,
         causes=causes,
+        against=against,
         doubts=outcome.inconclusive_reasons,
         baseline=known_parts(outcome.plan.baseline, outcome.seen),
     )
@@ -138,6 +149,8 @@ def _cause_part(
         summary=finding.cause.title,
         consequence=finding.harm[0] if finding.harm else None,
         seed=seed,
+        known=cause.known,
+        why_new=cause.why_new or None,
         judge=finding.judge,
         line=finding.line,
         steps=[f"{step.place}: {step.text}" for step in finding.cause.steps],

@@ -1,0 +1,118 @@
+"""Gives the causes that a check has found in a library the names of its known bugs.
+
+A new bug can have the violations and conditions of a known one. So in a checkout, or in a release
+that was not tested, a name is *confirmed* only if a release that has the bug shows the finding.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import closing
+from dataclasses import replace
+from functools import partial
+
+import click
+
+from model_check.cli.options.library import library_command
+from model_check.findings.known import KnownMatch, unknown_first
+from model_check.findings.settings import SettingValue
+from model_check.findings.signature import Signature
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.foreign import ForeignSubject
+from model_check.ladder.subject import RungFinding
+from model_check.ladder.verdict import PlanResult
+from model_check.libraries.catalogue import LibraryChoice, LibraryError, choice_of
+from model_check.libraries.known_bugs import KnownBug, known_bugs_of, matching_bugs
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.guided.against import comparison_with
+
+
+class BugNames:
+    """Names the causes in the ``checked`` library. Releases are built only if they are needed."""
+
+    def __init__(self, checked: LibraryChoice, deadline: Deadline) -> None:
+        self._checked, self._deadline = checked, deadline
+        self._is_tested = checked.version in checked.library.versions
+        self._bugs = [
+            bug
+            for bug in known_bugs_of(checked.library)
+            if not self._is_tested or checked.version in bug.versions
+        ]
+        self._commands: dict[str, tuple[str, ...]] = {}
+        """The adapters of releases by version; empty for one that cannot be built."""
+
+    def of_cause(
+        self,
+        findings: Sequence[tuple[Signature, Sequence[SettingValue]]],
+        is_shown_by: Callable[[tuple[str, ...]], bool],
+    ) -> tuple[KnownMatch, ...]:
+        """Return the names of a cause, given the signatures and settings of its ``findings``.
+        ``is_shown_by`` tries the cause on the adapter or harness with some command."""
+        unusual = frozenset(self._checked.library.unusual_conditions)
+        return tuple(
+            KnownMatch(bug.name, bug.kind, self._is_tested or self._confirms(bug, is_shown_by))
+            for bug in matching_bugs(self._bugs, findings, unusual)
+        )
+
+    def _confirms(self, bug: KnownBug, is_shown_by: Callable[[tuple[str, ...]], bool]) -> bool:
+        try:
+            self._deadline.check()
+            return any(map(is_shown_by, filter(None, map(self._command, bug.versions))))
+        except KeyboardInterrupt as interrupt:  # the findings must not be lost
+            self._deadline.interrupted(interrupt)
+        except (AdapterFailed, LibraryError) as error:
+            click.echo(f"warning: cannot confirm {bug.name} on a release: {error}", err=True)
+        return False
+
+    def _command(self, version: str) -> tuple[str, ...]:
+        if version not in self._commands:
+            try:
+                command = library_command(LibraryChoice(name=self._checked.name, version=version))
+            except click.ClickException as error:
+                click.echo(f"warning: cannot confirm known bugs: {error.message}", err=True)
+                command = ()
+            self._commands[version] = command
+        return self._commands[version]
+
+
+def with_names(
+    result: PlanResult[Finding], subject: ForeignSubject, deadline: Deadline
+) -> PlanResult[Finding]:
+    """Return ``result`` with the known causes named, and numbered after the unknown ones."""
+    checked = choice_of(subject.setup.adapter)
+    if checked is None or subject.base is not None:
+        return result
+    names, causes = BugNames(checked, deadline), []
+    for cost in result.costs:
+        findings = [finding for finding in result.costed if finding.cost == cost]
+        signatures = [
+            (signature, _settings_of(finding.counterexample))
+            for finding in findings
+            for signature in finding.signatures.of_finding
+        ]
+        known = names.of_cause(signatures, partial(_are_shown_by, findings, subject, deadline))
+        causes.append((replace(cost, known=known), findings))
+    causes.sort(key=lambda cause: (not cause[0].fails, unknown_first(cause[0].known)))
+    costed = (
+        replace(finding, cost=replace(cost, cause=number))
+        for number, (cost, findings) in enumerate(causes, start=1)
+        for finding in findings
+    )
+    return replace(result, costed=tuple(costed))
+
+
+def _settings_of(finding: Finding) -> Sequence[SettingValue]:
+    settings = finding.run.initial[0].settings
+    return settings.values if settings else ()
+
+
+def _are_shown_by(
+    findings: Sequence[RungFinding[Finding]],
+    subject: ForeignSubject,
+    deadline: Deadline,
+    command: tuple[str, ...],
+) -> bool:
+    with closing(comparison_with(command)) as release:
+        release.begin(deadline)
+        return all(subject.is_shown_by(release, finding) for finding in findings)

@@ -1,0 +1,263 @@
+"""Decides for each violation in a search whether the *base*, the build before a change, shows it.
+
+Two bugs can have one signature, so each *occurrence* is tried on the base, by the cheapest means:
+
+1. A broken rule or a crash depends on one server. So that server of the base gets the same inputs,
+   which works however the builds differ in timing. But a correct server may also fail on a message
+   that only a new bug sends. So this counts only for a violation that the base is known to have.
+2. The whole run is replayed.
+3. A few runs near it are tried. Then it is shortened, and many runs near the result are tried.
+
+An occurrence that remains is new. Step 3 takes seconds. So of the occurrences that reach it, and
+have the conditions of one that it has found old, only the 1st, 2nd, 4th, 8th... are shortened. The
+others are *presumed* old, and the verdict says so.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple, Protocol, cast
+
+from model_check.drive.against.nearby import NearbySearch
+from model_check.drive.against.replay import (
+    Occurrence,
+    TolerantReplay,
+    listing_run,
+    possible_event,
+    violations_by,
+)
+from model_check.drive.healing.phase import heal
+from model_check.drive.run import Run, RunMove
+from model_check.drive.servers import Servers
+from model_check.drive.shorten import shortened_within
+from model_check.findings.base import OldEvidence, OldViolations, kind_of
+from model_check.findings.conditions import AFTER, essential
+from model_check.findings.promises import is_promise
+from model_check.findings.signature import Baseline, Signature, covering
+from model_check.findings.stall import Stall
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.monitor import TOTALITY
+from model_check.kernel.node import ExternalFailure
+from raft_ref import NodeId
+from spec.observation.changed import shallow_copy
+
+FIRST_STEPS, NEARBY_STEPS = 600, 12_000
+"""The steps of the search near a run, before and after the run is shortened."""
+
+
+class Build(Protocol):
+    """A build of an implementation, in a process that no search uses."""
+
+    def like(self, servers: Servers[Any]) -> Servers[Any] | None:
+        """Return its servers with the size, age and settings of ``servers``; None if it refuses."""
+
+    def is_open(self, servers: Servers[Any]) -> bool:
+        """Return whether servers that `like` has returned can still be used."""
+
+    def close(self) -> None:
+        """End its process. The next call of `like` starts another."""
+
+
+class _Inputs(NamedTuple):
+    """Servers of the base, each of which has got its inputs from the first moves of a run."""
+
+    run: Run[Any]
+    taken: dict[NodeId, int]
+    """For each server, the number of those moves."""
+    found: Sequence[Signature]
+    """The violations by the last input."""
+
+
+class BaseComparison:
+    """Compares the ``changed`` build with its ``base``, whose releases have ``known`` bugs."""
+
+    def __init__(self, base: Build, changed: Build, known: Baseline = ()) -> None:
+        self._base, self._changed, self._known = base, changed, known
+        self.begin(Deadline())
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return BaseComparison, (self._base, self._changed, self._known)
+
+    def begin(self, deadline: Deadline) -> None:
+        """Forget earlier searches, so that a result does not depend on which worker had them."""
+        self.deadline = deadline
+        self.old: OldViolations = Counter()
+        self.first_old: dict[Signature, Occurrence] = {}
+        """The first old occurrence of each kind."""
+        self.new_runs: dict[str, tuple[Run[Any], bool]] = {}
+        """By their label, the shortened runs that are new, each with whether it is minimal."""
+        self._new_kinds: set[Signature] = set()
+        self._found_nearby = Counter[Signature]()
+        """The conditions of shortened old occurrences, each with the number of later ones."""
+        self._takes_inputs = True
+        self._live: Run[Any] | None = None
+        """The run of `_Inputs` in whose state the base's process is."""
+
+    def close(self) -> None:
+        """End the processes, until they are needed again."""
+        self._base.close()
+        self._changed.close()
+
+    def of_new_run(self) -> RunComparison:
+        """Return the judge of one run's violations."""
+        return RunComparison(self)
+
+    def is_old(self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool) -> bool:
+        """Return whether the base shows ``occurrence``. It ``follows_old`` if it is a violated
+        property that old breaches of rules explain."""
+        evidence = self._evidence(occurrence, run, follows_old=follows_old)
+        if evidence and run.is_thorough:
+            self.old[kind_of(occurrence.signature), evidence] += 1
+            self.first_old.setdefault(kind_of(occurrence.signature), occurrence)
+        return evidence is not None
+
+    def _evidence(
+        self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool
+    ) -> OldEvidence | None:
+        if self._is_expected(occurrence) and self._server_shows(occurrence, run):
+            return "same inputs"
+        if (replay := self._replay(occurrence)) is None:
+            return None
+        if replay.shows_violation():
+            return "same run"
+        if follows_old and not replay.is_literal:
+            return "presumed"
+        kind = kind_of(occurrence.signature)
+        is_reported = (
+            kind in self._new_kinds or occurrence.checked in occurrence.servers.setup.ignored
+        )
+        if is_reported or not run.is_thorough:
+            return None
+        evidence = self._evidence_nearby(replay)
+        if evidence is None:
+            self._new_kinds.add(kind)
+        return evidence
+
+    def _replay(self, occurrence: Occurrence) -> TolerantReplay | None:
+        self._live, base = None, self._base.like(occurrence.servers)
+        return None if base is None else TolerantReplay(occurrence, base, self.deadline.check)
+
+    # --- one server ------------------------------------------------------------------------------
+
+    def _is_expected(self, occurrence: Occurrence) -> bool:
+        """Whether a server of the base can have this violation without a new bug's message: it was
+        seen there, is a known bug, or breaks a rule after another was broken."""
+        signature = occurrence.signature
+        is_later = any(condition.startswith(AFTER) for condition in signature.needs)
+        return occurrence.is_of_one_server and (
+            kind_of(signature) in self.first_old
+            or bool(covering(self._known, signature))
+            or (is_later and signature.violates != TOTALITY)
+        )
+
+    def _server_shows(self, occurrence: Occurrence, run: RunComparison) -> bool:
+        """Whether the base's server has the violation when it gets the same inputs."""
+        try:
+            run.inputs = self._fed(occurrence, run.inputs) if self._takes_inputs else None
+        except ExternalFailure:  # another version may not read these messages
+            self._takes_inputs, run.inputs = False, None
+            self._base.close()
+        return run.inputs is not None and any(map(occurrence.is_like, run.inputs.found))
+
+    def _fed(self, occurrence: Occurrence, inputs: _Inputs | None) -> _Inputs | None:
+        """Return ``inputs`` after the violating server has got the rest of its own."""
+        moves, node = occurrence.moves, occurrence.moves[-1].node
+        live, self._live = self._live, None
+        if inputs and inputs.run.failure is None and self._base.is_open(inputs.run.servers):
+            run = inputs.run.copy() if inputs.run is live else inputs.run.resume()
+        elif base := self._base.like(occurrence.servers):
+            inputs = _Inputs(run := listing_run(base), {}, ())
+        else:
+            return None
+        found = inputs.found
+        for move in moves[inputs.taken.get(node, 0) :]:
+            if move.node == node:
+                possible = move if move.sent_message else possible_event(run, move)
+                found = violations_by(run, [possible] if possible else [])
+                run.links.discard(run.sent)
+        self._live = run
+        return _Inputs(run, inputs.taken | {node: len(moves)}, found)
+
+    # --- near the run ----------------------------------------------------------------------------
+
+    def _evidence_nearby(self, replay: TolerantReplay) -> OldEvidence | None:
+        """Search near a run whose ``replay`` has not shown the violation."""
+        occurrence = replay.occurrence
+        if self._is_found_near(replay, FIRST_STEPS):
+            return "similar run"
+        if alike := [old for old in self._found_nearby if old.covers(occurrence.signature)]:
+            self._found_nearby[alike[0]] += 1
+            if self._found_nearby[alike[0]].bit_count() > 1:
+                return "presumed"
+        if (run := self._repeated(occurrence)) is None:
+            return None  # confirming the finding will blame the adapter
+        run, is_minimal = shortened_within(run, self.deadline)  # it keeps only what replays miss
+        short = cast(RunComparison, run.checker.known.base).last_new
+        again = self._replay(short) if short else None
+        if again and (again.shows_violation() or self._is_found_near(again, NEARBY_STEPS)):
+            signature = again.occurrence.signature
+            self._found_nearby[replace(kind_of(signature), needs=essential(signature.needs))] += 0
+            return "similar run"
+        self.new_runs.setdefault(run.label, (run, is_minimal))
+        return None
+
+    def _is_found_near(self, replay: TolerantReplay, steps: int) -> bool:
+        if (changed := self._changed.like(replay.occurrence.servers)) is None:
+            return False
+        search = NearbySearch(replay.occurrence, changed, self.deadline.check)
+        return search.finds(replay.run.servers, steps, is_literal=replay.is_literal)
+
+    def _repeated(self, occurrence: Occurrence) -> Run[Any] | None:
+        """Return the run on a second process of the changed build, if it has the violation."""
+        if (servers := self._changed.like(occurrence.servers)) is None:
+            return None
+        stall, name = occurrence.stall, occurrence.checked
+        run = Run.of(servers, (move.action for move in occurrence.moves), name)
+        if stall and run.violated is None:
+            run = heal(
+                run, stall.down, workload=stall.workload, before_each=self.deadline.check
+            ).run
+        return None if run.violated is None or run.is_known() else run
+
+
+class RunComparison:
+    """The part of a comparison that belongs to one run: a `model_check.findings.base.BaseOfRun`."""
+
+    _servers: Servers[Any]
+    _moves: Sequence[RunMove[Any]]
+    _length: int
+
+    def __init__(self, comparison: BaseComparison) -> None:
+        self._comparison = comparison
+        self.is_thorough = self.has_old = False
+        self.inputs: _Inputs | None = None
+        self.last_new: Occurrence | None = None
+        self._new = frozenset[Signature]()
+
+    def follow(self, run: Run[Any], length: int | None = None) -> None:
+        """Judge ``run`` as it is now, or was at this ``length``. Its list of moves only grows."""
+        self._servers, self._moves, self._length = run.servers, run.moves, length or len(run.moves)
+
+    def copy(self) -> RunComparison:
+        """Return the same for another continuation of the run."""
+        return shallow_copy(self)
+
+    def shows(self, signature: Signature, stall: Stall | None = None) -> bool:
+        """Return whether this violation by the last step, or this ``stall``, is old."""
+        return signature not in self._new and self._is_old(signature, stall, follows_old=False)
+
+    def shows_harm(self, signature: Signature, causes: list[Signature]) -> bool:
+        """Return whether a violated property is old, which the breaches ``causes`` may explain."""
+        has_new_cause = not self._new.isdisjoint(causes)
+        return not has_new_cause and self._is_old(signature, None, follows_old=bool(causes))
+
+    def _is_old(self, signature: Signature, stall: Stall | None, *, follows_old: bool) -> bool:
+        moves = self._moves[: stall.begins if stall else self._length]
+        occurrence = Occurrence(self._servers, moves, signature, stall)
+        if self._comparison.is_old(occurrence, self, follows_old=follows_old):
+            self.has_old |= not is_promise(signature.violates)
+            return True
+        self.last_new, self._new = occurrence, self._new | {signature}
+        return False

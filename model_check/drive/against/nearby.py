@@ -1,0 +1,177 @@
+"""Searches for a violation on the *base*, the build before a change, near a run of the changed one.
+
+A change of timing or batching opens other ways to an old bug: the base may need one more round
+trip, heartbeat or write to get as far. So each try takes the run's moves, and inserts such moves
+where a message is missing or a server lags behind its state in the run.
+
+The search must not wander off to an old bug that merely breaks the same rule. So it adds no
+request, election timeout, crash or duplicate, and the violation must be at the same server.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from random import Random
+from typing import Any
+
+from model_check.drive.against.replay import (
+    Occurrence,
+    TolerantReplay,
+    is_same_move,
+    listing_run,
+    violations_by,
+)
+from model_check.drive.run import Run, RunMove, delivery_of
+from model_check.drive.servers import Servers
+from model_check.findings.conditions import LOST_WRITE, unusual
+from model_check.findings.signature import Signature
+from raft_ref import HeartbeatTimeout, Leader, NodeId
+
+MOST_TRIES = 200
+"""The number of tries for a run that the base does not follow."""
+LITERAL_TRIES = 12
+"""The number of tries if the base takes the same moves, which leaves little to vary."""
+INSERTIONS = 8, 24, 2, 64
+"""The limits on the moves that are inserted at one place, which the tries take in turn."""
+
+
+def _progress(run: Run[Any], node: NodeId) -> tuple[int, ...]:
+    """Return how far a server has come, as numbers that deliveries and writes raise."""
+    state = run.states[node - 1]
+    return (
+        state.current_term,
+        isinstance(state.role, Leader),
+        state.log.last_index,
+        state.log.snapshot_index,
+        state.commit_index,
+    )
+
+
+class NearbySearch:
+    """The search for one occurrence, whose run is first repeated on the ``changed`` servers."""
+
+    def __init__(
+        self, occurrence: Occurrence, changed: Servers[Any], before_each: Callable[[], None]
+    ) -> None:
+        self.occurrence, self.before_each = occurrence, before_each
+        self.progress: list[tuple[int, ...]] = []
+        """The `_progress` of each move's server after that move."""
+        self.work: list[list[RunMove[Any]]] = []
+        """The writes and applies that wait at each move's server after that move."""
+        self.earliest = 0
+        """The first position at which the base's violation counts: an earlier one may only
+        correspond to an earlier violation in the run."""
+        run, last = listing_run(changed, occurrence.checked), len(occurrence.moves) - 1
+        for position, move in enumerate(occurrence.moves):
+            if any(map(occurrence.is_like, violations_by(run, [move]))):
+                self.earliest = last if position < last else self.earliest
+            self.progress.append(_progress(run, move.node))
+            self.work.append([*run.work_left([move.node])])
+
+    def finds(self, base: Servers[Any], steps: int, *, is_literal: bool) -> bool:
+        """Return whether the base shows the violation within about so many ``steps``."""
+        delivers = not is_literal or self.occurrence.stall is not None
+        for number in range(LITERAL_TRIES if is_literal else MOST_TRIES):
+            replay = _VariedReplay(self, base, number, delivers=delivers)
+            if replay.shows_violation():
+                return True
+            if (steps := steps - len(replay.run.moves)) <= 0:
+                break
+        return False
+
+
+class _VariedReplay(TolerantReplay):
+    """One try. Unless it ``delivers``, it inserts only a server's own work."""
+
+    def __init__(
+        self, search: NearbySearch, base: Servers[Any], number: int, *, delivers: bool
+    ) -> None:
+        super().__init__(search.occurrence, base, search.before_each)
+        self._search, self._delivers = search, delivers
+        self._chance = Random(number)  # noqa: S311 - no secret
+        self._most = INSERTIONS[number % len(INSERTIONS)]
+        self._noise = number % 3 / (len(search.occurrence.moves) + 1)
+        """The probability, at each move, of a variation for which no state gives a reason."""
+        self._position, self._is_found = 0, False
+
+    def shows_violation(self) -> bool:
+        occurrence = self.occurrence
+        for self._position, move in enumerate(occurrence.moves):
+            self._follow(move)
+            if self._is_found or self.run.failure is not None:
+                return self._is_found
+        if occurrence.stall:
+            return any(map(self._is_same, self.healed()))
+        # The base may do later what the changed build does in the last step.
+        self._insert(self._ends_of(occurrence.moves[-1]), lambda: False)
+        return self._is_found
+
+    def _follow(self, move: RunMove[Any]) -> None:
+        """Take the counterpart of ``move``, with the moves that it needs for the same effect."""
+        run, chance, position = self.run, self._chance, self._position
+        nodes, is_strict = self._ends_of(move), chance.random() < 0.2
+
+        def is_possible() -> bool:
+            found = self.counterpart(move)
+            return found is not None and (not is_strict or is_same_move(found, move))
+
+        def has_caught_up() -> bool:
+            pairs = zip(_progress(run, move.node), self._search.progress[position], strict=True)
+            return all(reached >= wanted for reached, wanted in pairs)
+
+        if chance.random() < self._noise:
+            self._insert(nodes, lambda: chance.random() < 0.3)
+        if move.sent_message and chance.random() < 0.8:
+            self._insert(nodes, is_possible)
+        chosen = self.counterpart(move)
+        if self._delivers and move.sent_message and chance.random() < self._noise:
+            chosen = chance.choice([None, *map(delivery_of, self.candidates(move.sent_message))])
+        self._note(move.node, self.take(position, chosen))
+        if chance.random() < 0.9:
+            self._insert(nodes, has_caught_up)
+        for _ in range(self._most if chance.random() < 0.8 else 0):
+            waiting = self._search.work[position]
+            if not (late := [work for work in run.work_left([move.node]) if work not in waiting]):
+                break
+            self._note(move.node, violations_by(run, late[:1]))
+
+    def _ends_of(self, move: RunMove[Any]) -> Collection[NodeId]:
+        """Draw the servers among which moves are inserted: mostly those that ``move`` involves."""
+        if not self._delivers:
+            return [move.node]
+        if self._chance.random() < 0.15:
+            return self.run.nodes
+        if move.sent_message:
+            return move.sent_message.link
+        return move.node, self._chance.choice(self.run.nodes)
+
+    def _insert(self, nodes: Collection[NodeId], is_enough: Callable[[], bool]) -> None:
+        """Take random writes, deliveries and heartbeats among ``nodes``, until it is enough."""
+        run, chance = self.run, self._chance
+        leaders = [node for node in nodes if isinstance(run.states[node - 1].role, Leader)]
+        for _ in range(self._most):
+            if self._is_found or run.failure is not None or is_enough():
+                return
+            self._before_each()
+            moves = [*run.work_left(nodes)]
+            if self._delivers:
+                between = [sent for sent in run.deliverable() if {*sent.link} <= {*nodes}]
+                moves += map(delivery_of, between[-3:])  # the run may need older ones to be late
+            if leaders and (not moves or chance.random() < 0.1):
+                moves = [*run.moves_for(leaders.pop(), HeartbeatTimeout())]
+            if not moves:
+                return
+            move = chance.choice(moves)
+            self._note(move.node, violations_by(run, [move]))
+
+    def _note(self, node: NodeId, found: list[Signature]) -> None:
+        """Record whether a step of ``node`` with these violations is the one that is sought."""
+        occurrence = self.occurrence
+        is_elsewhere = occurrence.is_of_one_server and node != occurrence.moves[-1].node
+        if not is_elsewhere and self._position >= self._search.earliest:
+            self._is_found |= any(map(self._is_same, found))
+
+    def _is_same(self, found: Signature) -> bool:
+        """Whether ``found`` is like the occurrence, and has no rare condition that this lacks."""
+        further = found.needs - self.occurrence.signature.needs
+        return self.occurrence.is_like(found) and not (unusual(further) or LOST_WRITE in further)

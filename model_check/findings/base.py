@@ -1,0 +1,46 @@
+"""The result of comparing violations with a *base*: the build from before the user's change.
+
+A violation that the base shows too is *old*, and does not fail a check with ``--against``.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Any, Literal, Protocol, Self, TypeAlias
+
+from model_check.findings.signature import Signature
+from model_check.findings.stall import Stall
+
+OldEvidence: TypeAlias = Literal["same run", "same inputs", "similar run", "presumed"]
+"""Why a violation is old. `same run`: the base shows it when it takes the run. `same inputs`: its
+server shows it when it gets the same events and messages. `similar run`: the base shows it in
+another run, such as one with other timing. `presumed`: it only resembles an old violation."""
+
+OldViolations: TypeAlias = Counter[tuple[Signature, OldEvidence]]
+"""The numbers of old violations, by their `kind_of` and the evidence."""
+
+
+def kind_of(signature: Signature) -> Signature:
+    """Return the rule and the key of ``signature``, without conditions."""
+    return Signature(signature.violates, signature.key, detail=signature.detail)
+
+
+class BaseOfRun(Protocol):
+    """Tells whether the violations of one run are old; see `model_check.drive.against`."""
+
+    is_thorough: bool
+    """Whether it searches near the run before it calls a violation new."""
+    has_old: bool
+    """Whether the run has had an old violation of Raft itself."""
+
+    def follow(self, run: Any) -> None:
+        """Note that ``run`` has taken a step."""
+
+    def copy(self) -> Self:
+        """Return the same for another continuation of the run."""
+
+    def shows(self, signature: Signature, stall: Stall | None = None) -> bool:
+        """Return whether this violation by the last step, or this ``stall``, is old."""
+
+    def shows_harm(self, signature: Signature, causes: list[Signature]) -> bool:
+        """Return whether a violated property is old, which the breaches ``causes`` may explain."""

@@ -1,0 +1,36 @@
+"""The mark of a finding that is one of a library's named bugs."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Literal, TypeAlias
+
+KnownKind: TypeAlias = Literal[
+    "bug", "documented behaviour", "duty of the application", "harmless deviation"
+]
+
+
+@dataclass(frozen=True)
+class KnownMatch:
+    """A named finding of the library's releases, whose violations and conditions a cause has."""
+
+    name: str
+    kind: KnownKind
+    is_confirmed: bool
+    """Whether a release that is known to have it shows the cause. If not, the cause may be new."""
+
+    def __str__(self) -> str:
+        words = f"known bug {self.name}" if self.kind == "bug" else f"{self.name}, {self.kind}"
+        return words if self.is_confirmed else f"unconfirmed, but like {words}"
+
+
+def known_text(matches: Sequence[KnownMatch]) -> str:
+    """Return the words for the matches of one cause."""
+    return " and ".join(map(str, matches))
+
+
+def unknown_first(matches: Sequence[KnownMatch]) -> tuple[bool, ...]:
+    """Return a sort key for causes: unknown ones, unconfirmed ones, known bugs, and the rest."""
+    is_confirmed = all(match.is_confirmed for match in matches)
+    return bool(matches), is_confirmed, all(match.kind != "bug" for match in matches)

@@ -1,0 +1,112 @@
+"""Compares the implementation behind an adapter with a *base*: another build of the same adapter.
+
+See `model_check.drive.against`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import closing
+from dataclasses import replace
+from typing import Any, NamedTuple, cast
+
+from model_check.drive.against.comparison import BaseComparison
+from model_check.drive.run import Run
+from model_check.drive.servers import Servers
+from model_check.findings.monitor import protects
+from model_check.findings.signature import Baseline
+from model_check.findings.stall import Stall
+from model_check.oracle.adapter.settings import BASE
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.foreign.signatures import signatures_at_end, signatures_in
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.setup import ForeignSetup
+from spec.monitor.checker import RuleChecker
+from spec.monitor.run import RuleViolation
+from spec.properties import PROPERTY_NAMES
+
+
+class AdapterBuild:
+    """The base's adapter with this ``command``; by default, the checked adapter once more."""
+
+    def __init__(self, command: tuple[str, ...] | None = None) -> None:
+        self._command = command
+        self._root: AdapterServers | None = None
+        """The servers with which the process has started."""
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return AdapterBuild, (self._command,)
+
+    def like(self, servers: Servers[Any]) -> AdapterServers | None:
+        """Return its servers with the size, age and settings of ``servers``; None if it refuses.
+        Settings that this build lacks are left out."""
+        given = cast(AdapterServers, servers).given
+        adapter = replace(
+            given.adapter, command=self._command or given.adapter.command, settings=()
+        )
+        space = replace(given.space, age=None, ignored=frozenset())
+        setup = replace(given, adapter=adapter, space=space)
+        if self._command:
+            setup = replace(setup, baseline=(), base=None)
+        if self._root is None or _fixed_parts(self._root.given) != _fixed_parts(setup):
+            self.close()
+            self._root = AdapterServers(setup)
+        declared = {BASE, *(setting.option for setting in self._root.reader.init.settings)}
+        chosen = tuple(option for option in given.adapter.settings if option[0] in declared)
+        return self._root.started(servers.setup.age, chosen)
+
+    def is_open(self, servers: Servers[Any]) -> bool:
+        """Return whether servers that `like` has returned can still be used."""
+        return (
+            self._root is not None and cast(AdapterServers, servers).process is self._root.process
+        )
+
+    def close(self) -> None:
+        """End its process. The next call of `like` starts another."""
+        if self._root is not None:
+            self._root.close()
+            self._root = None
+
+
+def _fixed_parts(setup: ForeignSetup) -> tuple[object, ...]:
+    """Return the parts of a setup that all servers of one process share."""
+    return setup.adapter, setup.profile, setup.space.properties, setup.baseline
+
+
+def comparison_with(command: tuple[str, ...], known: Baseline = ()) -> BaseComparison:
+    """Return a comparison with the base that ``command`` starts. It must be closed."""
+    return BaseComparison(AdapterBuild(command), AdapterBuild(), known)
+
+
+class ComparedFinding(NamedTuple):
+    """Whether the base shows a finding, and which of the breaches of rules in its run it shows."""
+
+    is_old: bool
+    old_breaches: Sequence[RuleViolation]
+
+
+def compare_finding(
+    setup: ForeignSetup, finding: Finding, checker: RuleChecker, *, is_thorough: bool
+) -> ComparedFinding:
+    """Try a finished run of the cluster ``setup`` on its base. Only if it ``is_thorough``, runs
+    near it are searched."""
+    assert setup.base is not None
+    judge, name, old = setup.base.of_new_run(), finding.violation.property, list[RuleViolation]()
+    judge.is_thorough, signatures = is_thorough, signatures_in(finding.run, checker)
+    with closing(AdapterServers(setup)) as servers:
+        run = Run.of(servers, cast("list[Any]", [moment.action for moment in finding.run.moments]))
+    for breach, signature in signatures.breaches:
+        judge.follow(run, breach.action)
+        if judge.shows(signature):
+            old.append(breach)
+    judge.follow(run)
+    monitor, violation = run.checker.known, finding.violation
+    if own := [breach for breach, _ in signatures.breaches if breach.rule.id == name]:
+        is_old = all(breach in old for breach in own)
+    elif name not in PROPERTY_NAMES:
+        (ending,) = signatures_at_end(monitor, violation)
+        is_old = judge.shows(ending, violation if isinstance(violation, Stall) else None)
+    else:
+        causes = [found for breach, found in signatures.breaches if protects(breach.rule, name)]
+        is_old = judge.shows_harm(monitor.of_last_step(name), causes)
+    return ComparedFinding(is_old, old)

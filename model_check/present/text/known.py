@@ -1,0 +1,31 @@
+"""Marks the causes in an answer that are named bugs of a library's releases."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from model_check.findings.known import KnownMatch, known_text
+from model_check.present.text.answer import AnswerCause, Caveat
+
+
+def marked(cause: AnswerCause, matches: Sequence[KnownMatch]) -> AnswerCause:
+    """Return ``cause`` with its names at the start of each wording."""
+    if not matches:
+        return cause
+    mark = f"({known_text(matches)})"
+    return replace(
+        cause,
+        title=f"{mark} {cause.title}",
+        summary=f"{mark} {cause.summary or cause.title}",
+        briefer=[f"{mark} {wording}" for wording in cause.briefer],
+    )
+
+
+def known_caveat(causes: Iterable[Sequence[KnownMatch]]) -> Caveat:
+    """Return the row that counts the known among several ``causes``, since not all may be shown."""
+    are_known = [bool(cause) and all(match.is_confirmed for match in cause) for cause in causes]
+    if len(are_known) < 2 or not any(are_known):
+        return "known", ""
+    share = f"{sum(are_known)} of {len(are_known)} causes"
+    return "known", f"{share}; --against REVISION fails only for what a change adds", share

@@ -1,0 +1,202 @@
+"""Decides which findings in a library with threads are new against a *base*, an earlier build.
+
+After any change of timing, one seed gives the builds different runs. So *kinds* of findings are
+compared by frequency: the settings of their runs are repeated on both builds, in *pairs* of runs
+with fresh schedules. The runs that raised the suspicion are no part of this test.
+
+The test is sequential, by betting. Its hypothesis is that the changed build shows the kind at most
+`MARGIN` times as often as the base. Each pair multiplies the *evidence* by a factor whose mean is
+then at most 1. By Ville's inequality, the evidence reaches `SIGNIFICANT` with a probability of at
+most its inverse, whenever the test stops.
+
+A kind is new if it gets that far. It is also new if it is no known bug, and the base shows it in no
+run at all, which is the standard for a stepped library, too. Its text then says what was tried.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from itertools import count, cycle, islice
+from pathlib import Path
+from typing import NamedTuple, TypeAlias
+
+from model_check.findings.base import OldEvidence, OldViolations, kind_of
+from model_check.findings.races import accepts
+from model_check.findings.signature import Baseline, Signature
+from model_check.wiretap.threaded.runs import varied
+
+MARGIN = 3
+"""The factor by which a harmless change of timing may make an old race more frequent."""
+SIGNIFICANT, FUTILE = 1000, 0.05
+"""The evidence at which a kind is new, and at which its test is given up."""
+STAKE = 0.9
+"""The share of the evidence that is lost if only the base shows the kind in a pair."""
+SAMPLED = 5
+"""The base takes one in so many seeds of the plan, to learn what it shows, and how often."""
+OWN_SEEDS = 3
+"""The number of a kind's runs whose seeds the base takes, if that sample lacks the kind."""
+MOST_PAIRS, PAIRS_PER_HIT, PAIRS_AT_ONCE = 300, 16, 2
+"""The pairs of one test: at most, after each that shows the kind, and made in parallel."""
+
+MakeRuns: TypeAlias = Callable[[Sequence[tuple[Path, int]]], Iterable[frozenset[Signature]]]
+"""Makes a run for each harness and seed, and returns the signatures of each run's findings."""
+
+
+class ThreadedBase(NamedTuple):
+    """The base's name and harness, and the signatures of the known bugs that it may have."""
+
+    name: str
+    harness: Path
+    known: Baseline = ()
+
+
+class _Kind(NamedTuple):
+    """A rule with its key, and whether the run had met a rare condition that known races need."""
+
+    violation: Signature
+    follows_race: bool
+
+
+@dataclass
+class PairedTest:
+    """The test of whether the changed build shows something over ``margin`` times as often."""
+
+    margin: int
+    pairs: int = 0
+    changed: int = 0
+    base: int = 0
+    evidence: float = 1
+
+    def add(self, *, in_changed: bool, in_base: bool) -> None:
+        """Count a pair of runs."""
+        self.pairs += 1
+        self.changed += in_changed
+        self.base += in_base
+        self.evidence *= 1 + STAKE * (in_changed / self.margin - in_base)
+
+
+@dataclass
+class _KindRecord:
+    seeds: list[int] = field(default_factory=list)
+    is_known: bool = True
+    """Whether all its findings fit known bugs."""
+    is_judged: bool = False
+    why_new: str = ""
+
+
+class FrequencyComparison:
+    """Compares the runs of the ``changed`` harness with those of its ``base``."""
+
+    def __init__(
+        self, changed: Path, base: ThreadedBase, unusual: frozenset[str], make_runs: MakeRuns
+    ) -> None:
+        self._changed, self._base, self._unusual, self._make_runs = (
+            changed,
+            base,
+            unusual,
+            make_runs,
+        )
+        self._seeds: list[int] = []
+        self._kinds = defaultdict[_Kind, _KindRecord](_KindRecord)
+        self._of_base: dict[int, frozenset[Signature]] = {}
+        """The findings of all runs of the base, by seed."""
+        self._variations = count(1)
+
+    def add(self, seed: int, findings: Iterable[Signature]) -> None:
+        """Note a run of the changed build."""
+        self._seeds.append(seed)
+        for found in findings:
+            record = self._kinds[self._kind_of(found)]
+            record.seeds += [seed] * (seed not in record.seeds[-1:])
+            record.is_known &= any(accepts(bug, found, self._unusual) for bug in self._base.known)
+
+    def why_new(self, found: Signature) -> str:
+        """Return the evidence that a finding is new; empty if it is old, or was not judged."""
+        return self._kinds.get(self._kind_of(found), _KindRecord()).why_new
+
+    @property
+    def old(self) -> OldViolations:
+        """The findings that were judged, and are not new."""
+        old: OldViolations = Counter()
+        for kind, record in self._kinds.items():
+            other: OldEvidence = "similar run" if self._in_base(kind, self._of_base) else "presumed"
+            for seed in record.seeds if record.is_judged and not record.why_new else ():
+                old[kind.violation, "same run" if self._in_base(kind, [seed]) else other] += 1
+        return old
+
+    def has_new_kind(self) -> bool:
+        """Judge the kinds that are no known bugs now, and return whether one is new."""
+        for kind, record in self._kinds.items():
+            if not (record.is_known or record.is_judged):
+                self._judge(kind, record, ())
+                if record.why_new:
+                    return True
+        return False
+
+    def judge_all(self) -> None:
+        """Judge all kinds, after the last run of the plan."""
+        sample = self._seeds[::SAMPLED] if self._kinds else []
+        self._run_base(sample)
+        for kind, record in self._kinds.items():
+            self._judge(kind, record, sample)
+
+    def _judge(self, kind: _Kind, record: _KindRecord, sample: Sequence[int]) -> None:
+        for seed in record.seeds[:OWN_SEEDS]:
+            if not self._in_base(kind, self._of_base):
+                self._run_base([seed])
+        is_in_base = bool(self._in_base(kind, self._of_base))
+        if not (is_in_base or record.is_known):
+            test = self._tested(kind, record, PairedTest(margin=1), MOST_PAIRS)
+            if not (is_in_base := bool(test.base)):
+                record.why_new = self._describe(kind, test)
+        expected = SAMPLED * max(self._in_base(kind, sample), is_in_base / 2)
+        if not record.why_new and len(record.seeds) > MARGIN * expected:
+            test = self._tested(kind, record, PairedTest(MARGIN), PAIRS_AT_ONCE * len(record.seeds))
+            record.why_new = self._describe(kind, test) if test.evidence >= SIGNIFICANT else ""
+        record.is_judged = True
+
+    def _tested(self, kind: _Kind, record: _KindRecord, test: PairedTest, pairs: int) -> PairedTest:
+        """Return ``test`` after so many ``pairs``, and more for as long as the kind recurs."""
+        settings = cycle(record.seeds)
+        while test.pairs < min(MOST_PAIRS, pairs + PAIRS_PER_HIT * test.changed):
+            seeds = [
+                varied(seed, next(self._variations)) for seed in islice(settings, PAIRS_AT_ONCE)
+            ]
+            builds = self._changed, self._base.harness
+            found = iter(self._make_runs([(build, seed) for seed in seeds for build in builds]))
+            for seed in seeds:
+                in_changed, self._of_base[seed] = self._has(kind, next(found)), next(found)
+                test.add(in_changed=in_changed, in_base=self._has(kind, self._of_base[seed]))
+            if not FUTILE < test.evidence < SIGNIFICANT or (test.base and test.margin == 1):
+                break
+        return test
+
+    def _describe(self, kind: _Kind, test: PairedTest) -> str:
+        counts = (
+            f"its settings show it in {test.changed:,} of {test.pairs:,} further runs, and in "
+            f"{test.base:,} of {test.pairs:,} with {self._base.name}"
+        )
+        if test.evidence < SIGNIFICANT:
+            return f"{counts}. That is too rare for a test, but the base has passed the same seed"
+        if self._in_base(kind, self._of_base):
+            how = f"over {MARGIN} times as often (p < {1 / SIGNIFICANT})"
+            return f"{counts}: {how}. This run may show either cause"
+        return f"{counts} (p < {1 / SIGNIFICANT})"
+
+    def _run_base(self, seeds: Iterable[int]) -> None:
+        missing = [seed for seed in seeds if seed not in self._of_base]
+        found = self._make_runs([(self._base.harness, seed) for seed in missing])
+        self._of_base.update(zip(missing, found, strict=True))
+
+    def _kind_of(self, found: Signature) -> _Kind:
+        return _Kind(kind_of(found), bool(found.needs & self._unusual))
+
+    def _has(self, kind: _Kind, findings: Iterable[Signature]) -> bool:
+        """Whether a run shows ``kind``. A violation after a race explains none without a race."""
+        return any(self._kind_of(found) in (kind, (kind.violation, False)) for found in findings)
+
+    def _in_base(self, kind: _Kind, seeds: Iterable[int]) -> int:
+        """Return the number of the base's runs with these seeds that show ``kind``."""
+        return sum(self._has(kind, self._of_base.get(seed, ())) for seed in seeds)
