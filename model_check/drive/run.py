@@ -133,7 +133,9 @@ class Run(Generic[MessageT]):
         self.is_checked = only not in (PROGRESS, TOTALITY)
         """Whether steps are checked. A lack of progress or a failed server shows without checks."""
         self.checks_answers = False
-        """Whether the answers to clients are checked even if nothing else is."""
+        """Whether answers to clients and promises are checked even if nothing else is."""
+        self.promise_witnesses: tuple[Run[MessageT], ...] = ()
+        """The run up to each promise that it has broken in that mode, in which it goes on."""
         self.stall: Stall | None = None
         """The lack of progress that a fault-free phase at the end of the run has found."""
         self.requests: RequestRecord[MessageT] = RequestRecord()
@@ -370,6 +372,10 @@ class Run(Generic[MessageT]):
             self.violated = self.checker.violated(step, self.states)
         elif self.checks_answers:
             self.violated = self.checker.wrong_answer(step)
+            for label in self.checker.newly_broken_promises(step):
+                witness = self.copy()
+                witness.violated = label
+                self.promise_witnesses += (witness,)
         return step
 
     def _track(self, message: MessageT) -> SentMessage[MessageT]:

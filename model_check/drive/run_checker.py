@@ -55,6 +55,13 @@ class RunChecker:
             return name
         return next(iter(self._broken_rules(step) or self._broken_promises(step)), None)
 
+    def newly_broken_promises(self, step: MonitoredStep) -> dict[str, LibraryPromise]:
+        """The promises that the next step breaks, for a run that goes on. These promises are not
+        checked again."""
+        if broken := self._broken_promises(step):
+            self._promises = self._promises.difference(broken)
+        return broken
+
     def _broken_promises(self, step: MonitoredStep) -> dict[str, LibraryPromise]:
         """The promises that the next step breaks, by label, unless the baseline accepts that."""
         if not self._promises:

@@ -27,6 +27,7 @@ from model_check.oracle.describe import (
 )
 from model_check.oracle.wire.messages import understood
 from model_check.pages.captions import brief, kind_of
+from model_check.raft.custom_events import as_custom
 from raft_ref import (
     AppendEntries,
     Apply,
@@ -90,13 +91,16 @@ def events_at(position: LivePosition, server: NodeId) -> Iterator[Choice]:
     state = position.servers[server - 1]
     possible = list(position.system.node.events(server, state))
     offered = [(LABELS[word], Move(word, server), event) for word, event in EVENTS.items()]
-    for command in _commands(position, possible):
+    standard = [event for event in possible if not as_custom(event)]
+    for command in _commands(position, standard):
         move = Move("request", server, command)
         offered.append((f"Client request {command}", move, ClientRequest(command)))
     for each in possible:
         move = move_of(server, each)
         if move.word in NUMBERED:
             offered.append((LABELS[move.word].format(move.command), move, each))
+        elif as_custom(each):
+            offered.append((str(each), move, each))
     for label, move, event in offered:
         if event in possible:
             yield _choice(position, server, event, label, move)
@@ -104,7 +108,7 @@ def events_at(position: LivePosition, server: NodeId) -> Iterator[Choice]:
             continue
         elif position.subject.kind != "recording" and (move.word != "write" or disk_of(state)):
             yield Choice(label, reason=reason_against(state, event))
-    yield from _changes_of_members(position, server, possible)
+    yield from _changes_of_members(position, server, standard)
 
 
 def _changes_of_members(

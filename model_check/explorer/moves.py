@@ -6,6 +6,9 @@ sent. Where a server may take one of several steps, ``~2`` after the move names 
 
 A change of the members names servers by digits: ``change-1-12`` asks S1 for the voters S1 and S2,
 ``change-1-12to23`` for a joint configuration, and ``change-1-12plus3`` for S3 as a learner.
+
+An adapter's own event is the rest of its line in a schedule, with ``_`` and two hexadecimal digits
+for each byte that is no letter or digit: ``custom-1-Status_202``.
 """
 
 from __future__ import annotations
@@ -13,7 +16,12 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable
 from typing import NamedTuple, TypeAlias
+from urllib.parse import unquote
 
+from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
+from model_check.oracle.schedules.steps import EventStep
+from model_check.oracle.schedules.writer import event_words
+from model_check.raft.custom_events import as_custom
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -25,6 +33,7 @@ from raft_ref.event_kinds import (
     KINDS_BY_WORD,
     kind_of,
 )
+from raft_ref.files.limits import MAX_RUN_SERVERS
 
 EVENTS: dict[str, ServerEvent] = {
     word: kind.event_with() for word, kind in KINDS_BY_WORD.items() if kind.argument is None
@@ -45,7 +54,7 @@ class Move(NamedTuple):
     """An action of a run."""
 
     word: str
-    """One of `EVENTS`, `NUMBERED` or `FATES`, ``request`` or ``change``."""
+    """One of `EVENTS`, `NUMBERED` or `FATES`, ``request``, ``change`` or ``custom``."""
     number: int
     """The server, or for a fate the message."""
     command: str = ""
@@ -55,6 +64,8 @@ class Move(NamedTuple):
     @property
     def event(self) -> ServerEvent:
         """The event of a move that is no fate."""
+        if self.word == "custom":
+            return _custom_event(self.command)
         if self.word in NUMBERED:
             return NUMBERED[self.word](int(self.command))
         if self.word == "change" and (named := _MEMBERS.fullmatch(self.command)):
@@ -70,11 +81,19 @@ class Move(NamedTuple):
 Moves: TypeAlias = tuple[Move, ...]
 
 _MOVE = re.compile(r"([a-z-]+)-(\d{1,9})(?:-(\w{1,40}))?(?:~(\d{1,9}))?", re.ASCII)
+_CUSTOM = re.compile(r"custom-(\d{1,9})-(\w{1,500})", re.ASCII)
 _MEMBERS = re.compile(r"(?:(\d+)to)?(\d+)(?:plus(\d+))?", re.ASCII)
 
 
 def move_of(server: int, event: ServerEvent, choice: int = 0) -> Move:
     """The move that names an event at a server."""
+    assert not isinstance(event, Receive)
+    if custom := as_custom(event):
+        words = event_words(server, event).split(" ", 2)[2].encode()
+        if custom.like and not kind_of(custom.like).argument:  # a schedule asks the adapter
+            words += f" as {kind_of(custom.like).word}".encode()
+        escaped = re.sub(rb"[^A-Za-z0-9]", lambda found: b"_%02x" % ord(found[0]), words)
+        return Move("custom", server, escaped.decode())
     if isinstance(event, ClientRequest):
         return Move("request", server, event.command, choice)
     if isinstance(event, ChangeRequest):
@@ -82,9 +101,18 @@ def move_of(server: int, event: ServerEvent, choice: int = 0) -> Move:
         new, old, learners = ("".join(map(str, sorted(each))) for each in groups)
         named = (old and f"{old}to") + new + (learners and f"plus{learners}")
         return Move("change", server, named, choice)
-    assert not isinstance(event, Receive)
     kind = kind_of(event)
     return Move(kind.word, server, str(kind.argument_of(event)) if kind.argument else "", choice)
+
+
+def _custom_event(escaped: str) -> ServerEvent:
+    text = f"servers {MAX_RUN_SERVERS}\ncustom 1 {unquote(escaped.replace('_', '%'))}"
+    try:
+        step = parse_text_schedule(text).lines[0].step
+    except ScheduleError:
+        raise AddressError(f"{escaped!r} is no custom event, such as Campaign") from None
+    assert isinstance(step, EventStep)
+    return step.event
 
 
 def write_moves(moves: Iterable[Move]) -> str:
@@ -109,6 +137,9 @@ def _words_before(argument: str) -> tuple[str, ...]:
 
 
 def _move(text: str) -> Move:
+    if custom := _CUSTOM.fullmatch(text):
+        _custom_event(custom[2])
+        return Move("custom", int(custom[1]), custom[2])
     match = _MOVE.fullmatch(text)
     if match is None or match[1] not in _words_before(match[3] or ""):
         raise AddressError(f"{text!r} is no move, such as timeout-1, request-1-v1 or deliver-3")

@@ -17,6 +17,7 @@ from msgspec import Struct
 
 from model_check.explorer.address import UNBOUNDED
 from model_check.explorer.subjects import ExploredSubject, foreign_subject
+from model_check.findings.promises import BrokenPromise
 from model_check.kernel.node import Node, Outcome
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import (
@@ -103,6 +104,7 @@ class FindingStep(Struct, omit_defaults=True):
     disk: FindingDisk | None = None
     members: Members | None = None
     """Only in a run that ends in a broken rule on members. Nothing else reads them."""
+    broken: tuple[BrokenPromise, ...] = ()
 
 
 class FindingRecord(Struct, omit_defaults=True):
@@ -143,6 +145,7 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
             step.state.reads,
             FindingDisk.of(step.state),
             step.state.members if needs_members else None,
+            step.broken,
         )
 
     recording = FindingRecord(
@@ -245,5 +248,11 @@ def _learnt(step: FindingStep, number: int) -> ForeignStep:
     if step.disk is not None:
         state = step.disk.added_to(state)
     return ForeignStep(
-        state, step.messages, step.applied, step.redirect, step.restored, step.answers
+        state,
+        step.messages,
+        step.applied,
+        step.redirect,
+        step.restored,
+        step.answers,
+        broken=step.broken,
     )

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from model_check.explorer.moves import FATES, AddressError, Move, Moves, move_of
 from model_check.explorer.subjects import AnySystem, ExploredSubject
+from model_check.findings.promises import broken_promises
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.contracts import attempt
 from model_check.kernel.counterexample import Moment
@@ -161,13 +162,17 @@ def after(position: LivePosition, move: Move) -> LivePosition | None:
     moment, step = _step(position, action)
     monitor = position.monitor.copy()
     broken = () if step is None else monitor.observe(step)
+    alarms = [RunAlarm(number, rule.id, f"S{moment.node}: {how}") for rule, how in broken]
+    if step is not None:
+        promises = (each.at(step.node) for each in broken_promises(step.outputs))
+        alarms += (RunAlarm(number, each.property, each.explanation) for each in promises)
     following = replace(
         position,
         servers=state.nodes,
         number=number,
         moment=moment,
         text=describe_action(action),
-        alarms=tuple(RunAlarm(number, rule.id, f"S{moment.node}: {how}") for rule, how in broken),
+        alarms=tuple(alarms),
         state=state,
         monitor=monitor,
         actions=(*position.actions, action),

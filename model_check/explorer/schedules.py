@@ -20,6 +20,7 @@ from model_check.oracle.schedules.interpreter import play_once
 from model_check.oracle.schedules.steps import EventStep, TextSchedule
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import understood
+from model_check.raft.custom_events import as_custom
 from raft_ref import ClientRequest, ContactLost, TransferTimeout
 from spec.monitor.profiles import PAPER
 
@@ -85,6 +86,7 @@ def _with_known_commands(schedule: TextSchedule) -> TextSchedule:
     steps = {
         number: replace(step, event=ClientRequest(names[command]))
         for number, (step, command) in requests.items()
+        if not as_custom(step.event)
     }
     lines = [line._replace(step=steps.get(line.number, line.step)) for line in schedule.lines]
     return replace(schedule, lines=lines)

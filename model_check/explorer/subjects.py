@@ -13,11 +13,14 @@ from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignOutcome, ObservedState
 from model_check.oracle.foreign.servers import foreign_system
+from model_check.oracle.foreign.step import can_occur
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup, judgeable
+from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.raft.custom_events import as_custom
 from model_check.raft.disk import monitor_of
 from model_check.raft.most_general import most_general_system
 from model_check.rules.necessity import NECESSITY
@@ -136,6 +139,15 @@ def adapter_subject(setup: ForeignSetup, learner: Learner) -> ExploredSubject:
 
 class _AskedNode(ForeignNode):
     """Servers behind an adapter, of which every failure is shown."""
+
+    def allows(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> bool:
+        """Also any custom event that the adapter declares, so that saved runs can be opened."""
+        if (custom := as_custom(event)) is None:
+            return super().allows(node, state, event)
+        try:
+            return can_occur(self._learner.table.custom.declared(custom), state)
+        except AdapterProtocolError:
+            return False
 
     def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
         failure = self._learner.step((node, state, event)).failure

@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, TypeAlias
 
+from model_check.findings.promises import LibraryPromise
 from model_check.kernel.monitor import Violation
 from raft_ref import NodeId
 from raft_ref.types import ReadId
@@ -44,6 +45,7 @@ GoalKey: TypeAlias = Literal[
     "read-refused",
     "log-grows",
     "leader-deposed",
+    "call-open",
 ]
 """The stable name of a missed goal. Baselines store these names, so they never change."""
 
@@ -92,6 +94,8 @@ class Stall(Violation):
     """The stable name of the way in which the cluster is stuck; empty if only the goal is known."""
     obstacle: str = ""
     """The symptom in words: what is refused, repeated or left undone."""
+    promise: LibraryPromise | None = None
+    """The library's promise, if the missed goal is that a call ends."""
 
     @property
     def label(self) -> str:

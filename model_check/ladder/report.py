@@ -18,6 +18,7 @@ from functools import partial
 from typing import Literal, TypeVar
 
 import msgspec
+from msgspec import UNSET, UnsetType
 
 from model_check.drive.guided.extent import RunExtent
 from model_check.findings.cost import Cost, CostKind
@@ -113,6 +114,8 @@ class CoveragePart(ReportPart, frozen=True, kw_only=True):
     missed_situations: Sequence[str]
     """The situations that the reference often reaches with the same features, and the system under
     test did not. Empty unless the plan was completed without a finding."""
+    custom_events: Mapping[str, Count] | UnsetType = UNSET
+    """How often guided runs have caused each event that the adapter declares itself."""
     healed: Count = 0
     """The number of fault-free phases, at the end of runs, in which the cluster fully recovered."""
     undecided_healing: Mapping[str, Count] = {}
@@ -319,6 +322,7 @@ def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
             not_reached=milestone_names(result, reached=False),
             situations=len(result.situations),
             missed_situations=[*map(str, result.missed_situations)],
+            custom_events=result.custom_events or UNSET,
             healed=result.healed.phases,
             undecided_healing=dict(result.healed.undecided),
             sizes=result.extent,

@@ -141,6 +141,7 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
     yield "bounds", f"each rung has its own: see raft-ref check rungs --of {result.subject.kind}"
     yield "reached", ", ".join(milestone_names(result, reached=True))
     yield "not reached", ", ".join(milestone_names(result, reached=False))
+    yield "own events", ", ".join(f"{name} {n:,}" for name, n in result.custom_events.items())
     yield "situations", _describe_situations(result)
     yield "detection", "" if result.rung_findings else str(result.detection)
 

@@ -221,6 +221,14 @@ class PlanResult(Generic[CounterexampleT]):
         depth = self.fitting_depth
         return f"{text}; " + (f"--depth {depth} would fit" if depth else "no depth would fit")
 
+    @property
+    def custom_events(self) -> dict[str, int]:
+        """How often guided runs have caused each event that the adapter declares itself."""
+        total = Counter[str]()
+        for result in self.results:
+            total.update(result.coverage.custom_events if result.coverage else ())
+        return dict(total)
+
     def _without_effect(self) -> Iterator[str]:
         """Yield a message for each part of the subject that no run has exercised."""
         if "election" not in self.reached:

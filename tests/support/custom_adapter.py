@@ -109,6 +109,8 @@ class CallingServer(AdapterServer):
     def flush(self):
         raft = self.raft
         raft.save()
+        if raft.role == "leader" and not raft.peers:  # the toy commits only on a reply
+            raft.commit = len(raft.log) if raft.last()[0] == raft.term else raft.commit
         outbox, raft.outbox = raft.outbox, []
         if self.is_evicted and any(message["kind"] == "append" for message in outbox):
             self.is_evicted, self.is_fetching = False, True

@@ -26,7 +26,13 @@ from model_check.oracle.adapter.process import AdapterProcess, Unanswered
 
 PROGRAMS = {
     *("adapter.py", "careless_adapter.py", "faulty.py", "feature_bugs.py", "vacuous.py"),
-    *("membership_adapter.py", "core.py", "settings_adapter.py", "snapshot_adapter.py"),
+    *(
+        "membership_adapter.py",
+        "core.py",
+        "settings_adapter.py",
+        "snapshot_adapter.py",
+        "custom_adapter.py",
+    ),
 }
 """The adapters that need no process: they print one reply to each line that they read."""
 

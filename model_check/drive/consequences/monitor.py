@@ -62,7 +62,7 @@ class ConsequenceChecker(RunChecker):
     ) -> None:
         checked = {*bug_rules, *forbidden, *(entry.violates for entry in checks.baseline)}
         checker = replace(checks.checker, ignored=frozenset(RULES_BY_ID) - checked)
-        super().__init__(replace(checks, checker=checker), initial)
+        super().__init__(replace(checks, checker=checker, promises=frozenset()), initial)
         self._bug_rules = bug_rules
         self.broken = frozenset[str]()
         """The checked rules that the run has broken."""

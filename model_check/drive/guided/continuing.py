@@ -15,7 +15,7 @@ failure to do so.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import starmap
 from typing import cast
@@ -28,6 +28,7 @@ from model_check.drive.run import Run
 from model_check.drive.run_checker import RunChecker
 from model_check.drive.servers import MessageT, Servers
 from model_check.findings.cost import CASCADING_VIOLATIONS, CLIENT_ANSWERS
+from model_check.findings.promises import LibraryPromise, is_promise
 from model_check.findings.signature import Signature
 from model_check.raft.situations import Detailed
 from raft_ref import NodeState
@@ -73,7 +74,7 @@ class ContinuingChecker(RunChecker):
         """Check ``step``. Return the first property or rule that it newly violates, or else a
         `CASCADING_VIOLATIONS` property that a known bug violates, or None."""
         violated, broken = self._violated_properties(step, states), self.rules.observe(step)
-        promises = self._newly_broken_promises(step)
+        promises = self.newly_broken_promises(step)
         if not (violated or broken or promises):
             return None
         known = self.known
@@ -97,14 +98,13 @@ class ContinuingChecker(RunChecker):
         self.earlier, self.broken = self.broken, self.broken.union(rules)
         return next(iter((*self.names, *harm)), None)
 
-    def _newly_broken_promises(self, step: MonitoredStep) -> Collection[str]:
-        """Return the labels of the promises that ``step`` is the first of its run to break. After
+    def newly_broken_promises(self, step: MonitoredStep) -> dict[str, LibraryPromise]:
+        """Return the promises that ``step`` is the first of its run to break. After
         harm, a correct library breaks promises, too."""
-        if self.is_harmed or not (broken := self._broken_promises(step)):
-            return ()
-        self._promises = self._promises.difference(broken)
+        if self.is_harmed or not (broken := super().newly_broken_promises(step)):
+            return {}
         self._signatures.update(map(self.known.of_promise, broken.values()))
-        return broken.keys()
+        return broken
 
 
 class ContinuingSearch(GuidedSearch[MessageT]):
@@ -183,6 +183,8 @@ class ContinuingSearch(GuidedSearch[MessageT]):
                 self.coverage.variants.add(run, ending, checker.broken)
         is_late_wrong_answer = run.violated == CLIENT_ANSWERS and not run.is_checked
         if is_late_wrong_answer and not checker.known.accepts_property(CLIENT_ANSWERS):
+            self._offer_witness(run, checker.broken)
+        if is_promise(run.violated) and not run.is_checked:
             self._offer_witness(run, checker.broken)
         self.coverage.known |= checker.known.seen
 

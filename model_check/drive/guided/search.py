@@ -181,6 +181,7 @@ class GuidedSearch(Generic[MessageT]):
             run = plan.environment.run
             since = len(run.moves)
             coverage.runs += 1
+            coverage.custom_events.update(dict.fromkeys(run.servers.custom_events, 0))
             self._go_on(*plan)
             coverage.undecided |= run.checker.rules.undecided
             coverage.extent = greatest([coverage.extent, extent_of(run, since)])

@@ -54,7 +54,7 @@ def with_stall(
     stuck, unmet, _ = period_ends[last]
     repeated = stuck.moves[len(period_ends[first].run.moves) :]
     symptom = symptom_of(RunningCluster(stuck, stall.down), unmet, repeated)
-    stall = replace(stall, goal=unmet.words, key=unmet.key, read=unmet.read)
+    stall = replace(stall, goal=unmet.words, key=unmet.key, read=unmet.read, promise=unmet.promise)
     links = f"all links work but those of {servers_text(stall.down)}" if stall.down else ""
     words = [
         f"from action {stall.begins + 1} on, {links or 'all links work'}, and timers fire fairly"

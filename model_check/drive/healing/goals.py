@@ -140,7 +140,18 @@ class Goals(RunningCluster, Generic[MessageT]):
             return NO_LEADER
         if self._asked.term != self.term(leader):
             self._asked, self._reads = Asked(self.term(leader)), ReadGoals(self.run)
-        return next(self._unmet_goals(leader), None)
+        return next(self._unmet_goals(leader), None) or self._open_call()
+
+    def _open_call(self) -> UnmetGoal | None:
+        """Return the goal that a call ends, which the library promises. It is the last goal, and a
+        known bug's call is the last call, so that these hide nothing."""
+        open_calls, baseline = self.run.servers.open_calls, self.run.checker.known.baseline
+        calls = [(node, call) for node in sorted(self.up) for call in open_calls(self.state(node))]
+        if not calls:
+            return None
+        known = {entry.key.rpartition("/")[2] for entry in baseline}
+        node, (promise, call) = min(calls, key=lambda found: found[1].promise.name in known)
+        return UnmetGoal("call-open", f"{call} does not end at S{node}", promise=promise)
 
     def _unmet_goals(self, leader: NodeId) -> Iterator[UnmetGoal]:
         run, workload, members = self.run, self._workload, self.members(leader)

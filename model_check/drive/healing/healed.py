@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Generic
 
+from model_check.drive.choosers.custom import CustomEventMixer
 from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.healing.disturbances import Disturbance
 from model_check.drive.healing.goals import workloads
@@ -71,6 +72,8 @@ class RunHealer(Generic[MessageT]):
         once the caller has taken it, and has set this to None."""
         self._stalls: set[Signature] = set()
         """The signatures of the stalls so far."""
+        self._promises: set[str] = set()
+        """The labels of the broken promises so far."""
 
     def offer(self, run: Run[MessageT], steps: int) -> None:
         """Heal ``run``, which has just ended, if the budget allows it after this many ``steps`` of
@@ -81,6 +84,14 @@ class RunHealer(Generic[MessageT]):
         # Healing commits what the run has left open. The harm of a known bug would go unnoticed
         # there, and then look like a wrong answer.
         run.checks_answers = not run.checker.known.has_accepted
+        for witness in self._heal_repeatedly(run).promise_witnesses:
+            if self.finding is None and witness.label not in self._promises:
+                self.finding = witness
+                self._promises.add(witness.label)
+
+    def _heal_repeatedly(self, run: Run[MessageT]) -> Run[MessageT]:
+        """Heal and disturb ``run`` in turn, set `finding`, and return the run at the end."""
+        healed = self._healed
         failed: NodeId | None = None
         while run.violated is None:
             choices: list[HealingWorkload] = ["none", *workloads(run)]
@@ -97,19 +108,20 @@ class RunHealer(Generic[MessageT]):
             run = healing.run
             if healing.undecided is not None:
                 healed.undecided[healing.undecided] += 1
-                return
+                return run
             if run.violated is None:
                 healed.phases += 1
                 leader = RunningCluster(run).leader()
                 if leader is None or self._chance.random() >= HEAL_AGAIN_SHARE:
-                    return
+                    return run
                 failed = self._disturb(run, leader)
         if run.stall is not None:
             if self._is_reported(run):
-                return
+                return run
             self._stalls.add(run.checker.known.of_stall(run.stall))
         if run.label not in self._ignored:
             self.finding = run
+        return run
 
     def _is_reported(self, run: Run[MessageT]) -> bool:
         """Whether the stall of ``run`` adds nothing to the earlier ones. To wait out a frequent
@@ -153,7 +165,7 @@ class RunHealer(Generic[MessageT]):
         """Take the moves of a `Disturbance` up to the first violation, and return the server that
         has failed in it, if any."""
         disturbance = Disturbance(run, leader, self._chance)
-        for move in disturbance.moves():
+        for move in CustomEventMixer(run, self._chance, scale=2).mixed(disturbance.moves):
             self._before_each()
             run.take(move)
             self._healed.steps += 1

@@ -41,6 +41,8 @@ def symptom_of(
     cluster: RunningCluster, unmet: UnmetGoal, repeated: Sequence[RunMove[Any]]
 ) -> StallSymptom:
     """Return the symptom of a cluster that takes the ``repeated`` moves, and misses ``unmet``."""
+    if unmet.promise is not None:
+        return StallSymptom(unmet.promise.name)
     leader, messages = cluster.leader(), [*arrived(repeated)]
     if unmet.read is not None and unmet.key != "read-dropped":
         is_local = unmet.read.server == leader

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from model_check.findings.promises import LibraryPromise
 from model_check.findings.stall import GoalKey, StuckRead
 from raft_ref import ChangeRequest, ClientRequest, NodeId, ReadRequest, TransferRequest
 
@@ -29,3 +30,5 @@ class UnmetGoal(NamedTuple):
     """The read that keeps the goal from being reached, if a read does."""
     member: NodeId | None = None
     """The server that lags behind the leader, if the goal is about one."""
+    promise: LibraryPromise | None = None
+    """The library's promise, if the goal is that a call ends."""

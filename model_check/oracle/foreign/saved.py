@@ -28,11 +28,13 @@ def up_to_finding(
 ) -> R:
     """The result of ``play`` that shows the violation of ``name``, without the checks that end the
     run before it. If there is none, the ``first`` result, in which everything was checked."""
-    if name not in {*PROPERTY_NAMES, *RULES_BY_ID, TOTALITY, PROGRESS}:
+    if name not in {*PROPERTY_NAMES, *RULES_BY_ID, TOTALITY, PROGRESS} and not is_promise(name):
         return first
     result, setup = first, replayed(first).setup
     while findings := replayed(result).findings:
         found = findings[0].violation.property
+        if is_promise(name) and promise_finding(replayed(result).uncut, setup, name):
+            return result
         if found == name:
             # If it comes earlier, the user has extended the run to show a consequence.
             run = at_last_breach(name, replayed(result)).run

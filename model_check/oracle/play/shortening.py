@@ -7,6 +7,7 @@ from typing import cast
 
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened
+from model_check.findings.promises import is_promise
 from model_check.kernel.actions import Action
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline
 from model_check.kernel.shortening import in_sweeps, omitting, shorten
@@ -29,10 +30,11 @@ def confirmed_finding(player: Player, found: Finding, deadline: Deadline | None 
     """
     deadline = deadline or Deadline()
     began = deadline.left
+    name = found.label if is_promise(found.label) else found.violation.property
     with deadline.finishing(REPLAY_GRACE):
-        run = Run.of(player.servers, _in_time(found, deadline), only=found.violation.property)
+        run = Run.of(player.servers, _in_time(found, deadline), only=name)
     cost = 0.0 if began is None or deadline.left is None else began - deadline.left
-    if run.violated != found.violation.property:
+    if run.violated != name:
         raise AdapterFailed(
             "the servers are not deterministic: a run violated something, but not when it was "
             "played again"
