@@ -9,7 +9,8 @@ import pytest
 
 from raft_ref import Entry, Members
 from raft_ref.cluster.io import snapshot_files
-from raft_ref.cluster.io.settings import read_settings
+from raft_ref.cluster.io.local_cluster import LocalCluster
+from raft_ref.cluster.io.settings import SECRET, SettingsError, read_settings
 from raft_ref.cluster.io.snapshot_files import DirectoryFiles
 from raft_ref.cluster.io.startup import open_directory
 from raft_ref.cluster.server import jobs
@@ -234,9 +235,49 @@ def test_the_remains_of_a_snapshot_still_count_as_one(fresh, content):
     directory = fresh("stopped")
     (directory / "snapshot-99").write_bytes(content)
     assert "before snapshot-99" in outcome(directory)
-    (directory / "snapshot-99").rename(directory / "snapshot-6")
-    jobs.run_job(jobs.RemoveOlder(write_snapshot(directory, 8)), DirectoryFiles(directory))
-    assert [each.name for each in directory.glob("snapshot-*")] == ["snapshot-8"]
+
+
+@pytest.mark.parametrize(
+    "content", [b"", b"ok", b"\0\0\0\x18ftyp", bytes(4096), b"unknown"], ids=len
+)
+def test_no_job_deletes_or_replaces_a_foreign_file(tmp_path, content):
+    foreign = [tmp_path / name for name in ("snapshot-6", "snapshot-7-" + "a" * 16)]
+    for path in foreign:
+        path.write_bytes(content)
+    write_snapshot(tmp_path, 5)
+    assert "snapshot-6 exists" in write_snapshot(tmp_path, 6).problem
+    latest, offered = write_snapshot(tmp_path, 8), jobs.received_file(9, 1, bytes(32))
+    for job in (jobs.RemoveOlder(latest), jobs.OpenDownload(offered, latest)):
+        jobs.run_job(job, DirectoryFiles(tmp_path))
+    assert sorted(tmp_path.iterdir()) == [*foreign, tmp_path / latest.name]
+    assert {path.read_bytes() for path in foreign} == {content}
+
+
+def test_the_previous_snapshot_is_deleted_even_if_it_is_damaged(tmp_path):
+    previous, latest = write_snapshot(tmp_path, 5), write_snapshot(tmp_path, 8)
+    (tmp_path / previous.name).write_text("damaged")
+    jobs.run_job(jobs.RemoveOlder(latest, previous), DirectoryFiles(tmp_path))
+    assert [*tmp_path.iterdir()] == [tmp_path / latest.name]
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "server-2/raft.db",
+        "server-5/raft.db-wal",
+        "server-1/trace.ndjson",
+        "server-3/snapshot-4",
+        "server-2",
+        SECRET,
+    ],
+)
+def test_a_local_cluster_writes_nothing_into_a_directory_that_it_refuses(tmp_path, name):
+    (path := tmp_path / name).parent.mkdir(exist_ok=True)
+    path.write_bytes(bytes(8))
+    before = set(tmp_path.rglob("*"))
+    with pytest.raises(SettingsError, match=path.name):
+        LocalCluster(tmp_path, 3)
+    assert set(tmp_path.rglob("*")) == before
 
 
 def test_a_new_server_starts_beside_notes_on_snapshots(tmp_path):

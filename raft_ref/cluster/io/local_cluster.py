@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import secrets
 import signal
 import socket
@@ -10,6 +11,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType
@@ -18,16 +20,20 @@ from typing import Any, Self, TypeAlias, TypeVar
 from raft_ref.cluster.io.admin import Admin
 from raft_ref.cluster.io.client import Client, ClientError
 from raft_ref.cluster.io.durable import write_durably
-from raft_ref.cluster.io.secret import make_secret, read_password
+from raft_ref.cluster.io.secret import make_secret, read_password, read_secret
 from raft_ref.cluster.io.server_process import ServiceError
 from raft_ref.cluster.io.settings import (
+    DATABASE,
     SECRET,
+    TRACE,
     Address,
     Options,
     Settings,
     SettingsError,
     read_settings,
 )
+from raft_ref.cluster.io.snapshot_files import DirectoryFiles
+from raft_ref.cluster.server.jobs import snapshot_names
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.compat.changes import renamed_keywords, renamed_methods
 from raft_ref.entry.systems import require
@@ -189,6 +195,7 @@ class LocalCluster:
         self.directory = directory
         paths = [directory / f"server-{number}" / SETTINGS for number in range(1, servers + 1)]
         if not any(directory.glob(f"server-*/{SETTINGS}")):
+            _require_unused(directory, paths)
             _write_settings(paths, links or {}, trace, more)
         self._options = options
         self.members: dict[NodeId, Member] = {}
@@ -338,6 +345,24 @@ def wait_for(poll: Callable[[], T | None], what: str, within: Seconds = 30.0) ->
             raise TimeoutError(f"waited {within:g} s in vain for {what}")
         time.sleep(0.05)
     return found
+
+
+def _require_unused(directory: Path, settings: list[Path]) -> None:
+    """Refuse a directory in which new servers would not start, before anything is written."""
+    for folder in (path.parent for path in settings):
+        if os.path.lexists(folder) and not folder.is_dir():
+            raise SettingsError(f"{folder} is no directory: move it, or choose another directory")
+    for folder in sorted(directory.glob("server-*/")):
+        data = [path.name for name in (f"{DATABASE}*", TRACE) for path in folder.glob(name)]
+        with suppress(OSError):  # writing the settings reports a folder that cannot be used
+            data += snapshot_names(DirectoryFiles(folder))
+        if data:
+            raise SettingsError(
+                f"{folder} has {min(data)}, but no {SETTINGS}: restore the settings of all "
+                "servers, or choose another directory for a new cluster"
+            )
+    if (directory / SECRET).exists():
+        read_secret(directory / SECRET)
 
 
 def _write_settings(paths: list[Path], links: Links, trace: bool, more: str) -> None:

@@ -81,6 +81,8 @@ CLIENTS_TIMEOUT = 5.0
 LONG_TIMEOUT = 50.0
 """An election timeout of this many seconds was probably meant as milliseconds."""
 
+DATABASE = "raft.db"
+TRACE = "trace.ndjson"
 SECRET = "secret"  # noqa: S105 - a name
 PASSWORD = "password"  # noqa: S105 - a name
 OPTIONS: Mapping[str, str] = {
@@ -159,12 +161,12 @@ class Settings:
     @property
     def database_path(self) -> Path:
         """The file with the persistent state."""
-        return self.directory / "raft.db"
+        return self.directory / DATABASE
 
     @property
     def trace_path(self) -> Path:
         """The file with the trace."""
-        return self.directory / "trace.ndjson"
+        return self.directory / TRACE
 
 
 class _Tls(Struct, frozen=True, forbid_unknown_fields=True):

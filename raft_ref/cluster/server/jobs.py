@@ -5,7 +5,8 @@ for each, away from the server's loop, and gives the result to the server as an 
 `WriteSnapshot` may run beside other jobs. Those run one at a time, in their order.
 
 A file counts only once the database names it, and is synced before that. So a snapshot replaces the
-previous one atomically, and what a crash leaves of another file is deleted or resumed.
+previous one atomically, and what a crash leaves of another file is deleted or resumed. A name alone
+does not show who wrote a file, so an old file is deleted only if it begins as its snapshot does.
 
 ======================================  ===========================================================
 ``snapshot-INDEX``                      written by this server
@@ -113,6 +114,8 @@ class RemoveOlder:
     """Delete the files that the present snapshot has superseded."""
 
     file: SnapshotFile
+    previous: SnapshotFile | None = None
+    """The snapshot that the database named before. It is deleted even if it is damaged."""
 
 
 FileJob: TypeAlias = (
@@ -189,7 +192,7 @@ def tidy(file: SnapshotFile | None, files: SnapshotFiles) -> None:
         is_resumable = is_received and index > (file.index if file else 0)
         if not is_resumable and (file is None or name != file.name):
             with suppress(OSError):
-                if begins_snapshot(index, partial(files.read, name)):
+                if _is_snapshot(name, index, files):
                     files.remove(name)
 
 
@@ -207,17 +210,25 @@ def _run(job: FileJob, files: SnapshotFiles) -> JobResult:
             return _append(files, file.name, offset, data)
         case LoadDownload(file):
             return load(file, files)
-        case RemoveOlder(file):
-            for name, index, _ in _snapshots(files):
-                if index <= file.index and name != file.name:
-                    files.remove(name)
+        case RemoveOlder():
+            _remove_older(job, files)
             return None
         case _:
             assert_never(job)
 
 
-def _write(job: WriteSnapshot, files: SnapshotFiles) -> SnapshotFile:
+def _remove_older(job: RemoveOlder, files: SnapshotFiles) -> None:
+    if job.previous is not None and job.previous.name != job.file.name:
+        files.remove(job.previous.name)
+    for name, index, _ in _snapshots(files):
+        if index <= job.file.index and name != job.file.name and _is_snapshot(name, index, files):
+            files.remove(name)
+
+
+def _write(job: WriteSnapshot, files: SnapshotFiles) -> SnapshotFile | JobFailure:
     name, size, checksum = _own_name(job.index), 0, sha256()
+    if name in files.names() and not _is_snapshot(name, job.index, files):
+        return JobFailure(f"{name} exists, and is no snapshot; the next entry gives another name")
     files.remove(name)
     for block in blocks_of(job.index, job.image):
         checksum.update(block)
@@ -235,8 +246,9 @@ def _read(job: ReadChunk, files: SnapshotFiles) -> bytes:
 
 def _open(job: OpenDownload, files: SnapshotFiles) -> int:
     file = job.file
-    for name, _, is_received in _snapshots(files):
-        if is_received and name not in (file.name, job.keep and job.keep.name):
+    for name, index, is_received in _snapshots(files):
+        is_needed = name in (file.name, job.keep and job.keep.name)
+        if is_received and not is_needed and _is_snapshot(name, index, files):
             files.remove(name)
     if files.size(file.name) > file.size:
         files.remove(file.name)
@@ -263,6 +275,14 @@ def _snapshots(files: SnapshotFiles) -> list[tuple[str, Index, bool]]:
     found = filter(None, map(_NAME.fullmatch, files.names()))
     named = [(each[0], int(each[1]), each[2] is not None) for each in found]
     return [each for each in named if each[2] or not _is_foreign(each[0], files)]
+
+
+def _is_snapshot(name: str, index: Index, files: SnapshotFiles) -> bool:
+    """Whether a file surely is the snapshot at ``index``, or its beginning."""
+    try:
+        return begins_snapshot(index, partial(files.read, name))
+    except OSError:
+        return False
 
 
 def _is_foreign(name: str, files: SnapshotFiles) -> bool:

@@ -133,8 +133,8 @@ class Snapshots:
 
     def _rebase(self, file: SnapshotFile) -> None:
         assert self._replica.state.log.snapshot_index == file.index
+        self._effects.jobs.append(RemoveOlder(file, self.compaction.base))
         self.compaction.rebase(file)
-        self._effects.jobs.append(RemoveOlder(file))
 
     def _send_chunk(self, job: ReadChunk, result: JobResult) -> None:
         self._reading -= 1
