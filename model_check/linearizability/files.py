@@ -49,6 +49,7 @@ _SIGNS: Sequence[tuple[HistoryFormat, re.Pattern[bytes]]] = (
 _OF_A_RUN = re.compile(r"(?:history|results|test|jepsen)\.[a-z.]+|independent")
 """The other files of a run. They repeat the history, or have none."""
 _FIRST_EVENT = re.compile(rb'[^}]*index"?:? ?0\b')
+_LINE_ENDS = (b"\n", b"\r\n", b"\r")
 _MAP = re.compile(rb":type :invoke\b")
 
 
@@ -59,6 +60,8 @@ class HistoryFile(InputFile):
         super().__init__(path)
         self.skipped = Skipped()
         self._head: list[bytes] = []
+        self._line_ends = bytearray()
+        """For each line, the position of its end in `_LINE_ENDS`."""
         self._rest = super().chunks()
         self.has_events = True
         """Whether its beginning has an operation or an invocation."""
@@ -73,6 +76,18 @@ class HistoryFile(InputFile):
         """Close the file until it is read, if it can be opened again."""
         if self.path.is_file():
             self._head, self._rest = [], super().chunks()
+            self._line_ends.clear()
+
+    def _with_line_feeds(self, text: bytes) -> bytes:
+        if b"\r" in text:
+            self._line_ends.extend(map(_LINE_ENDS.index, re.findall(rb"\r\n?|\n", text)))
+        else:
+            self._line_ends.extend(bytes(text.count(b"\n")))
+        return super()._with_line_feeds(text)
+
+    def _end_before(self, number: int) -> str:
+        """The line end before the line with this number, as the file has it."""
+        return _LINE_ENDS[self._line_ends[number - 2]].decode() if number > 1 else ""
 
     def _recognised(self) -> HistoryFormat:
         length, has_map = 0, False
@@ -103,7 +118,7 @@ class HistoryFile(InputFile):
         if self.format == "json":
             return events.json_events(self, self.skipped)
         lines = self.lines() if self.format == "edn" else events.maps_in_log(self, self.skipped)
-        return events.edn_events(self, lines, self.skipped)
+        return events.edn_events(self, lines, self.skipped, self._end_before)
 
 
 class LoadedHistory(NamedTuple):

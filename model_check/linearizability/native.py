@@ -9,7 +9,13 @@ from typing import Any
 import msgspec
 
 from model_check.linearizability.clocks import HistoryClock
-from model_check.linearizability.format import DECODER, OPERATIONS, AnyOperationLine
+from model_check.linearizability.format import (
+    DECODER,
+    OPERATIONS,
+    AnyOperationLine,
+    CompareAndSetLine,
+)
+from model_check.linearizability.json_numbers import EXACT_PARSER, LongNumber
 from raft_ref.files.loggers import has_level, is_logger_field, plain
 from raft_ref.files.records import Loose, RecordFormat, Skipped, as_json, records
 from raft_ref.files.sources import InputFile
@@ -29,7 +35,22 @@ def _is_operation(value: dict[str, Any]) -> bool:
     return len(names & _FIELDS) > 3 and (is_timed or not has_level(value))
 
 
-_FORMAT = RecordFormat(DECODER.decode, _is_operation, re.compile(r'["\']invoked\\*["\']\s*:'))
+def _decode(line: bytes) -> AnyOperationLine:
+    """A clean operation. The fast decoder rounds fractions, so no value may be a fraction."""
+    operation: AnyOperationLine = DECODER.decode(line)
+    value = getattr(operation, "value", operation.result)
+    if (
+        type(value) is float
+        or (type(operation) is CompareAndSetLine and type(operation.expected) is float)
+        or (type(value) is tuple and any(type(step[2]) is float for step in value))
+    ):
+        raise ValueError
+    return operation
+
+
+_FORMAT = RecordFormat(
+    _decode, _is_operation, re.compile(r'["\']invoked\\*["\']\s*:'), parser=EXACT_PARSER
+)
 
 
 def read_lines(source: InputFile, skipped: Skipped, clock: HistoryClock) -> list[AnyOperationLine]:
@@ -55,9 +76,9 @@ def _is_misspelt(name: str) -> bool:
 def _respell(fields: dict[str, Any]) -> None:
     """Rewrite times that are quoted numbers, and results such as ``true`` and ``"ok"``."""
     for name in "invoked", "responded":
-        if isinstance(time := fields.get(name), str) and re.fullmatch(
-            r"[0-9]{1,30}(\.[0-9]+)?", time
-        ):
+        if isinstance(time := fields.get(name), LongNumber):
+            fields[name] = float(time)
+        elif isinstance(time, str) and re.fullmatch(r"[0-9]{1,30}(\.[0-9]+)?", time):
             fields[name] = float(time) if "." in time else int(time)
     kind, result = fields.get("operation"), fields.get("result")
     if kind in ("cas", "del"):

@@ -18,7 +18,7 @@ from raft_ref.files.indented import BegunRecord, begins_object
 from raft_ref.files.limits import MAX_LINE, MAX_NESTING, is_too_deep, open_objects, size
 from raft_ref.files.loggers import Piece, cleaned, is_logger_field, piece_of_line, piece_of_object
 from raft_ref.files.sources import InputFile
-from raft_ref.files.syntax import NotJson, parse_at, syntax_problem
+from raft_ref.files.syntax import PARSER, NotJson, parse_at, syntax_problem
 
 T = TypeVar("T")
 
@@ -41,6 +41,8 @@ class RecordFormat(Generic[T]):
     """Is found in text that is meant as a record. If it has none, that is an error."""
     nesting: int = MAX_NESTING
     """The limit on the nesting of a clean record."""
+    parser: json.JSONDecoder = PARSER
+    """Parses the records that are not clean."""
 
 
 class Loose(NamedTuple):
@@ -206,7 +208,7 @@ class _Search:
                 start = _opening_quote(text, end, start)
             hinted = hinted or self._form.hint.search(text, end, start)
             try:
-                value, end = parse_at(text, start)
+                value, end = parse_at(text, start, self._form.parser)
             except NotJson as error:
                 is_bare = opening[0].endswith('"') and not text[:start].strip(_PUNCTUATION)
                 is_last = error.is_cut and self._source.is_open_ended

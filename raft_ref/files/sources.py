@@ -84,10 +84,11 @@ class InputFile:
         for chunk in self._encoded(self._unpacked(self._raw())):
             text = held + chunk
             held = b"\r" * text.endswith(b"\r")
-            if b"\r" in text:
-                text = text.removesuffix(held).replace(b"\r\n", b"\n").replace(b"\r", b"\n")
-            yield text
-        yield b"\n" * len(held)
+            yield self._with_line_feeds(text.removesuffix(held))
+        yield self._with_line_feeds(held)
+
+    def _with_line_feeds(self, text: bytes) -> bytes:
+        return text.replace(b"\r\n", b"\n").replace(b"\r", b"\n") if b"\r" in text else text
 
     def _batches(self) -> Iterator[Iterator[tuple[int, bytes]]]:
         begun: list[bytes] = []

@@ -8,7 +8,7 @@ from typing import Any
 
 from raft_ref.files.limits import MAX_NESTING, is_too_deep
 
-_DECODER = json.JSONDecoder(strict=False)
+PARSER = json.JSONDecoder(strict=False)
 _CUT_TOKEN = re.compile(r"(?:t|tr|tru|f|fa|fal|fals|n|nu|nul|-|\.|[eE][-+]?|\\?u[0-9a-fA-F]{0,4})?")
 _NEW_LINE = re.compile(r'\{\s*"')
 
@@ -34,7 +34,7 @@ class NotJson(ValueError):
         return before.count("\n"), begun + rest, len(begun)
 
 
-def parse_at(text: str, start: int) -> tuple[Any, int]:
+def parse_at(text: str, start: int, parser: json.JSONDecoder = PARSER) -> tuple[Any, int]:
     """The JSON value that begins at an index, and the index after it.
 
     Raises:
@@ -42,7 +42,7 @@ def parse_at(text: str, start: int) -> tuple[Any, int]:
         RecursionError: if it is nested too deep.
     """
     try:
-        value, end = _DECODER.raw_decode(text, start)
+        value, end = parser.raw_decode(text, start)
     except json.JSONDecodeError as error:
         raise _explained(text, start, error) from None
     except ValueError:
@@ -92,7 +92,7 @@ def _has_later_object(text: str, start: int, index: int) -> bool:
     near = _NEW_LINE.search(text, index, index + 200)
     for begin in (last, near.start() if near else -1):
         try:
-            if begin > start and not text[_DECODER.raw_decode(text, begin)[1] :].strip():
+            if begin > start and not text[PARSER.raw_decode(text, begin)[1] :].strip():
                 return True
         except ValueError:
             continue

@@ -22,7 +22,9 @@ true | "true" | nil | "nil" | [] = () | {} | #{} | "[]" | "#{}" | ["a" "b"] | ["
 #a/b 1 = #a/b #_ 2 1 | #a/c 1 | #"\d" | #"d" | "d" | #{1 :a} = #{:a 1} | #{1 ":a"}
 #inst "2020-01-01T01:00:00.000+01:00" = #inst "2020-01-01T00:00:00Z" = #inst "2020" | "2020"
 #inst "2020-01-01T00:00:00.000000001-00:00" | #uuid "1E-AB" = #uuid "1e-ab" | "1e-ab"
-"""
+[3] = [3#_2] = [3#_#{2}] | [b] | [b#_2] | [b c] = [b^:m c] | :b~c | :b~d | :b | b~c
+#inst "2016-12-31T23:59:60Z" = #inst "2017-01-01T00:59:60+01:00" | #inst "2016-12-31T23:59:59Z"
+""".replace("~", "\N{NO-BREAK SPACE}")
 VALUES = [
     (number, text)
     for number, group in enumerate(CLASSES.strip().replace("\n", " | ").split(" | "))
@@ -51,8 +53,8 @@ def test_only_equal_values_and_keys_are_equal(read, form, shape):
         assert found == {one[0] == other[0]}, (one, other)
 
 
-def test_a_string_keeps_its_lines(read):
-    text = "a, \n\n  \n b"
+@pytest.mark.parametrize("text", ["a, \n\n  \n b", "a\rb", "a\r\n\r \nb\r"])
+def test_a_string_keeps_its_lines(read, text):
     assert read(maps(columns("write X")).replace("X", f'"{text}"')).lines()[0].value == text
 
 
@@ -239,3 +241,57 @@ def test_an_unwritten_key_or_a_key_that_is_a_pair_is_ambiguous(read, calls):
 def test_a_tab_of_rsyslog_is_data_in_a_string(read):
     log = columns('write "a#011"').replace("\t", "#011")
     assert read(log).lines()[0].value == "a#011"
+
+
+JSON_EVENTS = """{"process": 0, "type": "invoke", "f": "write", "value": %s}
+{"process": 0, "type": "ok", "f": "write"}
+{"process": 0, "type": "invoke", "f": "read"}
+{"process": 0, "type": "ok", "f": "read", "value": %s}"""
+OPERATIONS = """
+{"operation":"set","client":0,"key":0,"value":%s,"invoked":0,"responded":1,"result":"OK"}
+{"operation":"get","client":0,"key":0,"invoked":1.5000000000000000001,"responded":2,"result":%s}"""
+
+
+@pytest.mark.parametrize(
+    "form",
+    [JSON_EVENTS, "[" + JSON_EVENTS.replace("\n", ",") + "]", OPERATIONS],
+    ids=["lines", "array", "operations"],
+)
+@pytest.mark.parametrize(
+    ("written", "same", "other"),
+    [
+        ("0.100000000000000001", "1.000000000000000010e-1", "0.1"),
+        ("9007199254740993.0", "9007199254740993", "9007199254740992"),
+        ("1e-400", "10e-401", "0"),
+        ("1e4000", "10e3999", "2e4000"),
+    ],
+)
+def test_all_digits_of_a_number_in_json_count(read, form, written, same, other):
+    found = [verdict_of(judge_history(read(form % (written, each)))) for each in (same, other)]
+    assert found == ["linearizable", "not-linearizable"]
+
+
+@pytest.mark.parametrize(
+    ("updates", "other_key"),
+    [
+        (["write [1 [1 5]]"], ["write [2 [3 4]]", "read 2 -> ok [3 4]"]),
+        (["append [1 1]", "append [1 5]"], ["append [2 3]", "read 2 -> ok [3]"]),
+    ],
+)
+def test_an_answer_that_begins_with_its_key_may_be_the_value(read, updates, other_key):
+    calls = [*updates, "read 1 -> ok [1 5]"]
+    with pytest.raises(InputError, match="may be a value, or the key with a value"):
+        read(columns(*calls))
+    assert verdict_of(judge_history(read(columns(*calls, *other_key)))) == "linearizable"
+
+
+def test_a_stale_bare_answer_does_not_pass_as_the_key_with_a_value(read):
+    calls = "write [1 [1 5]]", "write [1 5]", "read 1 -> ok 5", "read 1 -> ok [1 5]"
+    assert verdict_of(judge_history(read(columns(*calls)))) == "not-linearizable"
+
+
+def test_only_usual_names_of_the_value_field_may_vary(read):
+    text = columns("write {:key 1 :value 5}", "read {:key 1} -> ok {:key 1 :result 5}")
+    assert verdict_of(judge_history(read(text))) == "linearizable"
+    with pytest.raises(InputError, match="their fields are :error and :value"):
+        read(text.replace(":result", ":error"))

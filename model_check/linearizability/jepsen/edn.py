@@ -22,7 +22,9 @@ from raft_ref.files.limits import MAX_LINE, MAX_NESTING, size
 _TOKEN = re.compile(
     r"""[\s,\x1a]*+(
         "(?:[^"\\]++|\\.)*+(?:"|\\?$) | ;.* | \#[{_] | \#<[^>]*> | \\.\w* | \^
-        | [^\s,\x1a"();\[\]{}\\]++ | . | \Z
+        | [+-]?[0-9][^\s,\x1a"();\[\]{}\\^\#]*+  # unlike a name, a number ends before a hash
+        | (?:[^\s,\x1a"();\[\]{}\\^]++|[\x85\xa0\u2007\u202f])++  # no spaces to Clojure
+        | . | \Z
     )""",
     re.VERBOSE | re.DOTALL,
 )
@@ -63,8 +65,8 @@ class EdnParser:
         """Whether the next line continues a string."""
         return bool(self.unfinished) and self.unfinished[-1][0] == '"'
 
-    def feed(self, line: str) -> Iterator[Any]:
-        """The forms that end in the next line.
+    def feed(self, line: str, line_end: str = "\n") -> Iterator[Any]:
+        """The forms that end in the next line. The ``line_end`` before it may be part of a string.
 
         Raises:
             NotEdn: if it cannot be parsed.
@@ -75,7 +77,7 @@ class EdnParser:
             cause = f"the record is longer than {size(MAX_LINE)}, which is the limit"
             raise NotEdn(cause, "look for a bracket or a quote that is not closed")
         if self.is_in_string:
-            line = '"\n' + line
+            line = f'"{line_end}{line}'
         for token in filter(None, _TOKEN.findall(line)):
             value = token if token[0] == ":" else self._value(token)
             while self._prefixes and value is not _DISCARD and self._prefix:

@@ -85,7 +85,7 @@ def _number(token: str) -> int | float | str | None:
         # Python converts no more than some thousand digits.
         return int(digits, 8 if found[1] else 0) if len(digits) < 3000 else f"#integer {digits}"
     if _FLOAT.fullmatch(token):
-        return _decimal(token[:-1]) if token[-1] == "M" else double(float(token))
+        return f"{canonical_decimal(token[:-1])}M" if token[-1] == "M" else double(float(token))
     if found := _RATIO.fullmatch(token):
         above, below = map(int, found.groups())
         common = gcd(above, below)
@@ -93,12 +93,12 @@ def _number(token: str) -> int | float | str | None:
     return None
 
 
-def _decimal(digits: str) -> str:
-    """Exactly, but without trailing zeros, which Clojure's equality ignores."""
+def canonical_decimal(digits: str) -> str:
+    """A decimal number with all its digits but trailing zeros, which equality ignores."""
     from decimal import MAX_EMAX, MIN_EMIN, Context, Decimal  # few histories need it
 
     exact = Context(prec=len(digits), Emin=MIN_EMIN, Emax=MAX_EMAX)
-    return f"{Decimal(digits).normalize(exact) or 0}M"
+    return str(Decimal(digits).normalize(exact) or 0)
 
 
 def _character(name: str) -> str:
@@ -109,13 +109,14 @@ def _character(name: str) -> str:
 
 def _instant(text: str) -> str:
     """In UTC, with all digits of the fraction. Clojure lets the later parts be left out."""
-    from datetime import UTC, datetime  # few histories need it
+    from datetime import UTC, datetime, timedelta  # few histories need it
 
     if found := _INSTANT.fullmatch(text.upper()):
         given, fraction, zone = found.groups("")
         with suppress(ValueError, OverflowError):
-            time = datetime.fromisoformat(
-                given + "0000-01-01T00:00:00"[len(given) :] + (zone or "Z")
-            )
+            whole = given + "0000-01-01T00:00:00"[len(given) :]
+            # To Clojure, a leap second is the first second of the next minute.
+            time = datetime.fromisoformat(whole[:16] + (zone or "Z"))
+            time += timedelta(seconds=int(whole[17:]))
             return f"{time.astimezone(UTC).isoformat()[:19]}.{fraction.rstrip('0') or 0}Z"
     return text

@@ -13,6 +13,7 @@ import msgspec
 
 from model_check.linearizability.jepsen.edn import EdnParser, NotEdn, first_form
 from model_check.linearizability.jepsen.edn_values import as_text, atom, content, double, string
+from model_check.linearizability.json_numbers import EXACT_PARSER, LongNumber, exact_number
 from raft_ref.files.loggers import cleaned, piece_of_object, without_colours
 from raft_ref.files.records import Loose, RecordFormat, Skipped, records
 from raft_ref.files.sources import InputFile, decoded
@@ -30,7 +31,7 @@ _TYPES = {
 _FIELDS = (":process", ":type", ":f", ":key", ":value", ":time")
 _SECOND_RUN = "a second run begins here", "put each run in a file of its own"
 _WORD = re.compile(rb":?[a-z][a-z-]*")
-_FLAT = re.compile(rb'\[[^"\[\](){};#^\\]*\]')
+_FLAT = re.compile(rb'\[[^"\[\](){};#^\\\x80-\xff]*\]')
 
 
 class _Values(dict[bytes, Any]):
@@ -91,11 +92,14 @@ def _learn(layouts: list[_Layout], keys: tuple[str, ...], count: int) -> None:
 
 
 def edn_events(  # noqa: C901 - for speed
-    source: InputFile, lines: Iterable[tuple[int, bytes]], skipped: Skipped
+    source: InputFile,
+    lines: Iterable[tuple[int, bytes]],
+    skipped: Skipped,
+    end_before: Callable[[int], str] = lambda _: "\n",
 ) -> Iterator[JepsenEvent]:
     """The events in lines of EDN: maps, with or without a vector or list around them.
 
-    A logger's lines may stand between them.
+    A logger's lines may stand between them. ``end_before`` gives the line end before a line.
 
     Raises:
         InputError: if they have anything else, or end in the middle of a form.
@@ -122,14 +126,14 @@ def edn_events(  # noqa: C901 - for speed
                     break
             else:
                 for blank in range(parsed + 1, number) if parser.is_in_string else ():
-                    yield from parser.feed(decoded(source.recent_line(blank)))
+                    yield from parser.feed(decoded(source.recent_line(blank)), end_before(blank))
                 parsed = number
                 is_logged = is_between and not parser.wrapper and _LOGGED.match(line)
                 text = _map_in(line) if is_logged else line
                 if is_logged and not text and not _OF_MAP.search(line):
                     _skip(skipped, number, line)
                     continue
-                for form in parser.feed(decoded(text or line)):
+                for form in parser.feed(decoded(text or line), end_before(number)):
                     yield _event_of_map(form, source, number, is_first=not seen)
                     seen[keys := tuple(form)] += 1
                     if len(layouts) < _MOST_LAYOUTS:
@@ -222,8 +226,11 @@ def _is_event(value: object) -> bool:
     return isinstance(value, dict) and "f" in value and ("type" in value or "process" in value)
 
 
+_JSON = msgspec.json.Decoder(float_hook=exact_number)
+
+
 def _decode_event(line: bytes) -> Any:
-    value = msgspec.json.decode(line)
+    value = _JSON.decode(line)
     if not _is_event(value):
         raise ValueError
     return value
@@ -236,6 +243,8 @@ def _as_edn(value: Any) -> Any:
         return {json_key(key): _as_edn(each) for key, each in value.items()}
     if isinstance(value, float):  # JSON has one kind of numbers
         return int(value) if value.is_integer() else double(value)
+    if isinstance(value, LongNumber):
+        return f"{value}M"
     if isinstance(value, bool):
         return str(value).lower()
     return string(value) if isinstance(value, str) else value
@@ -252,7 +261,9 @@ def json_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
     Raises:
         InputError: if one is malformed.
     """
-    form = RecordFormat(_decode_event, _is_event, re.compile(r"""["']f\\*["']\s*:"""))
+    form = RecordFormat(
+        _decode_event, _is_event, re.compile(r"""["']f\\*["']\s*:"""), parser=EXACT_PARSER
+    )
     for count, (number, record) in enumerate(records(source, form, skipped)):
         given = record.value if isinstance(record, Loose) else record
         fields = {f":{name.removeprefix(':')}": _as_edn(each) for name, each in given.items()}

@@ -12,7 +12,7 @@ from functools import partial
 from itertools import chain
 from typing import Any
 
-from model_check.linearizability.jepsen.calls import JepsenCall
+from model_check.linearizability.jepsen.calls import JepsenCall, event_error
 from model_check.linearizability.jepsen.edn_values import as_text, content
 from model_check.linearizability.jepsen.events import JepsenEvent, json_key
 from model_check.linearizability.jepsen.operations import function_of, is_pair, is_transaction
@@ -20,6 +20,7 @@ from model_check.linearizability.jepsen.operations import function_of, is_pair, 
 _RECORD = re.compile(r"#[\w./-]+ [{\[]")
 """The beginning of the text of a tagged collection."""
 _KEY_FIELDS = (":key", ":k", '"key"')
+_VALUE_FIELDS = frozenset({":value", ":val", ":v", ":result"})
 _SWAP_FIELDS = ((":from", ":to"), (":old", ":new"), (":expected", ":value"), (":expected", ":new"))
 
 
@@ -76,7 +77,11 @@ def has_named_locks(calls: Sequence[JepsenCall]) -> bool:
 def as_pairs(
     calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent] = (), *, is_json: bool = False
 ) -> Sequence[JepsenCall]:
-    """The calls with ``[key value]`` in place of other ways to write a key; else ``calls``."""
+    """The calls with ``[key value]`` in place of other ways to write a key; else ``calls``.
+
+    Raises:
+        InputError: if the history leaves open which part of an answer is the value.
+    """
     if has_named_locks(calls):
         return [(_with_value(it, (it[4], None)), start, ok, end) for it, start, ok, end in calls]
     first = next(_updates(calls, failed), None)
@@ -84,6 +89,7 @@ def as_pairs(
         return calls
     split: Callable[[Any], Any] = _split_pair
     spell: Callable[[Any], Any] | None = None
+    field = None
     if type(first[4]) is dict:
         asked = [call[0][4] for call in calls if _has_argument(call)]
         field = _key_field(first[4], next(iter(asked), None))
@@ -97,9 +103,64 @@ def as_pairs(
         split = partial(_split_map, field, is_whole=not asked)
     elif not is_pair(first[4]) or all(e[0][4] is None or is_pair(e[0][4]) for e in calls):
         return calls
-    changed = list(filter(None, (_as_pair(call, split, spell) for call in calls)))
-    is_keyed = len(changed) == len(calls) and not _may_name_the_whole(changed, first)
-    return changed if is_keyed else calls
+    is_bare = _has_bare_answers(calls, split, spell)
+    changed = list(filter(None, (_as_pair(call, split, spell, is_bare=is_bare) for call in calls)))
+    if len(changed) < len(calls) or _may_name_the_whole(changed, first):
+        return calls
+    if field:
+        _require_one_value_field(calls, field)
+    return changed
+
+
+def _has_bare_answers(
+    calls: Sequence[JepsenCall], split: Callable[[Any], Any], spell: Callable[[Any], Any] | None
+) -> bool:
+    """Whether reads of a bare key get the value alone, even if it is a collection.
+
+    After ``write [1 [1 5]]``, the answer ``[1 5]`` to ``read 1`` is the right value, or the key
+    with a wrong value. Only the answers of other reads show which.
+
+    Raises:
+        InputError: if there is such an answer, and the others do not decide.
+    """
+    stored: set[tuple[bool, str, str]] = set()  # whether it is appended, the key and the value
+    for (_, _, f, _, value, *_), *_ in calls:
+        if (name := function_of(f)) != "read" and (pair := split(value)):
+            new = pair[1][1] if name == "cas" and is_pair(pair[1]) else pair[1]
+            stored.add((name == "append", as_text(pair[0]), as_text(new)))
+
+    def is_stored(key: str, value: Any) -> bool:
+        is_list = type(value) is tuple and all((True, key, as_text(it)) in stored for it in value)
+        return is_list or (False, key, as_text(value)) in stored
+
+    forms: dict[tuple[bool, bool], JepsenEvent] = {}  # by whether it may be bare, and keyed
+    for (_, _, f, _, asked, *_), _, ok, _ in calls:
+        if ok and None not in (asked, ok[4]) and function_of(f) == "read" and not split(asked):
+            key, pair = _bare_key(asked, spell), split(ok[4])
+            forms.setdefault((is_stored(as_text(key), ok[4]), bool(pair) and pair[0] == key), ok)
+    is_bare, is_keyed = (True, False) in forms, (False, True) in forms
+    if (True, True) in forms and is_bare == is_keyed:
+        raise event_error(
+            forms[True, True],
+            "the keys are ambiguous: the answer may be a value, or the key with a value",
+            "invoke each read with [key nil], and complete it with [key value]",
+        )
+    return is_bare and not is_keyed
+
+
+def _require_one_value_field(calls: Sequence[JepsenCall], key_field: str) -> None:
+    """Refuse ``{:key 1 :a 5}`` beside ``{:key 1 :b 5}``: the name may or may not be data."""
+    names: set[str] = set()
+    for invocation, _, ok, _ in calls:
+        event = {"read": ok, "write": invocation}.get(function_of(invocation[2]) or "")
+        if event and type(event[4]) is dict and len(event[4]) == 2:
+            names |= {name for name, value in event[4].items() if value is not None} - {key_field}
+            if len(names) > 1 and not names <= _VALUE_FIELDS:
+                raise event_error(
+                    event,
+                    f"the values are ambiguous: their fields are {' and '.join(sorted(names))}",
+                    "write all values as [key value], or give --no-independent for one register",
+                )
 
 
 def _may_name_the_whole(pairs: Sequence[JepsenCall], update: JepsenEvent) -> bool:
@@ -188,12 +249,22 @@ def _split_map(field: str, value: Any, *, is_whole: bool) -> tuple[Any, Any] | N
     return value[field], next(iter(rest.values()), None)
 
 
+def _bare_key(value: Any, spell: Callable[[Any], Any] | None) -> Any:
+    key = value[0] if type(value) is tuple and len(value) == 1 else value
+    return spell(key) if spell else key
+
+
 def _as_pair(
-    call: JepsenCall, split: Callable[[Any], Any], spell: Callable[[Any], Any] | None
+    call: JepsenCall,
+    split: Callable[[Any], Any],
+    spell: Callable[[Any], Any] | None,
+    *,
+    is_bare: bool,
 ) -> JepsenCall | None:
     """None if it does not fit. A read may have a bare key, and may get a bare value.
 
-    ``spell`` gives a bare key the form that it has as the key of a map.
+    ``spell`` gives a bare key the form that it has as the key of a map. ``is_bare`` is the result
+    of `_has_bare_answers`.
     """
     invocation, invoked, ok, responded = call
     name, value, answer = function_of(invocation[2]), invocation[4], ok and ok[4]
@@ -201,8 +272,9 @@ def _as_pair(
     if asked is None:
         if name not in ("read", "delete") or type(value) is dict:
             return None
-        key = value[0] if type(value) is tuple and len(value) == 1 else value
-        asked = None if value is None else (spell(key) if spell else key, None)
+        asked = None if value is None else (_bare_key(value, spell), None)
+        if asked and is_bare and name == "read":
+            answered = asked[0], answer
     # A read that gets another key stays: as one register, a store that ignores keys would pass.
     if asked and answered and asked[0] != answered[0] and name != "read":
         return None
