@@ -72,7 +72,7 @@ from raft_ref.files.text import abridged, shortened
 from raft_ref.schema import fields_of
 from raft_ref.types import Members
 from spec.describe import base_text, members_text
-from spec.extensions.disk.evidence import disk_of
+from spec.extensions.disk.evidence import Released, disk_of
 from spec.observation.answers import ClientAnswer
 
 _T = TypeVar("_T")
@@ -336,7 +336,10 @@ def _all_outputs(outcome: AnyOutcome) -> Iterator[str]:
             waits = (
                 output.message in waiting if isinstance(output, Send) else output.stage == "waiting"
             )
-            text += " (waits for the disk)" if waits else ""
+            if waits:
+                text += " (waits for the disk)"
+            elif disk and isinstance(output, Send) and output.message not in outcome.messages:
+                text += " (dropped)"
         if text:
             yield text
     if disk is not None:
@@ -349,7 +352,7 @@ def _waiting(disk: AsyncDisk) -> frozenset[Message]:
     return frozenset(message for write in disk.writes for message in write.messages)
 
 
-def describe_output(output: Output | ForeignOutput) -> str:
+def describe_output(output: Output | ForeignOutput | Released) -> str:
     """An output of a server as text; empty for one that readers need not see."""
     match output:
         case Send(message) | ForeignSent(message):
@@ -368,7 +371,7 @@ def describe_output(output: Output | ForeignOutput) -> str:
             return f"refuses the change: {reason.replace('_', ' ')}"
         case ClientAnswer():
             return f"answers: {output}"
-        case BrokenPromise() | Appended() | ResetElectionTimer():
+        case BrokenPromise() | Appended() | ResetElectionTimer() | Released():
             return str(output) if isinstance(output, BrokenPromise) else ""
         case _:
             assert_never(output)

@@ -27,13 +27,16 @@ from model_check.kernel.node import M, Node, Outcome, T
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftNode
-from raft_ref import Message, NodeId, NodeState, Output, Restart, disk
+from raft_ref import Message, NodeId, NodeState, Output, Restart, Send, disk
 from raft_ref.disk import AsyncDisk, ServerEvent, Write, WriteCompleted
-from spec.extensions.disk.evidence import DiskState, from_durable_state, with_disk
+from spec.extensions.disk.evidence import DiskState, Released, from_durable_state, with_disk
 from spec.observation.sequences import (
     common_length,
 )
+from spec.observation.writes import is_waiting, no_longer_waiting
 from spec.property_forms import Milestone, Property, Renaming, Step
+
+_DRIVER = disk.submit, disk.complete
 
 
 class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
@@ -45,6 +48,8 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
         self._node = node
         self._most_writes = most_writes
         self._place: Callable[[Message], Any] = attrgetter("destination") if keeps_order else repr
+        with node.in_force():
+            self._has_other_driver = (disk.submit, disk.complete) != _DRIVER
 
     @property
     def count(self) -> int:
@@ -67,6 +72,15 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
         return self._node.allows(node, server, event)
 
     def outcomes(
+        self, node: NodeId, state: NodeState, event: ServerEvent
+    ) -> tuple[Outcome[NodeState, Output, Message], ...]:
+        outcomes = self._outcomes(node, state, event)
+        if not self._has_other_driver:
+            return outcomes
+        earlier = () if isinstance(event, Restart) else _parts(state)[1].writes
+        return tuple(_with_released(earlier, outcome) for outcome in outcomes)
+
+    def _outcomes(
         self, node: NodeId, state: NodeState, event: ServerEvent
     ) -> tuple[Outcome[NodeState, Output, Message], ...]:
         server, own = _parts(state)
@@ -176,6 +190,23 @@ def disk_system(
 ) -> System[NodeState, ServerEvent, Output, Message, Q, Memory]:
     """The servers of ``node`` with disks, within its bounds, on ``network``."""
     return System(with_disks(node, network), network, monitor_of(node.bounds, properties))
+
+
+def _with_released(
+    earlier: tuple[Write, ...], outcome: Outcome[NodeState, Output, Message]
+) -> Outcome[NodeState, Output, Message]:
+    """``outcome`` with the observation `Released`, if the monitor needs it.
+
+    The monitor assumes that a message leaves exactly when it stops waiting. A mutant's driver may
+    drop a message instead, or send a copy of a message that still waits.
+    """
+    state, own = _parts(outcome.state)
+    made = [(each.message, state.persistent) for each in outcome.outputs if isinstance(each, Send)]
+    assumed = {message for message, _ in no_longer_waiting(earlier, made, own.writes)}
+    left = frozenset(outcome.messages)
+    if left == {message for message in assumed if not is_waiting(message, own)}:
+        return outcome
+    return replace(outcome, outputs=(*outcome.outputs, cast(Output, Released(left))))
 
 
 def _parts(state: NodeState) -> tuple[NodeState, AsyncDisk]:

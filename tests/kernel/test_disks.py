@@ -159,6 +159,26 @@ def test_a_crash_between_term_and_vote_breaks_no_rule_if_no_vote_has_left(
     assert "lost_write" in found.reached
 
 
+def _drops_acknowledgements(disk, persistent, messages):
+    """A driver that drops an acknowledgement if it would have to wait. Heartbeats repeat it."""
+    if persistent != disk.durable:
+        messages = tuple(it for it in messages if not isinstance(it, raft_ref.AppendEntriesReply))
+    return _SUBMIT(disk, persistent, messages)
+
+
+def _sends_a_copy(disk, persistent, messages):
+    """A driver that sends at once, and again after the write."""
+    return _SUBMIT(disk, persistent, messages)[0], messages
+
+
+@pytest.mark.parametrize(("driver", "code"), [(_drops_acknowledgements, 0), (_sends_a_copy, 1)])
+def test_the_rules_see_the_messages_that_really_leave(monkeypatch, capsys, driver, code):
+    monkeypatch.setattr(raft_ref.disk, "submit", driver)
+    bounds = ["--disk", "async", "--servers", "2", "--max-term", "1", "--max-log", "1"]
+    assert run(["check", *bounds, "--values", "1", "--rules", "--verbose"]) == code
+    assert ("VOTE-REQUEST-DURABLE" in capsys.readouterr().out) == bool(code)
+
+
 def test_a_leader_that_writes_in_parallel_breaks_no_rule() -> None:
     """It sends entries, and commits them by the acknowledgements of others, before its own write is
     completed."""
