@@ -37,7 +37,7 @@ from model_check.cli.options.groups import (
     parameter_field,
     pass_options,
 )
-from model_check.cli.options.library import first_profile
+from model_check.cli.options.library import first_profile, limiting_profile
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import (
@@ -111,6 +111,11 @@ class JudgeOptions:
     profile: Profile | None = parameter_field(profile_option(PAPER_OR_HARMLESS))
     adapter: AdapterOptions = group_field(AdapterOptions)
     sinks: Sinks = group_field(Sinks)
+
+    @property
+    def limit(self) -> Profile | None:
+        """The profile that decides which deviations may be enabled automatically."""
+        return limiting_profile(self.profile, self.adapter.library)
 
     def setup_within(self, bounds: Bounds, mutant: str | None = None) -> ForeignSetup:
         """The implementation that the options name, and what to check of it."""
@@ -329,7 +334,7 @@ def _ladder(
             with live_status("testing the adapter"):
                 subject = stack.enter_context(foreign_subject(setup, deadline, plan.seed))
             result = run_ladder(
-                options.ladder, subject, deadline, where=plan, profile=options.profile
+                options.ladder, subject, deadline, where=plan, profile=options.limit
             )
         return result, subject
 
@@ -383,7 +388,7 @@ def _tolerantly(
     judge: Callable[[ForeignSetup], _Result], options: _SearchOptions
 ) -> Callable[[ForeignSetup], _Result]:
     """``judge``, repeated with the built-in departures that its findings need."""
-    return lambda setup: with_fallbacks(judge, setup, fallbacks_for(options.profile), lambda it: it)
+    return lambda setup: with_fallbacks(judge, setup, fallbacks_for(options.limit), lambda it: it)
 
 
 def _judge(

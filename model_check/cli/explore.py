@@ -24,6 +24,7 @@ from model_check.cli.options.library import (
     LibraryOptions,
     first_profile,
     library_adapter,
+    limiting_profile,
 )
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.usage import given
@@ -254,7 +255,8 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
     if subject.library is not None:
         setup = replace(setup, adapter=library_adapter(subject.library, setup.adapter))
     learner = click.get_current_context().with_resource(Learner(setup.adapter, workers=1))
-    servers = replace(adapter_subject(setup, learner), fallbacks=fallbacks_for(subject.profile))
+    fallbacks = fallbacks_for(limiting_profile(subject.profile, subject.library))
+    servers = replace(adapter_subject(setup, learner), fallbacks=fallbacks)
     pages = ExplorerPages(given={"adapter": servers}, arguments=arguments)
     return pages, pages.address_of(ClusterAddress(of="adapter"), on_adapter(schedule, setup))
 

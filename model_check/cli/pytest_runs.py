@@ -199,7 +199,7 @@ class _PlayedRuns:
             raise _NotUsable(f"--raft-baseline: {error}") from None
         self.notice = "\n".join(filter(None, notices)) or None
         self._setup = replace(chosen.setup_within(chosen.bounds), baseline=known)
-        self._choice = FallbackChoice(self._setup.profile, fallbacks_for(chosen.profile))
+        self._choice = FallbackChoice(self._setup.profile, fallbacks_for(chosen.limit))
         self._player: Player | None = None
         with suppress(AdapterFailed):  # each run reports it
             self._setup = self._setup.declaring(self._started().reader.init.features)

@@ -126,7 +126,7 @@ def _play(judged: JudgeOptions, schedule: Schedule | TextSchedule, named: Foreig
         setup = replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
 
     def result_of(play: Callable[[ForeignSetup], _R], replayed: Callable[[_R], ReplayResult]) -> _R:
-        first = with_fallbacks(play, setup, fallbacks_for(judged.profile), replayed)
+        first = with_fallbacks(play, setup, fallbacks_for(judged.limit), replayed)
         return up_to_finding(saved, play, first, replayed)
 
     try:

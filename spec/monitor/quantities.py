@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Literal, NamedTuple, TypeAlias
 
-from raft_ref import role_name
+from raft_ref import Receive, role_name
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -199,7 +199,14 @@ def _refusal_keeps_term(step: ObservedStep) -> Iterator[bool]:
 
 def _has_heard_half(step: ObservedStep) -> Iterator[bool]:
     own = step.before
-    yield is_half(own.members, own.members.servers - (own.evidence.silent_peers or frozenset()))
+    heard = own.members.servers - (own.evidence.silent_peers or frozenset())
+    yield all(is_half(Members(voters), heard) for voters in own.members.halves if voters)
+
+
+def _has_heard_voter(step: ObservedStep) -> Iterator[bool]:
+    own = step.before
+    heard = own.members.servers - (own.evidence.silent_peers or frozenset())
+    yield any(map(own.members.is_voter, heard - {own.id}))
 
 
 def _snapshots_are_committed(step: ObservedStep) -> Iterator[bool]:
@@ -388,6 +395,10 @@ QUANTITIES: Mapping[str, Quantity] = {
         "truth", "log", lambda step: [not step.after.members.is_voter(step.after.id)]
     ),
     "election.has_heard_half": Quantity("truth", "", _has_heard_half, evidence="silent_peers"),
+    "election.has_heard_voter": Quantity("truth", "", _has_heard_voter, evidence="silent_peers"),
+    "election.is_unprompted": Quantity(
+        "truth", "", lambda step: [not isinstance(step.event, Receive)]
+    ),
     "election.target_is_voter": Quantity("truth", "current_term outputs", _targets_are_voters),
     "self": Quantity("server", "", lambda step: [step.after.id]),
     "none": _constant("server", None),

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from model_check.cli.options.library import limiting_profile
+from model_check.libraries.catalogue import choose
 from raft_ref import Members
 from raft_ref.features import MEMBERSHIP
 from spec.monitor.fallbacks import (
@@ -29,7 +31,7 @@ from spec.monitor.profiles import (
 )
 from spec.rule_forms import Mismatch
 from spec.rules.vote import vote_once
-from tests.support.departing_steps import STEPS, after_joint, answer, pre_vote, stays
+from tests.support.departing_steps import NEAR_MISSES, STEPS, after_joint, answer, pre_vote, stays
 from tests.support.observed_steps import server, step
 
 ACKS, STAYS = "acknowledges-what-is-committed", "removed-leader-stays"
@@ -46,6 +48,32 @@ def test_a_departure_tolerates_its_step_but_not_the_neighbour(name: str) -> None
     assert isinstance(verdict(PAPER, name, tolerated), Mismatch)
     assert verdict(profile, name, tolerated) is None
     assert isinstance(verdict(profile, name, forbidden), Mismatch)
+
+
+@pytest.mark.parametrize(
+    ("bug", "name"),
+    [
+        *zip(
+            NEAR_MISSES,
+            (
+                *["half-keeps-a-leader"] * 2,
+                "counts-a-late-pre-vote",
+                "wakes-a-successor",
+                "timeout-now-has-no-term",
+            ),
+            strict=True,
+        )
+    ],
+)
+def test_a_bug_just_outside_a_departure_is_allowed_by_no_other(bug: str, name: str) -> None:
+    assert isinstance(verdict(Profile("all", (*FALLBACKS,)), name, NEAR_MISSES[bug]), Mismatch)
+
+
+def test_a_shipped_library_gets_no_departure_beyond_its_profile() -> None:
+    library = choose("etcd-raft")
+    assert fallbacks_for(limiting_profile(None, library)) == ()
+    assert fallbacks_for(limiting_profile(None, None)) == FALLBACKS
+    assert DEPARTURES[STAYS] in fallbacks_for(limiting_profile(PROFILES["etcd"], library))
 
 
 def test_whoever_may_roll_back_must_also_wait_before_going_forward() -> None:

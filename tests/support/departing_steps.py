@@ -105,6 +105,33 @@ def commits_late(before, after, **known):
 FOLLOWING = server(2, log=(A,)), server(2, log=(A,), commit=1)
 LEADING = server(2, 1, LEADER, (A,)), server(2, 1, LEADER, (A,), commit=1)
 
+_FOUR = frozenset({1, 2, 3, 4})
+_AGAIN = server(1, 1, CANDIDATE), answer(1, granted=True, source=2), server(2, 1, CANDIDATE)
+
+
+def checks_quorum(members: Members, *silent: int):
+    leader = server(1, 1, LEADER, (Entry(1, None, members),))
+    return stays(leader, QuorumCheck(), silent_peers=frozenset(silent))
+
+
+NEAR_MISSES = {
+    "only a learner answers": checks_quorum(Members(frozenset({1, 2}), learners=S3), 2),
+    "only the old voters answer": checks_quorum(Members(frozenset({1, 4, 5}), _FOUR), 4, 5),
+    "a pre-vote restarts an election": step(
+        *_AGAIN, evidence=Evidence(pre_votes=NOBODY, late_pre_votes=S2)
+    ),
+    "a non-member is woken": step(
+        server(1, 1, LEADER, (voters(1, 3),)),
+        QuorumCheck(),
+        server(1, 1, log=(voters(1, 3),)),
+        hand_over(),
+    ),
+    "a later TimeoutNow starts a pre-vote": step(
+        server(1), hand_over(2, source=2), server(2), replace(pre_vote(3), source=1, destination=2)
+    ),
+}
+"""Bugs that resemble a departure, and that all departures together must not allow."""
+
 STEPS = {
     "commits-what-was-confirmed-earlier": commits_late(*FOLLOWING, leader_commit=1),
     "commits-what-was-claimed-earlier": commits_late(*FOLLOWING, confirmed_index=1),

@@ -4,14 +4,23 @@ from dataclasses import replace
 
 from raft_ref import (
     AppendEntries,
+    AppendEntriesReply,
     Apply,
     ChangeRefused,
     ChangeRequest,
+    ContactLost,
+    Follower,
+    InstallSnapshot,
     Leader,
+    PreCandidate,
+    PreVote,
+    QuorumCheck,
     ReadIndex,
     ReadLost,
     ReadRequest,
     Receive,
+    RequestVote,
+    TransferRequest,
     Transition,
     step,
 )
@@ -62,8 +71,83 @@ def applying_on_heartbeats(config, state, event):
     return Transition(replace(result.state, last_applied=0), outputs)
 
 
+def _ignoring(*conditions):
+    """A core that ignores the events and messages that meet a condition."""
+
+    def core(config, state, event):
+        happened = getattr(event, "message", event)
+        is_ignored = any(condition(config, state, happened) for condition in conditions)
+        return Transition(state) if is_ignored else step(config, state, event)
+
+    return core
+
+
+def _has_only_snapshot(state, node):
+    return (
+        isinstance(state.role, Leader)
+        and state.role.match_index.get(node) == state.log.snapshot_index > 0
+    )
+
+
+def _is_snapshot(config, state, message):
+    return isinstance(message, InstallSnapshot)
+
+
+def _is_transfer_vote(config, state, message):
+    return isinstance(message, RequestVote) and message.by_transfer
+
+
+def _is_stale_append(config, state, message):
+    return isinstance(message, AppendEntries) and message.term < state.current_term
+
+
+promotions_after_a_snapshot = _refusing(
+    ChangeRequest,
+    lambda c, s, own, e: any(_has_only_snapshot(s, it) for it in own.learners & e.members.voters),
+)
+transfers_after_a_snapshot = _ignoring(
+    lambda c, s, e: isinstance(e, TransferRequest) and _has_only_snapshot(s, e.target)
+)
+snapshots = _ignoring(_is_snapshot)
+transfer_votes = _ignoring(_is_transfer_vote)
+snapshots_and_transfer_votes = _ignoring(_is_snapshot, _is_transfer_vote)
+stale_appends = _ignoring(_is_stale_append)
+stale_appends_and_snapshots = _ignoring(_is_stale_append, _is_snapshot)
+later_terms_in_replies = _ignoring(
+    lambda c, s, m: isinstance(m, AppendEntriesReply) and m.term > s.current_term
+)
+votes = _ignoring(lambda c, s, m: isinstance(m, RequestVote) and m.term > 1)
+
+
+def pre_votes_of_rivals(config, state, event):
+    """A pre-candidate acts as if in contact with a leader, until it is told otherwise."""
+    if isinstance(state.role, PreCandidate):
+        if isinstance(event, ContactLost):
+            return Transition(replace(state, role=Follower()))
+        if isinstance(getattr(event, "message", None), PreVote):
+            return Transition(state)
+    return step(config, state, event)
+
+
+def every_quorum(config, state, event):
+    if isinstance(event, QuorumCheck) and isinstance(state.role, Leader):
+        state = replace(state, role=replace(state.role, active=frozenset()))
+    return step(config, state, event)
+
+
+def reads_when_alone(config, state, event):
+    """The reads that wait when a leader becomes the only voter stay pending until the next read."""
+    if isinstance(event, ReadRequest) or not isinstance(state.role, Leader):
+        return step(config, state, event)
+    done = step(config, state, event)
+    if not state.role.reads.pending or members(config, done.state).voters != {config.id}:
+        return done
+    return Transition(replace(done.state, role=replace(done.state.role, reads=state.role.reads)))
+
+
 # --- right ---------------------------------------------------------------------------------------
 
+transfers = _ignoring(lambda c, s, e: isinstance(e, TransferRequest))
 reads_while_busy = _refusing(ReadRequest, lambda c, s, own, e: s.commit_index < s.log.last_index)
 too_few_voters = _refusing(
     ChangeRequest, lambda c, s, own, e: len(e.members.voters) < min(3, len(own.voters))

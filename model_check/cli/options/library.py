@@ -111,6 +111,12 @@ def first_profile(given: Profile | None, choice: LibraryChoice | None) -> Profil
     return given or (PAPER if choice is None else profile_named(choice.library.profile))
 
 
+def limiting_profile(given: Profile | None, choice: LibraryChoice | None) -> Profile | None:
+    """The profile that decides which deviations a check may enable by itself. A library's own
+    profile lists all of its deviations, so a further one is a regression."""
+    return given or (None if choice is None else profile_named("strict"))
+
+
 def library_adapter(choice: LibraryChoice, settings: Adapter) -> LibraryAdapter:
     """The library's adapter, which is built if need be, with all ``settings`` but the command.
 

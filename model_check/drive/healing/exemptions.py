@@ -25,6 +25,7 @@ from raft_ref import (
     TransferRequest,
     TransferTimeout,
 )
+from spec.extensions.elections.contact import rejoin
 
 DEAD_END = (
     "no server can win an election, a known limit of configurations that take effect on apply"
@@ -75,7 +76,10 @@ def exemption(cluster: RunningCluster, unmet: UnmetGoal, begins: int) -> str | N
 
 def silent_learners(cluster: RunningCluster, recent: Sequence[RunMove[Any]]) -> frozenset[NodeId]:
     """Return the members without a vote that are in a later term than a leader, and have not told
-    it so in the ``recent`` moves. Figure 2 relies on a server's next election for that."""
+    it so in the ``recent`` moves. Figure 2 relies on a server's next election for that; with
+    pre-votes or stickiness, every server must answer."""
+    if rejoin.applies_with(cluster.run.servers.checks.checker.features):
+        return frozenset()
     told = {(message.source, message.destination, message.term) for message in arrived(recent)}
     return frozenset(
         node

@@ -1,0 +1,186 @@
+"""The fault-free phase repairs nothing, and each exemption ends where its reason ends."""
+
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+
+from model_check.drive.consequences.cause_names import CauseNames
+from model_check.drive.guided.continuing import ContinuingSearch
+from model_check.drive.guided.search import SearchCoverage
+from model_check.drive.healing import exemptions
+from model_check.drive.healing.healed import Healed
+from model_check.drive.healing.phase import STILL_CATCHING_UP, heal
+from model_check.drive.run import RunMove
+from model_check.findings.signature import Signature
+from model_check.ladder.core import CoreSubject
+from model_check.ladder.plan import RUNGS
+from model_check.ladder.subject import RungResult
+from model_check.ladder.verdict import PlanResult
+from raft_ref import Compact, ElectionTimeout, ReadRequest, TransferRequest, TransferTimeout
+from spec.milestones import DESCRIPTIONS
+from tests.oracle.test_guided import core
+from tests.oracle.test_healing import ALL, COMMAND_1, NO_RETRY, change, led
+
+SINGLE, TWO, FOUR = "single_server_changes", (1, 2), (1, 2, 3, 4)
+COMPACTED = (1, COMMAND_1, TWO), (1, Compact(2), ())
+DEMOTED = (1, change(TWO, learners=[3]), TWO), (1, Compact(2), ())
+ABANDONED = (1, TransferRequest(3), ()), (1, TransferTimeout(), ())
+BOTH_TIME_OUT = (2, ElectionTimeout(), ()), (3, ElectionTimeout(), ())
+
+
+def refusing(name, features, *steps, is_library=False, **shape):
+    run = led(features, *steps, core=name and f"tests.support.refusing:{name}", **shape)
+    run.servers.is_white_box = not is_library
+    return run
+
+
+def outcome(run, down=(), **options):
+    """The key of the stall, or the reason for an exemption, or None."""
+    healing = heal(run, frozenset(down), trusts_fingerprints=True, **options)
+    assert healing.run.failure is None
+    return healing.run.ending.key if healing.stall else healing.undecided
+
+
+@pytest.mark.parametrize(
+    ("name", "features", "steps", "key"),
+    [
+        ("promotions_after_a_snapshot", [SINGLE, "snapshots"], DEMOTED, "promotion-refused"),
+        (
+            "transfers_after_a_snapshot",
+            ["transfer", "snapshots"],
+            ABANDONED + COMPACTED,
+            "transfer-refused",
+        ),
+        ("every_quorum", ["check_quorum", "noop"], (), "leader-deposed"),
+    ],
+)
+def test_a_stall_that_only_an_idle_cluster_keeps(name, features, steps, key):
+    assert outcome(refusing(name, features, *steps), workload="command") is None
+    assert outcome(refusing(name, features, *steps)) == key
+    assert outcome(refusing(None, features, *steps)) is None
+
+
+@pytest.mark.parametrize("is_library", [False, True])
+@pytest.mark.parametrize(
+    ("name", "features", "steps", "down", "key"),
+    [
+        (
+            "pre_votes_of_rivals",
+            ["pre_vote", "sticky"],
+            BOTH_TIME_OUT,
+            [1],
+            "no-leader/vote-ignored",
+        ),
+        ("transfer_votes", ["transfer"], (), (), "transfer-refused"),
+        ("snapshots", ["snapshots"], COMPACTED, (), "not-caught-up/snapshot-repeated"),
+        # The change would leave no quorum, but only the server that is down has it.
+        ("votes", [SINGLE], [(1, change(TWO), ())], [1], "no-leader/vote-ignored"),
+        (
+            "reads_when_alone",
+            [SINGLE, "read_index"],
+            [(1, change(TWO), ALL), (1, ReadRequest(1), ()), (1, change([1]), ())],
+            (),
+            "read-pending/read-at-leader",
+        ),
+    ],
+)
+def test_a_stall_that_no_timer_ends(name, features, steps, down, key, is_library):
+    assert outcome(refusing(name, features, *steps, is_library=is_library), down) == key
+    assert outcome(refusing(None, features, *steps, is_library=is_library), down) is None
+
+
+def test_a_library_may_refuse_a_transfer_at_once():
+    assert outcome(refusing("transfers", ["transfer"], is_library=True)) is None
+
+
+def test_an_election_that_can_be_won_is_no_dead_end():
+    assert outcome(refusing("votes", [SINGLE, "members_on_apply"]), [1]) == "no-leader/vote-ignored"
+
+
+@pytest.mark.parametrize(
+    ("name", "features", "expected"),
+    [
+        ("stale_appends", [], exemptions.SILENT_LEARNER),
+        ("stale_appends", ["pre_vote"], "not-caught-up"),
+        ("later_terms_in_replies", [], "not-caught-up"),
+        ("stale_appends_and_snapshots", [], "not-caught-up/snapshot-repeated"),
+    ],
+)
+def test_only_a_learner_that_may_keep_its_term_to_itself_is_exempt(name, features, expected):
+    steps = (1, change([1, 2, 4], learners=[3]), FOUR), (1, COMMAND_1, TWO)
+    steps += ((1, Compact(3), ()),) if "snapshots" in name else ()
+    run = refusing(name, [SINGLE, "snapshots", *features], *steps, servers=4)
+    learner = run.states[2]
+    run.states[2] = replace(learner, persistent=replace(learner.persistent, current_term=5))
+    assert outcome(run).startswith(expected)
+
+
+def test_a_missing_transfer_timer_does_not_explain_a_follower_that_lags():
+    run = refusing("snapshots", ["snapshots", "transfer"], *ABANDONED, *COMPACTED)
+    run.servers.events -= {TransferTimeout}
+    assert outcome(run) == "not-caught-up/snapshot-repeated"
+
+
+def test_a_shipped_adapter_must_send_a_lost_snapshot_again():
+    run = led(["snapshots", "pre_vote"], *COMPACTED, (1, COMMAND_1, TWO), mutant=NO_RETRY)
+    run.servers.is_white_box = False
+    assert outcome(run) == exemptions.LOST_SNAPSHOT
+    run.servers.reports_lost_snapshots = True
+    assert outcome(run).startswith("not-caught-up")
+
+
+def test_an_earlier_transfer_does_not_excuse_a_joint_configuration():
+    features, joint = ["joint_consensus", "auto_leave", "transfer", "noop"], change([2, 3], ALL)
+    run = led(features, *ABANDONED, (1, joint, ()), mutant="joint-config-never-left")
+    run.take(RunMove(2, None, next(sent for sent in run.pending if sent.link == TWO)))
+    run.servers.is_white_box = False
+    assert outcome(run, [1], workload="none") == "joint-not-left"
+    run.requests.transferring |= {(2, run.states[1].log.last_index + 1)}
+    assert outcome(run, [1], workload="none") is None
+
+
+@pytest.mark.parametrize(
+    "why", [*exemptions.REMEDIES, *sorted(exemptions.NOT_OWED), STILL_CATCHING_UP]
+)
+def test_a_stall_that_is_not_judged_is_no_pass(why):
+    rung, subject = RUNGS["core"][0], CoreSubject()
+    coverage = SearchCoverage(healed=Healed(undecided=Counter([why])), effective={*subject.events})
+    done = RungResult(rung=rung, coverage=coverage, reached=dict.fromkeys(DESCRIPTIONS, 1))
+    result = PlanResult(subject=subject, planned=[rung], results=(done,))
+    assert result.outcome == ("inconclusive" if why in exemptions.REMEDIES else "passed")
+
+
+@pytest.mark.parametrize(
+    ("known", "found"),
+    [
+        ((), ["snapshot-repeated", "transfer-refused"]),
+        (["snapshot-repeated"], ["transfer-refused"]),
+    ],
+)
+def test_one_stall_does_not_hide_another(known, found):
+    servers = core(
+        ["snapshots", "transfer"],
+        required=True,
+        core="tests.support.refusing:snapshots_and_transfer_votes",
+    )
+    servers.checks = replace(
+        servers.checks, baseline=tuple(Signature("Progress", key) for key in known)
+    )
+    servers.drawn = lambda _: servers
+    search = ContinuingSearch(servers, "0", lambda: None)
+    wanted = {f"Progress: {key}" for key in found}
+    assert any(search.witnesses.keys() == wanted for _ in search.discoveries(20_000))
+
+
+def test_stalls_share_a_cause_by_their_symptom_and_entries_without_one_still_fit():
+    keys = (
+        "not-caught-up/append-refused",
+        "not-committed/append-refused",
+        "not-caught-up/entries-not-sent",
+    )
+    lagging, blocked, other = stalls = [Signature("Progress", key) for key in keys]
+    names = CauseNames(stalls)
+    assert names.of(lagging) == names.of(blocked) != names.of(other)
+    assert [*map(lagging.covers, stalls)] == [True, False, False]
+    assert [*map(Signature("Progress", "not-caught-up").covers, stalls)] == [True, False, True]
