@@ -7,7 +7,7 @@ import pytest
 
 from model_check.drive.consequences.cause_names import CauseNames
 from model_check.drive.guided.continuing import ContinuingSearch
-from model_check.drive.guided.search import SearchCoverage
+from model_check.drive.guided.search import GuidedSearch, SearchCoverage
 from model_check.drive.healing import exemptions
 from model_check.drive.healing.healed import Healed
 from model_check.drive.healing.phase import STILL_CATCHING_UP, heal
@@ -17,7 +17,14 @@ from model_check.ladder.core import CoreSubject
 from model_check.ladder.plan import RUNGS
 from model_check.ladder.subject import RungResult
 from model_check.ladder.verdict import PlanResult
-from raft_ref import Compact, ElectionTimeout, ReadRequest, TransferRequest, TransferTimeout
+from raft_ref import (
+    Compact,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    ReadRequest,
+    TransferRequest,
+    TransferTimeout,
+)
 from spec.milestones import DESCRIPTIONS
 from tests.oracle.test_guided import core
 from tests.oracle.test_healing import ALL, COMMAND_1, NO_RETRY, change, led
@@ -90,6 +97,16 @@ def test_a_stall_that_no_timer_ends(name, features, steps, down, key, is_library
     assert outcome(refusing(None, features, *steps, is_library=is_library), down) is None
 
 
+def test_a_quorum_check_that_counts_learners_is_found_despite_the_allowed_half():
+    servers = core(
+        [SINGLE, "check_quorum"],
+        required=True,
+        core="tests.support.refusing:to_step_down_with_learners",
+        profile="half-keeps-a-leader",
+    )
+    assert GuidedSearch(servers, "0").violating_run(4_000).violated == "QUORUM-CHECK"
+
+
 def test_a_library_may_refuse_a_transfer_at_once():
     assert outcome(refusing("transfers", ["transfer"], is_library=True)) is None
 
@@ -108,7 +125,11 @@ def test_an_election_that_can_be_won_is_no_dead_end():
     ],
 )
 def test_only_a_learner_that_may_keep_its_term_to_itself_is_exempt(name, features, expected):
-    steps = (1, change([1, 2, 4], learners=[3]), FOUR), (1, COMMAND_1, TWO)
+    steps = (
+        (1, change([1, 2, 4], learners=[3]), FOUR),
+        (1, HeartbeatTimeout(), FOUR),
+        (1, COMMAND_1, TWO),
+    )
     steps += ((1, Compact(3), ()),) if "snapshots" in name else ()
     run = refusing(name, [SINGLE, "snapshots", *features], *steps, servers=4)
     learner = run.states[2]
@@ -170,7 +191,7 @@ def test_one_stall_does_not_hide_another(known, found):
     servers.drawn = lambda _: servers
     search = ContinuingSearch(servers, "0", lambda: None)
     wanted = {f"Progress: {key}" for key in found}
-    assert any(search.witnesses.keys() == wanted for _ in search.discoveries(20_000))
+    assert any(search.witnesses.keys() == wanted for _ in search.discoveries(4_000))
 
 
 def test_stalls_share_a_cause_by_their_symptom_and_entries_without_one_still_fit():

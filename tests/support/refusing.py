@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from model_check.raft.system import pending_reads
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -135,14 +136,23 @@ def every_quorum(config, state, event):
     return step(config, state, event)
 
 
+def to_step_down_with_learners(config, state, event):
+    if isinstance(event, QuorumCheck) and isinstance(state.role, Leader):
+        own = members(config, state)
+        if 2 * len((state.role.active | {config.id}) & own.servers) > len(own.voters):
+            state = replace(state, role=replace(state.role, active=own.servers))
+    return step(config, state, event)
+
+
 def reads_when_alone(config, state, event):
     """The reads that wait when a leader becomes the only voter stay pending until the next read."""
     if isinstance(event, ReadRequest) or not isinstance(state.role, Leader):
         return step(config, state, event)
     done = step(config, state, event)
-    if not state.role.reads.pending or members(config, done.state).voters != {config.id}:
+    if not pending_reads(state) or members(config, done.state).voters != {config.id}:
         return done
-    return Transition(replace(done.state, role=replace(done.state.role, reads=state.role.reads)))
+    waiting = replace(done.state, role=replace(done.state.role, reads=state.role.reads))
+    return Transition(waiting, tuple(each for each in done.outputs if isinstance(each, Apply)))
 
 
 # --- right ---------------------------------------------------------------------------------------

@@ -18,6 +18,7 @@ from itertools import accumulate, permutations
 from random import Random
 from typing import Generic, Self
 
+from model_check.drive.choosers.quorums import NEAR_QUORUM_SHARE, may_miscount, near_quorum
 from model_check.drive.choosers.rates import AimedMoment, EnvironmentActivity, Rates, Reaction
 from model_check.drive.choosers.requests import KINDS, random_event
 from model_check.drive.rarity import rarest
@@ -91,6 +92,8 @@ class Environment(Generic[MessageT]):
         """The planned reaction to a critical moment, and the server at which it is aimed."""
         self._watched: NodeId | None = None
         """The server at which to look for a rare step next."""
+        self._counting: NodeId | None = None
+        """The leader whose quorum check is tested next."""
         self._resent: tuple[SentMessage[MessageT], ...] = ()
         """Delivered messages that arrive again next."""
         self._paused: RunMove[MessageT] | None = None
@@ -153,6 +156,9 @@ class Environment(Generic[MessageT]):
         if self._resent:
             resent, self._resent = self._resent, ()
             return map(delivery_of, resent)
+        if self._counting is not None:
+            leader, self._counting = self._counting, None
+            return near_quorum(self.run, leader, self._chance)
         if self._watched is not None:
             node, self._watched = self._watched, None
             if rare := self._rare_move(node):
@@ -186,6 +192,9 @@ class Environment(Generic[MessageT]):
         if isinstance(step.event, ReadRequest) and isinstance(step.after.role, Leader):
             self._plan_resending(step.node)
         moments = [*self._moments(step)]
+        is_testable = "committed" in moments and may_miscount(self.run, step.node)
+        if is_testable and self._chance.random() < NEAR_QUORUM_SHARE:
+            self._counting = step.node
         if (moments or count < RARE) and self._chance.random() < self._rates.curiosity:
             self._watched = step.node
         for moment in moments:

@@ -33,6 +33,9 @@ class PeriodEnd(NamedTuple, Generic[MessageT]):
     unmet: UnmetGoal
     state: Hashable
     """All state that determines the next period. If it recurs, the run is in a cycle."""
+    outlasting: UnmetGoal | None = None
+    """A goal of this period that the cluster misses by losing its leader. The first unmet goal is
+    then only the recovery from that loss."""
 
 
 def with_stall(
@@ -50,8 +53,9 @@ def with_stall(
     run = period_ends[shown].run.copy()
     cycle_start = None if repetition is None else len(period_ends[repetition[0]].run.moves)
     # The goal and the symptom are those at the end of the shown cycle, or else of the phase.
-    first, last = repetition or (len(period_ends) // 2, -1)
-    stuck, unmet, _ = period_ends[last]
+    first, last = repetition or (len(period_ends) // 2, len(period_ends) - 1)
+    stuck, cycle = period_ends[last].run, period_ends[first + 1 : last + 1]
+    unmet = next(filter(None, (end.outlasting for end in cycle)), period_ends[last].unmet)
     repeated = stuck.moves[len(period_ends[first].run.moves) :]
     symptom = symptom_of(RunningCluster(stuck, stall.down), unmet, repeated)
     stall = replace(stall, goal=unmet.words, key=unmet.key, read=unmet.read, promise=unmet.promise)

@@ -187,6 +187,8 @@ class _Healer(Generic[MessageT]):
         """The length of the run when a server last made progress."""
         self._period_ends: list[PeriodEnd[MessageT]] = []
         """The ends of the periods since that progress."""
+        self._outlasting: UnmetGoal | None = None
+        """See `PeriodEnd.outlasting`."""
         self._has_silent_learner = False
         self._compactions: set[tuple[NodeId, Compact]] = set()
         """The snapshots that leaders were asked to take for a new member."""
@@ -288,9 +290,8 @@ class _Healer(Generic[MessageT]):
 
     def _period_end(self) -> PeriodEnd[MessageT]:
         timer_state = (*self._turns,), frozenset(self._in_contact), self._last_heartbeats.total()
-        return PeriodEnd(
-            self._run.copy(), self._unmet, ((*self._run.states,), self._goals.asked, timer_state)
-        )
+        state = (*self._run.states,), self._goals.asked, timer_state
+        return PeriodEnd(self._run.copy(), self._unmet, state, self._outlasting)
 
     # --- time ------------------------------------------------------------------------------------
 
@@ -298,7 +299,7 @@ class _Healer(Generic[MessageT]):
         """Let one election timeout pass: three rounds of heartbeats, the leaders' timers, one
         election."""
         self._periods_left, self._periods = self._periods_left - 1, self._periods + 1
-        self._heard.clear()
+        self._heard, self._outlasting = set(), None
         goals, leaders, first_leader = self._goals, self._goals.leaders(), self._goals.leader()
         # One timer may serve for transfers and for the quorum, so a heartbeat comes between them.
         for timers in ((), (TransferTimeout(),), (QuorumCheck(), LeaseExpired(ALL_ROUNDS))):
@@ -347,6 +348,8 @@ class _Healer(Generic[MessageT]):
         asked = set()
         while (unmet := self._goals.unmet()) is not None:
             self._unmet = unmet
+            if unmet.key in ("transfer-refused", "leader-deposed"):
+                self._outlasting = unmet
             if unmet.server is None or unmet.request is None or unmet in asked:
                 return
             asked.add(unmet)

@@ -1,0 +1,41 @@
+"""Lets a leader hear from as many servers as possible that are still no quorum.
+
+Random faults seldom leave a leader with only its learners, or with one half of a joint
+configuration, for the whole time between two quorum checks. Only then does a wrong count show.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import islice
+from random import Random
+
+from model_check.drive.configurations import last_members
+from model_check.drive.run import Run, RunMove
+from model_check.drive.servers import MessageT
+from model_check.drive.stabilize import stabilizing
+from raft_ref import HeartbeatTimeout, Leader, NodeId, QuorumCheck
+
+NEAR_QUORUM_SHARE = 0.1
+"""The share of the commits of a leader that `may_miscount` after which it is tested."""
+
+
+def may_miscount(run: Run[MessageT], node: NodeId) -> bool:
+    """Whether ``node`` is a leader with quorum checks, and has learners or two sets of voters."""
+    state = run.states[node - 1]
+    if QuorumCheck not in run.servers.events or not isinstance(state.role, Leader):
+        return False
+    members = last_members(state.log)
+    return bool(members.learners or members.outgoing)
+
+
+def near_quorum(run: Run[MessageT], leader: NodeId, chance: Random) -> Iterator[RunMove[MessageT]]:
+    """Yield two quorum checks, and between them heartbeats that just fail to reach a quorum."""
+    members, reached = last_members(run.states[leader - 1].log), frozenset({leader})
+    for node in chance.sample(run.nodes, len(run.nodes)):
+        if not members.is_quorum(reached | {node}):
+            reached |= {node}
+    yield from run.moves_for(leader, QuorumCheck())
+    yield from run.moves_for(leader, HeartbeatTimeout())
+    yield from islice(stabilizing(run, sorted(reached)), 6 * len(reached))
+    yield from run.moves_for(leader, QuorumCheck())
