@@ -104,7 +104,7 @@ class AgeReduction(Generic[MessageT]):
             down, workload = old.stall.down, old.stall.workload
             run = heal(run, down, workload=workload, before_each=self._before_each).run
         self._steps += len(run.moves) + servers.waste - waste
-        return run if run.label == old.label and not run.is_known() else None
+        return run if run.can_replace(old) else None
 
 
 def _later_starts(

@@ -216,7 +216,7 @@ class MoveRemoval(Generic[MessageT]):
     ) -> Run[MessageT] | None:
         """Record and return ``run`` if it has the violation of ``old``, and is not a bug that the
         user has listed as known."""
-        if run.label != old.label or run.is_known():
+        if not run.can_replace(old):
             return None
         self._last = record
         return run

@@ -21,6 +21,7 @@ from model_check.drive.links import SentMessage as SentMessage
 from model_check.drive.request_record import RequestRecord
 from model_check.drive.run_checker import PropertyChecker, RunChecker
 from model_check.drive.servers import MessageT, Servers, Stepped
+from model_check.findings.harm import MAY_NOT_CONVINCE, is_unconvincing
 from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
@@ -138,6 +139,8 @@ class Run(Generic[MessageT]):
         """The run up to each promise that it has broken in that mode, in which it goes on."""
         self.stall: Stall | None = None
         """The lack of progress that a fault-free phase at the end of the run has found."""
+        self.steps: list[MonitoredStep] | None = [] if only in MAY_NOT_CONVINCE else None
+        """The steps so far, in a run whose harm is judged. Elsewhere they would fill the memory."""
         self.requests: RequestRecord[MessageT] = RequestRecord()
         self.network = servers.setup.network
         self._observers: dict[type[RunObserver], Any] = {}
@@ -206,6 +209,18 @@ class Run(Generic[MessageT]):
             return known.accepts(end, stall=self.stall)
         return self.violated in PROPERTY_NAMES and known.is_old_property(self.violated or "")
 
+    @property
+    def is_unconvincing(self) -> bool:
+        """Whether the recorded `steps` show that no user would notice the violation."""
+        return is_unconvincing(self.violated, self.steps or ())
+
+    def can_replace(self, other: Run[MessageT]) -> bool:
+        """Whether this run has the violation of ``other``, with no less harm, and is no finding
+        that the user has listed as known."""
+        if self.label != other.label or self.is_known():
+            return False
+        return other.steps is None or not self.is_unconvincing or other.is_unconvincing
+
     def observer(self, kind: type[_Observer]) -> _Observer:
         """The run's observer of this class. It sees all steps after the first call, in copies
         too."""
@@ -227,6 +242,7 @@ class Run(Generic[MessageT]):
         other._connect(self.links.copy())
         other.checker = self.checker.copy()
         other._observers = {kind: observer.copy() for kind, observer in self._observers.items()}
+        other.steps = None if self.steps is None else [*self.steps]
         other.requests = self.requests.copy()
         return other
 
@@ -361,13 +377,7 @@ class Run(Generic[MessageT]):
             self.states[step.node - 1] = step.after
         if stepped.messages:
             self.sent = [*filter(self.links.send, map(self._track, stepped.messages))]
-        if self._timers is not None and (fact := _CLOCKS.fact(cast(RaftStep, step))):
-            self._timers = _CLOCKS.remember(self._timers, fact)
-        if self.servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step))):
-            self._removed = _IDS.remember(self._removed, ids)
-        self.requests.note_step(step, self.servers)
-        for observer in self._observers.values():
-            observer.notice(self, step)
+        self._remember(step)
         if self.is_checked:
             self.violated = self.checker.violated(step, self.states)
         elif self.checks_answers:
@@ -377,6 +387,18 @@ class Run(Generic[MessageT]):
                 witness.violated = label
                 self.promise_witnesses += (witness,)
         return step
+
+    def _remember(self, step: MonitoredStep) -> None:
+        """Tell everything that follows the run of a step."""
+        if self._timers is not None and (fact := _CLOCKS.fact(cast(RaftStep, step))):
+            self._timers = _CLOCKS.remember(self._timers, fact)
+        if self.servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step))):
+            self._removed = _IDS.remember(self._removed, ids)
+        if self.steps is not None:
+            self.steps.append(step)
+        self.requests.note_step(step, self.servers)
+        for observer in self._observers.values():
+            observer.notice(self, step)
 
     def _track(self, message: MessageT) -> SentMessage[MessageT]:
         """Wrap an outgoing message with its link and origin, and note it in `requests`."""

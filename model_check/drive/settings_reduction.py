@@ -123,7 +123,7 @@ class SettingsReduction(Generic[MessageT]):
             healing = heal(run, down, workload=workload, before_each=self._before_each)
             run = healing.run
             self._steps += healing.steps
-        return run if run.label == old.label and not run.is_known() else None
+        return run if run.can_replace(old) else None
 
 
 def _moves_like(

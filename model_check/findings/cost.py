@@ -125,6 +125,9 @@ class Cost:
     """Whether a server that fails does not answer any more."""
     survives: bool = False
     """Whether all failures are `SURVIVED`."""
+    lesser: tuple[tuple[str, str], ...] = ()
+    """The names in `violated` whose best run shows less than the usual consequence, each with the
+    words for what it does show."""
     known: tuple[KnownMatch, ...] = ()
     """Its names among the known bugs of a library."""
     promise: str = ""
@@ -170,6 +173,8 @@ class Cost:
     def _words(self, name: str) -> str:
         """Return the consequence of violating ``name``, telling a crash from a hang or an
         exception."""
+        if words := dict(self.lesser).get(name):
+            return words
         if name == TOTALITY and self.survives:
             return THROWS
         return "hangs a server" if name == TOTALITY and self.hangs else CONSEQUENCES[name]

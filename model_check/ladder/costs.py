@@ -157,6 +157,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         ]
         failures = [*filter(is_failure, (finding.reported.labels[0] for finding in findings))]
         survived = [label.startswith(f"{TOTALITY}: {SURVIVED}") for label in failures]
+        best = {finding.name: finding.lesser_harm for finding in reversed(findings)}
         return Cost(
             rules=tuple(name for name in cause.violated if name in RULES_BY_ID),
             violated=tuple(
@@ -173,6 +174,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             if worst.name in CONSEQUENCES
             else (),
             promise=names[0].partition(": ")[2] if is_promise(names[0]) else "",
+            lesser=tuple((name, harm.words) for name, harm in best.items() if harm),
             hangs=any(map(has_hung, failures)),
             survives=bool(survived) and all(survived),
         )
@@ -247,10 +249,15 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         unavoidable = [signature for _, signature in shortest.reported.signatures.breaches]
         avoided = (*self._subject.baseline, *rivals)
         has_damage = any(finding.name in DATA_DAMAGE for finding in self._groups.findings)
+        worst = [finding for finding in findings if rank(finding.name) == worst_rank]
+        is_weak = all(finding.is_unconvincing for finding in worst)
+        must_convince = frozenset([worst[0].name] if is_weak else [])
         return PlannedSearch(
             bug_rules=bug_rules,
             forbidden=frozenset(RULES_BY_ID.keys() & all_blamed - bug_rules - allowed),
-            unwanted=frozenset(name for name in CONSEQUENCES if rank(name) >= worst_rank),
+            unwanted=frozenset(name for name in CONSEQUENCES if rank(name) >= worst_rank)
+            - must_convince,
+            must_convince=must_convince,
             takes_any_damage=not (avoided or has_damage or self._subject.base),
             avoided=tuple(
                 signature
@@ -297,6 +304,10 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         try:
             for run in search.violating_runs(steps):
                 name = run.violated or ""
+                if run.is_unconvincing:
+                    waiting.setdefault(name, run)
+                    search.must_convince.add(name)
+                    continue
                 if name == DIVERGENCE and TWO_LEADERS in waiting:
                     search.end_within(steps // DIVERGENCE_DIVISOR)
                 elif name in DATA_DAMAGE:

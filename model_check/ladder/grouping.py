@@ -41,6 +41,7 @@ from model_check.drive.consequences.guides import Guide, guide_of
 from model_check.drive.failures import is_failure, is_stall
 from model_check.drive.guided.earlier_violations import EarlierViolations
 from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank
+from model_check.findings.harm import MAY_NOT_CONVINCE, LesserHarm, lesser_harm
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.ladder.subject import CounterexampleT, RungFinding, Subject
@@ -65,6 +66,13 @@ class AnalysedFinding(Generic[CounterexampleT]):
     is_explained_stall: bool
     """Whether it is a stall with an explanation in its own run: an earlier violation of safety, or
     a suspect before the fault-free phase."""
+    lesser_harm: LesserHarm | None = None
+    """The harm that the run shows, if that is less than the usual consequence."""
+
+    @property
+    def is_unconvincing(self) -> bool:
+        """Whether a run with the same violation and the full harm is worth a search."""
+        return self.lesser_harm is not None and self.name in MAY_NOT_CONVINCE
 
     @property
     def name(self) -> str:
@@ -94,7 +102,10 @@ class PresumedCause(Generic[CounterexampleT]):
         return (
             bool(self.findings)
             and not is_final
-            and all(finding.name not in DATA_DAMAGE for finding in self.findings)
+            and all(
+                finding.name not in DATA_DAMAGE or finding.is_unconvincing
+                for finding in self.findings
+            )
         )
 
 
@@ -162,8 +173,9 @@ class FindingGroups(Generic[CounterexampleT]):
             follows_harm or any(breach.action <= stall.begins for breach in suspects)
         )
         guide = guide_of(run, steps)
+        harm = lesser_harm(run.violation, steps) if run.violation else None
         return AnalysedFinding(
-            reported, guide, breaches, suspects, is_found_by_rung, follows_harm, is_explained
+            reported, guide, breaches, suspects, is_found_by_rung, follows_harm, is_explained, harm
         )
 
     def blame(self, finding: AnalysedFinding[CounterexampleT]) -> Blame:
@@ -246,8 +258,9 @@ class FindingGroups(Generic[CounterexampleT]):
         cause. A finding that no rung made is dropped if it repeats an earlier finding's
         violation."""
 
-        def order(finding: AnalysedFinding[CounterexampleT]) -> tuple[int, bool]:
-            return rank(finding.name), not {*cause.names}.issuperset(self.blame(finding).blamed_on)
+        def order(finding: AnalysedFinding[CounterexampleT]) -> tuple[int, bool, bool]:
+            is_shared = not {*cause.names}.issuperset(self.blame(finding).blamed_on)
+            return rank(finding.name), is_shared, finding.lesser_harm is not None
 
         findings: list[AnalysedFinding[CounterexampleT]] = []
         for finding in sorted(cause.findings, key=order):

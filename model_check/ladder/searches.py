@@ -39,6 +39,8 @@ class PlannedSearch(Generic[CounterexampleT]):
     """The rules of other bugs, which the runs must not break."""
     unwanted: frozenset[str]
     """The violations that are no worse than the bug's known consequences."""
+    must_convince: frozenset[str]
+    """The violations whose known runs show nothing that a user would notice."""
     takes_any_damage: bool
     """Whether damage to data is reported even if its run breaks no `bug_rules` rule."""
     avoided: Baseline
@@ -79,7 +81,7 @@ class PlannedSearch(Generic[CounterexampleT]):
                 before_each=before_each,
             )
             search.takes_any_damage, search.unwanted = self.takes_any_damage, {*self.unwanted}
-            search.avoided = self.avoided
+            search.avoided, search.must_convince = self.avoided, {*self.must_convince}
             yield search
 
 

@@ -383,4 +383,7 @@ def test_the_answer_on_a_stall_says_who_leads_at_its_end(finding, capsys, monkey
     monkeypatch.delenv("RAFT_REF_VERBOSE", raising=False)
     Path("report.json").write_bytes(msgspec.json.encode(report(finding)))
     assert command(["check", "replay", "report.json"]) == 1
-    assert re.search(r"at the end  S\d leads term \d", capsys.readouterr().out)
+    answer = capsys.readouterr().out
+    assert re.search(r"at the end  S\d leads term \d", answer)
+    assert re.search(r"stuck +a quorum has acknowledged entry", answer)
+    assert re.search(r"repeats +heartbeat S\d to S\d.*; ack ", answer)

@@ -109,6 +109,8 @@ class ConsequenceSearch(Generic[MessageT]):
         self._taken = self._step_limit = 0
         self.unwanted: set[str] = set()
         """The violations of which no further run is needed."""
+        self.must_convince: set[str] = set()
+        """The violations of which only a run with the full harm is still needed."""
         self.takes_any_damage = True
         """Whether damage to clients' data is reported even if the run breaks no ``bug_rules``
         rule."""
@@ -168,6 +170,7 @@ class ConsequenceSearch(Generic[MessageT]):
             # an entry from before that boundary.
             servers = servers.aged(earlier(age, chance)) or servers
         run = Run(servers)
+        run.steps = []
         checks = replace(servers.checks, baseline=self.avoided)
         run.checker = ConsequenceChecker(checks, servers.initial, self._bug_rules, self._forbidden)
         driver, strategies = self._resume(
@@ -278,6 +281,7 @@ class ConsequenceSearch(Generic[MessageT]):
         if (name := run.violated) is None:
             return
         is_wanted = name not in self._forbidden and name not in self.unwanted
+        is_wanted = is_wanted and not (name in self.must_convince and run.is_unconvincing)
         if is_wanted and (checker.breaches or (name in DATA_DAMAGE and self.takes_any_damage)):
             self._found.append(run.copy())
         if name == TOTALITY or name in self._forbidden or (name in DATA_DAMAGE and is_wanted):

@@ -30,6 +30,10 @@ class StallPart(ReportPart, frozen=True, kw_only=True):
     """Whether the servers return to the same states in the cycle."""
     key: str | None = None
     """The stable name of the missed goal."""
+    symptom: str = ""
+    """The stable name of the way in which the cluster is stuck; empty if only the goal is known."""
+    obstacle: str = ""
+    """The symptom in words."""
 
 
 def stall_part(violation: Violation) -> StallPart | None:

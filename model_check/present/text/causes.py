@@ -13,27 +13,31 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
 
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, SAFETY_VIOLATIONS, THROWS, Cost
+from model_check.findings.harm import LesserHarm, lesser_harm
 from model_check.findings.promises import PromiseViolation, is_promise, promise_of
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.oracle.adapter.observed import settings_of
+from model_check.oracle.adapter.observed import ObservedState, settings_of
 from model_check.oracle.describe import AnyMoment, AnyReplay
+from model_check.oracle.foreign.finding import monitored_steps
 from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.causality import needs_crash, next_restart
 from model_check.present.text.crashes import brief_crash_line, crash_line, harm_of_failure
 from model_check.present.text.severity import risk_of, rule_row
+from model_check.present.text.stalls import stall_rows
 from model_check.present.text.story import joined, story, with_names_of_reads
 from model_check.present.text.summary import count, statement_of
 from model_check.present.text.wording import plain, plain_mismatch
 from model_check.present.text.worst_cases import at_worst
 from model_check.raft.age import age_of
-from raft_ref import Leader
-from spec.describe import members_text
+from model_check.raft.monitored import core_steps
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
@@ -127,12 +131,22 @@ class ExplainedRun:
         names += [self._violation.property, *(self.cost.rules if self.cost else ())]
         return [name for name in dict.fromkeys(names) if name in RULES_BY_ID]
 
+    @cached_property
+    def _lesser_harm(self) -> LesserHarm | None:
+        run: Any = self.run
+        is_foreign = isinstance(run.initial[0], ObservedState)
+        return lesser_harm(
+            self._violation, monitored_steps(run) if is_foreign else core_steps(run.moments)
+        )
+
     @property
     def harm(self) -> str:
         """The consequence that the run shows; empty if it only breaks a rule."""
         name, explanation = self._violation.property, self._violation.explanation
         if is_promise(name):
             return risk_of([name])
+        if self._lesser_harm:
+            return self._lesser_harm.words
         return harm_of_failure(explanation) if name == TOTALITY else CONSEQUENCES.get(name, "")
 
     def headline(self, verdict: str) -> str:
@@ -176,7 +190,7 @@ class ExplainedRun:
         if self._violation.property == TOTALITY:
             symptom = brief_crash_line(self._violation.explanation)
         elif isinstance(self._violation, Stall):
-            symptom = self._explanation()
+            symptom = "; ".join(filter(None, (self._explanation(), self._violation.obstacle)))
         elif isinstance(self._violation, PromiseViolation):
             symptom = f"{self._explanation()} (see {self._violation.promise.source})"
         else:
@@ -218,8 +232,9 @@ class ExplainedRun:
         if violation.property == TOTALITY:
             yield from (("output", line.strip()) for line in violation.explanation.splitlines()[1:])
         if isinstance(violation, Stall):
-            yield "evidence", violation.evidence or violation.explanation
-            yield "at the end", _describe_final_leader(self.run)
+            yield from stall_rows(self.run, violation)
+        elif self._lesser_harm:
+            yield "in this run", self._lesser_harm.reason
 
     def _describe_conditions(self) -> str:
         """Return the circumstances that all runs of the cause share, such as "a restart"."""
@@ -269,16 +284,3 @@ class ExplainedRun:
         if breach is not None:
             marks[breach.action] = f"breaks {breach.rule.id}: {plain_mismatch(breach.mismatch)}"
         return marks
-
-
-def _describe_final_leader(run: AnyReplay) -> str:
-    """Return who leads at the end of a run, and with which members if they have changed."""
-    leaders = [
-        (state.current_term, node, state.log.members_at(state.log.last_index))
-        for node, state in enumerate(run.last, start=1)
-        if isinstance(state.role, Leader)
-    ]
-    if not leaders:
-        return "no server leads"
-    term, node, members = max(leaders, key=lambda leader: leader[0])
-    return f"S{node} leads term {term}" + (f", with {members_text(members)}" if members else "")

@@ -1,0 +1,160 @@
+"""The harm that a violating run really shows, where that is less than its property suggests.
+
+A property is violated as soon as harm is possible. For example, `LinearizableReads` is violated by
+a read index that misses only a no-op, although no client got stale data. Such a run is still a
+finding, but is named for what it shows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import NamedTuple, cast
+
+from model_check.findings.stall import GoalKey, Stall
+from model_check.kernel.monitor import Violation
+from raft_ref import (
+    AppendEntries,
+    Apply,
+    ClientRequest,
+    Entry,
+    Index,
+    InstallSnapshot,
+    Leader,
+    ReadReady,
+    ReadRequest,
+    Receive,
+    Restart,
+    TimeoutNow,
+)
+from spec.extensions.disk.evidence import disk_of
+from spec.monitor.run import MonitoredStep
+from spec.observation.events import UnknownMessage
+from spec.properties.figure_3 import RaftStep, newly_committed
+
+
+class LesserHarm(NamedTuple):
+    """A consequence in a user's words, and why the run shows no more than that."""
+
+    words: str
+    reason: str = ""
+
+
+LOW_READ_INDEX = LesserHarm(
+    "gives too low a read index", "the server had applied every command that the read must see"
+)
+HIGH_READ_INDEX = LesserHarm(
+    "gives too high a read index", "the answer includes no uncommitted command"
+)
+UNSEEN_LEADER = LesserHarm(
+    "elects a second leader in a term whose first leader nobody saw",
+    "the first leader reached no server, and committed nothing",
+)
+NOT_YET_APPLIED = LesserHarm(
+    "commits different entries at one index", "the run ends before both are seen to be applied"
+)
+
+_OF_GOALS: Mapping[str, tuple[GoalKey, ...]] = {
+    "leaves a server behind": ("not-caught-up", "not-applied"),
+    "leaves a read unanswered": ("read-pending", "new-read-pending", "read-dropped"),
+    "keeps refusing reads": ("read-refused",),
+    "cannot transfer leadership": ("transfer-refused",),
+    "keeps deposing healthy leaders": ("leader-deposed",),
+    "stays in a joint configuration": ("joint-not-left", "leave-joint-refused"),
+    "keeps refusing a membership change": (
+        *("promotion-refused", "addition-refused", "removal-refused"),
+        *("down-removal-refused", "change-refused"),
+    ),
+    "never ends a call": ("call-open",),
+}
+"""The stalls in which the cluster may still commit commands, by their consequence."""
+
+
+def lesser_harm(violation: Violation, steps: Iterable[MonitoredStep | None]) -> LesserHarm | None:
+    """Return the harm of a run that ends with ``violation``; None if that is the usual consequence
+    of the property. A step is None where a message was lost."""
+    if isinstance(violation, Stall):
+        fitting = (words for words, goals in _OF_GOALS.items() if violation.key in goals)
+        return next(map(LesserHarm, fitting), None)
+    judge = _JUDGES.get(violation.property)
+    return judge(taken) if judge and (taken := [*filter(None, steps)]) else None
+
+
+def is_unconvincing(name: str | None, steps: Iterable[MonitoredStep | None]) -> bool:
+    """Whether a run that violates the property ``name`` shows nothing that a user would notice."""
+    return name in MAY_NOT_CONVINCE and lesser_harm(Violation(name, ""), steps) is not None
+
+
+def _of_read(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
+    """Judge the answers of the last step by the commands that they lack, or have too early."""
+    last, asked = steps[-1], _commands(steps)
+    committed = steps[0].before.log.snapshot_index
+    written = {committed} - {0}  # an initial snapshot stands for commands
+    applied, due = 0, dict[int, Index]()
+    for step in steps:
+        if step.node == last.node:
+            if isinstance(step.event, ReadRequest):
+                due[step.event.id] = committed
+            applied = 0 if isinstance(step.event, Restart) else applied
+            applied = max([applied, *(it.index for it in step.outputs if isinstance(it, Apply))])
+        entries = newly_committed(cast(RaftStep, step))
+        written.update(index for index, entry in entries if _is_command(entry, asked))
+        committed = max(committed, step.after.commit_index, step.after.log.snapshot_index)
+    answers = [output for output in last.outputs if isinstance(output, ReadReady)]
+    if (disk := disk_of(last.after)) is None or not disk.writes:  # else it may not be loaded yet
+        applied = max(applied, last.after.log.snapshot_index)
+    for answer in answers:
+        reflected = max(answer.index, applied)
+        is_stale = any(reflected < index <= due.get(answer.id, 0) for index in written)
+        early = last.after.log.between(committed, answer.index) if answer.index > committed else ()
+        if is_stale or any(_is_command(entry, asked) for entry in early):
+            return None
+    is_early = any(answer.index > committed for answer in answers)
+    return HIGH_READ_INDEX if is_early else LOW_READ_INDEX
+
+
+def _commands(steps: Iterable[MonitoredStep]) -> tuple[str, ...]:
+    return (*{step.event.command for step in steps if isinstance(step.event, ClientRequest)},)
+
+
+def _is_command(entry: Entry, asked: tuple[str, ...]) -> bool:
+    """Whether an entry stems from a client. A library's own entries may have a command, too."""
+    return entry.payload is not None and entry.payload.startswith(asked)
+
+
+def _of_election(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
+    """Judge whether an earlier leader of the last step's term still leads, or has left a trace."""
+    second, term = steps[-1].node, steps[-1].after.current_term
+    leads: dict[int, bool] = {}
+    for step in steps:
+        event, after = step.event, step.after
+        if step.node != second and isinstance(after.role, Leader) and after.current_term == term:
+            leads[step.node] = True
+            has_answered = any(isinstance(output, ReadReady) for output in step.outputs)
+            if has_answered or after.commit_index > step.before.commit_index:
+                return None
+        elif step.node in leads:
+            leads[step.node] = False
+        if isinstance(event, UnknownMessage) and event.source in leads:
+            return None
+        sent = event.message if isinstance(event, Receive) else None
+        if isinstance(sent, AppendEntries | InstallSnapshot | TimeoutNow) and sent.term == term:
+            return None
+    return None if any(leads.values()) else UNSEEN_LEADER
+
+
+def _of_divergence(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
+    """Judge whether different entries were applied. The property counts a commit as that."""
+    first: dict[Index, Entry] = {}
+    applied = (output for step in steps for output in step.outputs if isinstance(output, Apply))
+    differs = any(first.setdefault(it.index, it.entry) != it.entry for it in applied)
+    return None if differs else NOT_YET_APPLIED
+
+
+_JUDGES: Mapping[str, Callable[[Sequence[MonitoredStep]], LesserHarm | None]] = {
+    "LinearizableReads": _of_read,
+    "ElectionSafety": _of_election,
+    "StateMachineSafety": _of_divergence,
+}
+MAY_NOT_CONVINCE = frozenset({"LinearizableReads", "ElectionSafety"})
+"""The properties for which searches and shortening prefer a run with the full harm. Entries that
+are committed need no such run: time alone applies them."""

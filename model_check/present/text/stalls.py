@@ -1,0 +1,95 @@
+"""Describes a *stall*, a run that makes no progress although its faults have ended: what is stuck,
+which steps repeat, and who leads in the end."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from model_check.findings.stall import Stall
+from model_check.kernel.actions import Deliver, Occur
+from model_check.oracle.describe import AnyMoment, AnyReplay
+from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.present.text.answer import AnswerRow
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    ChangeRequest,
+    ClientRequest,
+    ElectionTimeout,
+    Leader,
+    Message,
+    PreVoteReply,
+    ReadRequest,
+    RequestVoteReply,
+    TransferRequest,
+)
+from spec.describe import members_text
+
+MOST_REPEATED = 6
+"""The number of kinds of repeated steps that are listed."""
+
+_EVENTS = {
+    ElectionTimeout: "election timeout",
+    ClientRequest: "command",
+    ReadRequest: "read",
+    ChangeRequest: "change request",
+    TransferRequest: "transfer request",
+}
+"""The events that are listed. The other timers fire in every stall."""
+
+
+def stall_rows(run: AnyReplay, stall: Stall) -> Iterator[AnswerRow]:
+    """Yield the labelled rows that explain the stall of ``run``. Some may be empty."""
+    yield "stuck", stall.obstacle
+    if stall.cycle is not None:
+        yield "repeats", _describe_cycle(run.moments[stall.cycle :])
+    yield "evidence", stall.evidence or stall.explanation
+    yield "at the end", _describe_final_leader(run)
+
+
+def _describe_cycle(moments: Sequence[AnyMoment]) -> str:
+    """Return each kind of step once, with its servers: "election timeout at S2, S3; ..."."""
+    places: dict[str, dict[str, None]] = {}
+    for action in (moment.action for moment in moments):
+        if isinstance(action, Deliver):
+            link = f"S{action.message.source} to S{action.message.destination}"
+            places.setdefault(_kind(action.message), {})[link] = None
+        elif isinstance(action, Occur) and (name := _EVENTS.get(type(action.event))):
+            places.setdefault(f"{name} at", {})[f"S{action.node}"] = None
+    kinds = [f"{kind} {_some([*where], 2, ', ')}" for kind, where in places.items()]
+    return _some(kinds, MOST_REPEATED, "; ") or "timers that send nothing"
+
+
+def _some(parts: Sequence[str], most: int, separator: str) -> str:
+    rest = f" and {len(parts) - most} more" if len(parts) > most else ""
+    return separator.join(parts[:most]) + rest
+
+
+def _kind(sent: Message | ForeignMessage) -> str:
+    message = understood(sent) if isinstance(sent, ForeignMessage) else sent
+    match message:
+        case AppendEntries(entries=()):
+            return "heartbeat"
+        case AppendEntriesReply(success=success):
+            return "ack" if success else "refusal"
+        case RequestVoteReply(vote_granted=False) | PreVoteReply(vote_granted=False):
+            return "refusal"
+        case _:
+            return (
+                sent.kind.removeprefix("raft.")
+                if isinstance(sent, ForeignMessage)
+                else type(sent).__name__
+            )
+
+
+def _describe_final_leader(run: AnyReplay) -> str:
+    """Return who leads at the end of a run, and with which members if they have changed."""
+    leaders = [
+        (state.current_term, node, state.log.members_at(state.log.last_index))
+        for node, state in enumerate(run.last, start=1)
+        if isinstance(state.role, Leader)
+    ]
+    if not leaders:
+        return "no server leads"
+    term, node, members = max(leaders, key=lambda leader: leader[0])
+    return f"S{node} leads term {term}" + (f", with {members_text(members)}" if members else "")

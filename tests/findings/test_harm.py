@@ -1,0 +1,98 @@
+"""A finding is named for the harm that its run shows."""
+
+from dataclasses import replace
+
+import pytest
+
+from model_check.drive.run import RunMove
+from model_check.drive.shorten import shortened
+from model_check.findings import harm
+from model_check.findings.cost import Cost
+from model_check.findings.stall import Stall
+from model_check.kernel.monitor import Violation
+from raft_ref import (
+    Apply,
+    ClientRequest,
+    ElectionTimeout,
+    Entry,
+    HeartbeatTimeout,
+    ReadReady,
+    ReadRequest,
+    Receive,
+    Restart,
+)
+from spec.property_forms import Step
+from tests.oracle.test_healing import ALL, COMMAND_1, led
+from tests.support.observed_steps import LEADER, A, B, append, server
+
+READS, TICK = "LinearizableReads", HeartbeatTimeout()
+
+
+def shown(name, *steps):
+    return harm.lesser_harm(Violation(name, ""), steps)
+
+
+def at(node, event, *outputs, after=None):
+    return Step(node, server(), event, after or server(), outputs)
+
+
+def commits(entry):
+    return at(2, ClientRequest("a"), after=server(log=(entry,), commit=1))
+
+
+@pytest.mark.parametrize(
+    ("earlier", "expected"),
+    [
+        ([commits(A)], None),
+        ([commits(Entry(1, None))], harm.LOW_READ_INDEX),
+        ([commits(Entry(1, "internal"))], harm.LOW_READ_INDEX),
+        ([commits(A), at(1, TICK, Apply(1, A))], harm.LOW_READ_INDEX),
+        ([commits(A), at(2, TICK, Apply(1, A))], None),
+        ([commits(A), at(1, TICK, Apply(1, A)), at(1, Restart())], None),
+    ],
+)
+def test_a_read_is_stale_only_if_a_command_is_missing(earlier, expected):
+    assert shown(READS, *earlier, at(1, ReadRequest(1), ReadReady(1, 0))) == expected
+
+
+@pytest.mark.parametrize(("entry", "expected"), [(A, None), (Entry(1, None), harm.HIGH_READ_INDEX)])
+def test_a_read_has_uncommitted_data_only_with_a_command(entry, expected):
+    answer = at(1, ReadRequest(1), ReadReady(1, 1), after=server(log=(entry,)))
+    assert shown(READS, at(1, ClientRequest("a")), answer) == expected
+
+
+@pytest.mark.parametrize(
+    ("between", "expected"),
+    [
+        ([], None),
+        ([at(2, Restart())], harm.UNSEEN_LEADER),
+        ([at(2, Restart()), at(1, Receive(append()))], None),
+        ([at(2, TICK, after=server(1, 2, LEADER, (A,), commit=1)), at(2, Restart())], None),
+    ],
+)
+def test_a_first_leader_counts_if_it_still_leads_or_has_left_a_trace(between, expected):
+    first, second = (at(node, TICK, after=server(1, node, LEADER)) for node in (2, 3))
+    assert shown("ElectionSafety", first, *between, second) == expected
+
+
+def test_entries_are_said_to_be_applied_only_if_both_are():
+    first = at(1, TICK, Apply(1, A))
+    assert shown("StateMachineSafety", first, commits(B)) == harm.NOT_YET_APPLIED
+    assert shown("StateMachineSafety", first, at(2, TICK, Apply(1, B))) is None
+
+
+def test_a_read_that_hangs_does_not_stop_the_cluster():
+    stall = Stall("Progress", "", begins=0, timeouts=1, key="read-pending")
+    words = harm.lesser_harm(stall, ()).words
+    cost = Cost(rules=(), violated=("Progress",), lesser=(("Progress", words),))
+    assert (cost.consequence, cost.kind) == ("leaves a read unanswered", "progress")
+    assert harm.lesser_harm(replace(stall, key="no-leader"), ()) is None
+
+
+def test_shortening_keeps_the_command_that_a_read_misses():
+    steps = (2, ElectionTimeout(), ALL[1:]), (2, COMMAND_1, ALL[1:])
+    run = led(["noop", "read_index"], *steps, mutant="read-without-round")
+    run.take(RunMove(1, ReadRequest(1)))
+    short = shortened(run)
+    assert (short.violated, len(short.moves) < len(run.moves)) == (READS, True)
+    assert shown(READS, *short.steps) is None
