@@ -10,7 +10,9 @@ from pathlib import Path
 from typing import TypeVar
 
 import click
+from msgspec import structs
 
+from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform import JudgeOptions, adapter_failed
 from model_check.cli.exit_codes import EXIT_CODES
@@ -22,11 +24,13 @@ from model_check.cli.output import readable
 from model_check.cli.sinks import Sinks
 from model_check.cli.verbose import verbose_option
 from model_check.findings.promises import promise_label_in
+from model_check.findings.signature import Baseline
 from model_check.libraries.catalogue import LibraryChoice, libraries
 from model_check.libraries.known_bugs import shipped_schedules
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
+from model_check.oracle.foreign.accepted import ReplayBaseline
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.saved import at_last_breach, up_to_finding
@@ -36,8 +40,10 @@ from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedu
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.decoding import AdapterProtocolError
-from model_check.present.json.conform import conform_replay_report
+from model_check.present.json.conform import conform_replay_report, known_parts
+from model_check.present.json.report import Report
 from model_check.present.json.schedule import played_schedule_report
+from model_check.present.text.baseline import with_baseline
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.schedule import text_of_schedule
 from model_check.present.text.tables import show_table
@@ -97,9 +103,17 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
 
 @click.command("conform replay", cls=LongCommand)
 @_file_argument
+@click.option(
+    "--baseline",
+    "baseline_path",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Accept the known findings in this file, and play the run on after them.",
+)
 @verbose_option
 @pass_options(JudgeOptions)
-def conform_replay_command(judged: JudgeOptions, /, *, path: Path) -> int:
+def conform_replay_command(
+    judged: JudgeOptions, /, *, path: Path, baseline_path: Path | None
+) -> int:
     """Play a saved counterexample on an implementation again.
 
     FILE is a schedule that --save-schedule has written, or the "schedule" of a finding in a JSON
@@ -111,36 +125,66 @@ def conform_replay_command(judged: JudgeOptions, /, *, path: Path) -> int:
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.
     """
-    schedule = read_schedule(schedule_path(path, judged.adapter.library))
-    return _play(judged, schedule, judged.setup_within(Bounds()))
+    library, sinks = judged.adapter.library, judged.sinks
+    if library is not None and library.library.has_threads:
+        from model_check.cli.conform_threads import replay_threads  # few replays need it
+
+        return replay_threads(library, str(path), sinks)
+    known = BaselineOptions(baseline_path=baseline_path, update_baseline=False).read(
+        library, sinks.json_path, sinks.html_path
+    )
+    schedule = read_schedule(schedule_path(path, library))
+    return _play(judged, schedule, judged.setup_within(Bounds()), known)
 
 
-def _play(judged: JudgeOptions, schedule: Schedule | TextSchedule, named: ForeignSetup) -> int:
+def _play(
+    judged: JudgeOptions,
+    schedule: Schedule | TextSchedule,
+    named: ForeignSetup,
+    entries: Baseline = (),
+) -> int:
     sinks, saved = (
         judged.sinks,
         promise_label_in(schedule.finding) or schedule.finding.partition(":")[0],
     )
     sinks.require_usable()
-    setup = scheduled_setup(schedule, named)
+    setup, known = scheduled_setup(schedule, named), ReplayBaseline(entries)
     if saved == "ClientRedirection" and not given("properties"):
         setup = replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
 
     def result_of(play: Callable[[ForeignSetup], _R], replayed: Callable[[_R], ReplayResult]) -> _R:
         first = with_fallbacks(play, setup, fallbacks_for(judged.limit), replayed)
+        if entries:
+            return known.played_on(play, first, replayed)
         return up_to_finding(saved, play, first, replayed)
+
+    def shown(result: ReplayResult) -> ReplayResult:
+        return known.without_accepted(result, saved) if entries else at_last_breach(saved, result)
 
     try:
         if isinstance(schedule, Schedule):
             replay = partial(replay_healed_schedule, schedule=schedule)
-            return _show_replay(at_last_breach(saved, result_of(replay, lambda each: each)), sinks)
+            return _show_replay(shown(result_of(replay, lambda each: each)), schedule, known, sinks)
         play = partial(play_schedule, schedule=schedule)
         played = result_of(play, lambda each: each.replay)
-        played = replace(played, replay=at_last_breach(saved, played.replay))
+        played = played.with_replay(shown(played.replay), schedule)
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks)
     report = partial(played_schedule_report, played)
-    sinks.show(report, text_of_schedule(played), partial(_show_played, played))
+    sinks.show(*_with_known(report, text_of_schedule(played), known), partial(_show_played, played))
     return EXIT_CODES[played.verdict]
+
+
+def _with_known(
+    report: Callable[[], Report], text: VerdictText, known: ReplayBaseline
+) -> tuple[Callable[[], Report], VerdictText]:
+    """Return the report and the text of a replay, with what the baseline has accepted."""
+    if not known.entries:
+        return report, text
+    text = with_baseline(text, known.seen, known.entries, is_complete=None)
+    verdict = {"verdict": text.verdict} if text.verdict == "violates" else {}
+    entries = known_parts(known.entries, known.seen)
+    return lambda: structs.replace(report(), baseline=entries, **verdict), text
 
 
 def _show_played(played: PlayedSchedule, text: VerdictText, rendering: Rendering) -> None:
@@ -152,8 +196,13 @@ def _show_played(played: PlayedSchedule, text: VerdictText, rendering: Rendering
             show_table(as_table(played.replay.run))
 
 
-def _show_replay(redone: ReplayResult, sinks: Sinks) -> int:
-    sinks.show(partial(conform_replay_report, redone), text_of_replay(redone), show_replay)
+def _show_replay(
+    redone: ReplayResult, schedule: Schedule, known: ReplayBaseline, sinks: Sinks
+) -> int:
+    if redone.verdict is None and (left := schedule.actions[len(redone.run.moments) :]):
+        redone = replace(redone, run=replace(redone.run, not_enabled=left[0]))  # a known crash
+    report = partial(conform_replay_report, redone)
+    sinks.show(*_with_known(report, text_of_replay(redone), known), show_replay)
     return 0 if redone.verdict is None else EXIT_CODES[redone.verdict]
 
 

@@ -42,5 +42,9 @@ class BaseOfRun(Protocol):
     def shows(self, signature: Signature, stall: Stall | None = None) -> bool:
         """Return whether this violation by the last step, or this ``stall``, is old."""
 
+    def repeats(self, signature: Signature, stall: Stall) -> bool:
+        """Return whether a stall for which the run heads need not be waited out: its kind is known
+        to be new, or is old, and the base heads for it in this run, too."""
+
     def shows_harm(self, signature: Signature, causes: list[Signature]) -> bool:
         """Return whether a violated property is old, which the breaches ``causes`` may explain."""

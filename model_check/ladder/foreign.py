@@ -26,10 +26,12 @@ from model_check.drive.consequences.guides import ClusterShape, shape_of
 from model_check.drive.guided.variants import VariantRun
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened_within
+from model_check.findings.crashes import failure_key
 from model_check.findings.signature import Signature, covering
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
+from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.stop_reason import limit_of
 from model_check.ladder.foreign_results import played_result, rung_finding, rung_result
 from model_check.ladder.guided import GuidedRung
@@ -82,6 +84,7 @@ class ForeignSubject(Subject[Finding]):
     """The first error of the adapter itself. After it, runs go on, but explorations are skipped."""
     seed: int = 0
     kind = "adapter"
+    _has_old_crash_in_self_test = False
 
     def __post_init__(self) -> None:
         self.profile, self.network = self.given.profile, self.given.space.network
@@ -113,12 +116,15 @@ class ForeignSubject(Subject[Finding]):
 
     def shortfalls(self) -> Iterator[str]:
         """Yield the reasons to distrust a pass that the adapter's self-test has found."""
+        if self._has_old_crash_in_self_test:
+            return iter(())
         return (f"in the self-test, {shortfall}" for shortfall in self.tested.shortfalls)
 
     def learn_from(self, other: Self) -> None:
         """Merge what a worker's copy has learnt, including an error of the adapter."""
         super().learn_from(other)
         self.failure = self.failure or other.failure
+        self._has_old_crash_in_self_test |= other._has_old_crash_in_self_test
 
     def invisible(self) -> frozenset[str]:
         """Return the catalogued bugs that the check could miss here, including those that need a
@@ -182,6 +188,9 @@ class ForeignSubject(Subject[Finding]):
             self.base.begin(deadline)
             result = super().complete(rung, known, deadline, stop_at_first=stop_at_first)
             result = replace(result, old=self.base.old)
+            if label := self.tested.failed_step:
+                crash = Signature(TOTALITY, failure_key(label.partition(": ")[2]))
+                self._has_old_crash_in_self_test |= crash in self.base.first_old
             self.base.begin(deadline)
         return result
 

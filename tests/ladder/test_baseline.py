@@ -84,6 +84,31 @@ def test_no_search_stops_at_a_known_finding(conform, options):
     assert (code, out.split(";")[0]) == (0, "violates: nothing new")
 
 
+TWO_LEADERS = "timeout 1\ntimeout 2\n" + "".join(
+    f"deliver RequestVote {node} -> 3\ndeliver RequestVoteReply 3 -> {node}\n" for node in (1, 2)
+)
+CRASH = "heartbeat 1\ndeliver AppendEntries 1 -> 2\n"
+
+
+@pytest.mark.parametrize(
+    ("needs", "more", "code", "start"),
+    [
+        ("[]", "", 0, "violates: nothing new"),
+        ('["restart"]', "", 1, "violates: VoteOncePerTerm"),
+        ("[]", "expect leader 3\n", 1, "unexpected"),
+        ("[]", CRASH, 0, "violates: nothing new"),
+        ("[]", CRASH + "timeout 3\n", 4, "inconclusive: a known finding ends the run at line 8"),
+    ],
+)
+@pytest.mark.usefixtures("conform")
+def test_a_replay_goes_on_after_known_findings(*, needs, more, code, start, known, capsys):
+    known.write_text(KNOWN.replace("[]", needs))
+    (saved := known.with_name("run.txt")).write_text(TWO_LEADERS + more)
+    words = [str(saved), f"--baseline={known}", "--option=bug=votes-twice"]
+    assert run(["conform", "replay", *words, "--", sys.executable, str(TOY)]) == code
+    assert capsys.readouterr().out.startswith(start)
+
+
 def test_a_fixed_bug_is_named(conform):
     code, out = conform(None)
     assert (code, out.split(":")[0]) == (0, "conforms")

@@ -143,8 +143,8 @@ def test_the_findings_after_an_unusual_condition_are_one_cause(checked):
         given(finding("Progress", symptom="stuck transfer"), after=[RACE]),
     )
     assert [(each["name"], each["runs"], each["also"]) for each in report["causes"]] == [
+        ("Progress (stuck transfer)", 1, []),  # first, since no known bug has its key
         (f"ElectionSafety ({RACE})", 2, ["TERM-ADOPT"]),
-        ("Progress (stuck transfer)", 1, []),
         (f"SNAPSHOT-KEEPS ({SNAPSHOT})", 2, []),
     ]
     assert len([*Path("found").glob("*.ndjson")]) == 3

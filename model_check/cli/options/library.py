@@ -21,7 +21,7 @@ from model_check.libraries.catalogue import (
     choose,
     libraries,
 )
-from model_check.libraries.known_bugs import shipped_schedules
+from model_check.libraries.known_bugs import known_bugs_of
 from model_check.libraries.toolchain import Instrumentation
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
@@ -57,9 +57,10 @@ def _described(library: Library) -> str:
         rows.append(
             ("settings", f"further options: raft-ref adapter test --library {library.name}")
         )
-        if schedules := shipped_schedules(library):
-            rows.append(("known bugs", ", ".join(schedules)))
         rows.append(("adapter", str(library.directory)))
+    for bug in known_bugs_of(library):
+        facts = ", ".join([bug.kind, *bug.versions, *bug.settings])
+        rows.append(("known", f"{bug.name} ({facts}): {bug.summary}"))
     return "\n".join([library.name, *as_rows(rows)])
 
 

@@ -113,6 +113,18 @@ class BaseComparison:
             self.first_old.setdefault(kind_of(occurrence.signature), occurrence)
         return evidence is not None
 
+    def repeats(self, occurrence: Occurrence) -> bool:
+        """See `model_check.findings.base.BaseOfRun.repeats`."""
+        kind = kind_of(occurrence.signature)
+        if kind in self._new_kinds:
+            return True
+        if kind not in self.first_old or (replay := self._replay(occurrence)) is None:
+            return False
+        replay.is_impatient = True
+        if is_old := replay.shows_violation():
+            self.old[kind, "same run"] += 1
+        return is_old
+
     def _evidence(
         self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool
     ) -> OldEvidence | None:
@@ -235,6 +247,7 @@ class RunComparison:
         self.inputs: _Inputs | None = None
         self.last_new: Occurrence | None = None
         self._new = frozenset[Signature]()
+        self._repeated: Stall | None = None
 
     def follow(self, run: Run[Any], length: int | None = None) -> None:
         """Judge ``run`` as it is now, or was at this ``length``. Its list of moves only grows."""
@@ -247,6 +260,13 @@ class RunComparison:
     def shows(self, signature: Signature, stall: Stall | None = None) -> bool:
         """Return whether this violation by the last step, or this ``stall``, is old."""
         return signature not in self._new and self._is_old(signature, stall, follows_old=False)
+
+    def repeats(self, signature: Signature, stall: Stall) -> bool:
+        """Return whether a stall for which the run heads need not be waited out."""
+        if stall is not self._repeated:
+            occurrence = Occurrence(self._servers, self._moves[: stall.begins], signature, stall)
+            self._repeated = stall if self._comparison.repeats(occurrence) else None
+        return stall is self._repeated
 
     def shows_harm(self, signature: Signature, causes: list[Signature]) -> bool:
         """Return whether a violated property is old, which the breaches ``causes`` may explain."""

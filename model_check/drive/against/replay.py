@@ -104,6 +104,8 @@ class TolerantReplay:
         self.occurrence, self._before_each = occurrence, before_each
         self.run = listing_run(base, occurrence.checked)
         self.is_literal = True
+        self.is_impatient = False
+        """Whether a fault-free phase ends as soon as it heads for the same stall."""
         self._sent: dict[int, Sequence[SentMessage[Any]]] = {}
         """The messages of the base, by the position of the move that has sent them."""
         self._delivered: dict[SentMessage[Any], SentMessage[Any]] = {}
@@ -119,7 +121,9 @@ class TolerantReplay:
             found = self.take(position, self.counterpart(move))
         if occurrence.signature.violates == TOTALITY and self.is_literal:
             return bool(found)  # a change may reword a panic, or move it to another file
-        return any(map(occurrence.is_like, self.healed() if occurrence.stall else found))
+        if occurrence.stall:  # the goal that is missed first may depend on timing
+            return bool(self.healed()) and self.run.stall is not None
+        return any(map(occurrence.is_like, found))
 
     def take(self, position: int, move: RunMove[Any] | None) -> list[Signature]:
         """Take ``move`` in place of the move at ``position``, and return what it violates."""
@@ -140,9 +144,16 @@ class TolerantReplay:
         assert stall is not None
         if self.run.failure is None:
             self.run = heal(
-                self.run, stall.down, workload=stall.workload, before_each=self._before_each
+                self.run,
+                stall.down,
+                workload=stall.workload,
+                is_reported=self._stalls_alike if self.is_impatient else None,
+                before_each=self._before_each,
             ).run
         return [*filter(None, [self.run.ending])]
+
+    def _stalls_alike(self, run: Run[Any]) -> bool:
+        return run.ending is not None and self.occurrence.is_like(run.ending)
 
     def counterpart(self, move: RunMove[Any]) -> RunMove[Any] | None:
         """Return the possible move that is most like ``move``, if there is one."""

@@ -130,6 +130,8 @@ class RunHealer(Generic[MessageT]):
         known = run.checker.known
         signature = known.of_stall(run.stall)
         entries = covering(known.baseline, signature)
+        if known.base and not entries and run.label not in self._ignored:
+            return known.base.repeats(signature, run.stall)  # a new bug may have an old signature
         return run.label in self._ignored or any(
             earlier.covers(signature) or entries & covering(known.baseline, earlier)
             for earlier in self._stalls

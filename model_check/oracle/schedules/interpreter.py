@@ -74,6 +74,17 @@ class PlayedSchedule:
     """That line, and why it was not met or could not be played; otherwise empty."""
     skipped: tuple[int, ...]
     """The lines about writes or kinds of messages that the implementation does not have."""
+    verdict_on_lines: ScheduleVerdict = "played"
+    """The verdict apart from the findings."""
+
+    def with_replay(self, replay: ReplayResult, schedule: TextSchedule) -> PlayedSchedule:
+        """Return it with the findings of ``replay``, the same run without accepted violations."""
+        verdict, reason = self.verdict_on_lines, self.reason
+        if replay.findings:
+            verdict = "failed-step" if replay.findings[0].is_failure else "violates"
+        elif verdict == "played" and self.line and self.line != schedule.lines[-1][0]:
+            verdict, reason = "inconclusive", f"a known finding ends the run at line {self.line}"
+        return replace(self, replay=replay, verdict=verdict, reason=reason)
 
 
 class _EndOfRun(Exception):
@@ -127,6 +138,7 @@ def play_on(
         replay=replay,
         coverage=played.coverage,
         verdict=verdict,
+        verdict_on_lines=interpreter.verdict,
         line=interpreter.line,
         reason=interpreter.reason,
         skipped=tuple(interpreter.skipped),

@@ -25,6 +25,7 @@ from model_check.oracle.adapter.replies import AdapterReply, InitOk
 from model_check.oracle.adapter.settings import BASE, DEFAULTS, free_settings, preset_names
 from model_check.oracle.describe import describe_event
 from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.failures import failure_label
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.self_test.old_cluster import try_old_start
@@ -95,6 +96,8 @@ class SelfTest:
     shortfalls: tuple[str, ...] = ()
     """The reasons why the runs tested too little. The Raft may be at fault, or the adapter."""
     endless_fingerprints: tuple[EndlessFingerprint, ...] = ()
+    failed_step: str = ""
+    """The label of the failure of a server, if that is the shortfall."""
     custom_failure: str = ""
     """How a server failed in the run with custom events. It is no shortfall: such events provoke
     bugs, which searches report, and a baseline may know."""
@@ -149,7 +152,11 @@ def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
                 steps, failure_text = _record_custom_events(cluster, reader.initial, check_time)
                 runs, result = [*runs, steps], replace(result, custom_failure=failure_text)
         result = replace(result, steps=tuple(chain(*runs)), passed=("protocol",))
-        result = replace(result, shortfalls=failed or (*_shortfalls(result), *refused))
+        if failed:
+            why = f"server {failed.node} failed on an event: {failed.description}"
+            result = replace(result, shortfalls=(why,), failed_step=failure_label(failed.how))
+        else:
+            result = replace(result, shortfalls=(*_shortfalls(result), *refused))
         with closing(adapter.start()) as cluster:
             repeater = _Repeater(cluster, reader.initial, check_time)
             for name in repeater.checks(adapter, runs):
@@ -184,8 +191,8 @@ def _refused_presets(adapter: Adapter, cluster: Cluster) -> list[str]:
 
 def _record(
     cluster: Cluster, initial: tuple[ObservedState, ...], check_time: Callable[[], None]
-) -> tuple[list[list[RecordedStep]], tuple[str, ...]]:
-    """The runs, up to the failure of a server; and that failure, as a shortfall."""
+) -> tuple[list[list[RecordedStep]], StepFailed | None]:
+    """The runs, up to the failure of a server; and that failure."""
     runs: list[list[RecordedStep]] = []
     plans: list[Callable[[RunRecorder], Iterator[RecordedStep]]] = [RunRecorder.orderly]
     plans += [RunRecorder.lagging] if "snapshots" in cluster.init.features else []
@@ -202,8 +209,8 @@ def _record(
     except StepFailed as failed:
         if failed.position == RESET:
             raise
-        return runs, (f"server {failed.node} failed on an event: {failed.description}",)
-    return runs, ()
+        return runs, failed
+    return runs, None
 
 
 def _record_custom_events(

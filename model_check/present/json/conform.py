@@ -268,6 +268,7 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
     not_enabled: ScheduledAction | None
     """The action that could not happen. The verdict is then inconclusive."""
     library: CheckedLibrary = None
+    baseline: Sequence[KnownPart] = ()
 
 
 class FailureReport(Report, frozen=True, kw_only=True):

@@ -11,7 +11,12 @@ from collections.abc import Sequence
 from typing import Literal
 
 from model_check.oracle.schedules.interpreter import PlayedSchedule, ScheduleVerdict
-from model_check.present.json.conform import CheckedLibrary, FindingPart, conform_replay_report
+from model_check.present.json.conform import (
+    CheckedLibrary,
+    FindingPart,
+    KnownPart,
+    conform_replay_report,
+)
 from model_check.present.json.report import Count, Names, Positive, Report, part_from
 
 
@@ -31,6 +36,7 @@ class PlayedScheduleReport(Report, frozen=True, kw_only=True):
     unjudged: Names
     """The properties and rules that could not be checked, and what was not observable."""
     library: CheckedLibrary = None
+    baseline: Sequence[KnownPart] = ()
 
 
 def played_schedule_report(played: PlayedSchedule) -> PlayedScheduleReport:

@@ -18,16 +18,16 @@ from model_check.present.text.verdict_text import VerdictText
 
 
 def baseline_rows(
-    baseline: Baseline, seen: Collection[int], *, is_complete: bool
+    baseline: Baseline, seen: Collection[int], *, is_complete: bool | None
 ) -> Iterator[tuple[str, str]]:
     """Yield a row that counts the entries whose indexes are in ``seen``.
 
     If the search ``is_complete``, each other entry gets a row too. After a partial search, its
-    absence means nothing.
+    absence means nothing; nor after a single run, for which it is None.
     """
     unseen = [entry for index, entry in enumerate(baseline) if index not in seen]
     if baseline:
-        early = " before the search stopped" if unseen and not is_complete else ""
+        early = " before the search stopped" if unseen and is_complete is False else ""
         yield (
             "baseline",
             f"{len(seen)} of {count(len(baseline), 'known finding')} seen again{early}",
@@ -47,7 +47,7 @@ def _entries_caveat(label: str, entries: Mapping[int, Signature]) -> Caveat:
 
 
 def with_baseline(
-    text: VerdictText, seen: Collection[int], before: Baseline, *, is_complete: bool
+    text: VerdictText, seen: Collection[int], before: Baseline, *, is_complete: bool | None
 ) -> VerdictText:
     """Return ``text`` with rows on its baseline, which was ``before`` when the command began.
 
@@ -64,7 +64,7 @@ def with_baseline(
     limits = _entries_caveat("not seen", unseen), _entries_caveat("added", added), *text.limits
     rows += (("added", str(entry)) for entry in added.values())
     text = replace(text, rows=(*rows, *text.rows), known=known)
-    if known and text.verdict == "conforms":
+    if known and text.verdict in ("conforms", "played", "not reproduced"):
         words = f"nothing new; the baseline accepts {count(len(known), 'known finding')}"
         return replace(text, verdict="violates", otherwise=words, limits=limits)
     return replace(text, limits=(*rows[:1], *limits))

@@ -1,0 +1,49 @@
+"""The libraries' files of known bugs, and how a cause is matched with them."""
+
+import pytest
+
+from model_check.findings.settings import SettingValue
+from model_check.findings.signature import Signature
+from model_check.libraries.catalogue import libraries
+from model_check.libraries.known_bugs import (
+    KnownBug,
+    known_bugs_of,
+    matching_bugs,
+    shipped_schedules,
+)
+from tests.support.paths import FINDINGS
+
+
+@pytest.mark.parametrize("library", libraries().values(), ids=libraries())
+def test_each_known_bug_has_its_releases_page_and_schedules(library):
+    bugs = known_bugs_of(library)
+    for bug in bugs:
+        assert {*bug.seeds} <= {*bug.versions} <= {*library.versions}, bug.name
+        assert bug.page is None or (FINDINGS / f"{bug.page}.md").exists()
+    names = sorted(name for bug in bugs for name in (bug.name, *bug.more_schedules))
+    assert [*shipped_schedules(library)] == ([] if library.has_threads else names)
+
+
+def bug_of(name, *needs):
+    texts = dict.fromkeys(("summary", "harm", "upstream"), "")
+    finding = [{"violates": "VOTE-ONCE", "key": "a", "needs": [*needs]}]
+    return KnownBug(
+        name=name, kind="bug", versions=("1",), settings=("Async=on",), finding=finding, **texts
+    )
+
+
+@pytest.mark.parametrize(
+    ("keys", "needs", "value", "names"),
+    [
+        ("a", {"restart"}, "on", ["wide"]),
+        ("a", {"restart", "read"}, "on", ["narrow"]),
+        ("a", {"read"}, "on", []),
+        ("a", {"restart"}, "off", []),
+        ("ab", {"restart"}, "on", []),
+    ],
+)
+def test_a_name_needs_all_violations_conditions_and_settings(keys, needs, value, names):
+    bugs = bug_of("wide", "restart"), bug_of("narrow", "restart", "read")
+    settings = [SettingValue("async", "Async", "off", ("off", value))]
+    findings = [(Signature("VOTE-ONCE", key, frozenset(needs)), settings) for key in keys]
+    assert [bug.name for bug in matching_bugs(bugs, findings)] == names

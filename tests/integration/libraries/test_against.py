@@ -1,0 +1,165 @@
+"""``--against`` and the names of known bugs, on edited copies of the toy Raft as a library."""
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.drive.against import nearby
+from model_check.libraries import catalogue
+from model_check.libraries.catalogue import LibraryError
+from model_check.oracle.adapter.cluster import Adapter
+from raft_ref.examples import toy
+from tests.ladder.test_surveys import guided
+from tests.support import in_process
+
+MANIFEST = {"name": "toy", "language": "go", "package": "toy", "versions": ["1.0.0"]}
+KNOWN = """
+[[bug]]
+name = "amnesia"
+kind = "bug"
+summary = "a restart loses the vote"
+versions = ["1.0.0"]
+harm = "two leaders"
+upstream = "none found"
+finding = [{violates = "RESTART-VOTE", key = ""}]
+"""
+
+
+def forgets_vote(*servers):
+    return 'self.bug == "forgets-vote"', f"self.id in {servers}"
+
+
+PANIC = "        confirmed =", "        assert not self.commit, 'committed'\n        confirmed ="
+REWORDED = "'committed'", "'has a commit'"
+EAGER = "self.commit = index", "self.commit = index\n                self.heartbeat()"
+"""A harmless change of timing: the leader announces a commit at once."""
+SMALL_BATCHES = "rest = self.log[prev:]", "rest = self.log[prev : prev + 1]"
+STALL = "if stale or self.role", "if self.id == 1 or stale or self.role"
+ASSERTS = "        confirmed =", "        assert not m.get('odd')\n        confirmed ="
+SENDS_ODD = "commit=self.commit", "commit=self.commit, odd=self.commit"
+
+
+@pytest.fixture
+def conform(monkeypatch, capsys, tmp_path):
+    """Checks a checkout with the ``old`` and ``new`` edits. The release has the old ones."""
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
+    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [guided("adapter", 400)])
+    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 20})
+    monkeypatch.setattr(nearby, "MOST_TRIES", 12)
+    monkeypatch.setattr(catalogue, "SHIPPED", tmp_path)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("RAFT_REF_VERBOSE", "0")
+    Path("toy/findings").mkdir(parents=True)
+    Path("toy/findings/known.toml").write_text(KNOWN)
+    lines = (f"{key} = {json.dumps(value)}\n" for key, value in MANIFEST.items())
+    Path("toy/library.toml").write_text("".join(lines))
+
+    def built(choice, *_, **__):
+        if not (path := tmp_path / (choice.source or choice.version) / "adapter.py").exists():
+            raise LibraryError("syntax error")
+        return sys.executable, str(path)
+
+    monkeypatch.setattr("model_check.cli.options.library.built", built)
+
+    def check(old, new, *options):
+        text = Path(toy.__file__).read_text("utf-8")
+        for folder, edits in (("1.0.0", old), ("checkout", new)):
+            for before, after in edits:
+                assert before in text
+                text = text.replace(before, after)
+            Path(folder).mkdir(exist_ok=True)
+            Path(folder, "adapter.py").write_text(text)
+        words = ["--library=toy", "--source=checkout", "--workers=1", "--json=report.json"]
+        code, report = run(["conform", *words, *options]), Path("report.json")
+        printed = " ".join("".join(capsys.readouterr()).split())
+        return code, printed, report.exists() and json.loads(report.read_bytes())
+
+    return check
+
+
+AGAINST = "--against=v1.0.0"
+
+
+def old_in(report):
+    return {old["violates"]: old["evidence"] for old in report["against"]["old"]}
+
+
+def test_an_old_bug_passes_in_every_report_and_is_not_shortened(conform, monkeypatch):
+    monkeypatch.delattr("model_check.drive.shorten._Shortener")
+    options = AGAINST, "--github", "--junit=junit.xml", "--stop-at-first"
+    code, out, report = conform([forgets_vote(1, 2, 3)], [SMALL_BATCHES], *options)
+    assert (code, report["verdict"], report["findings"]) == (0, "violates", [])
+    assert report["coverage"]["steps"] >= 400
+    assert old_in(report)["RESTART-VOTE"]["same inputs"] > 1
+    assert "violates: nothing new against release 1.0.0" in out
+    assert ("::warning" in out, "::error" in out) == (True, False)
+    assert 'failures="0" errors="0"' in (junit := Path("junit.xml").read_text())
+    assert "RESTART-VOTE" in junit
+
+
+def test_a_new_bug_with_the_signature_of_an_old_one_fails(conform):
+    code, out, report = conform(
+        [forgets_vote(1, 2)], [("(1, 2)", "(1, 2, 3)")], AGAINST, "--github"
+    )
+    assert (code, "::error" in out) == (1, True)
+    assert "RESTART-VOTE" in old_in(report)
+    assert {finding["first_breach"]["node"] for finding in report["findings"]} == {3}
+    assert "amnesia" not in out
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "violates", "evidence"),
+    [
+        (PANIC, EAGER, "Totality", "similar run"),
+        (PANIC, REWORDED, "Totality", "same run"),
+        (STALL, EAGER, "Progress", "same run"),
+    ],
+)
+def test_a_harmless_change_passes(conform, old, new, violates, evidence):
+    code, _, report = conform([old], [new], AGAINST)
+    assert code == 0
+    assert evidence in old_in(report)[violates]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "violates"),
+    [(ASSERTS, SENDS_ODD, "Totality"), (STALL, ("id == 1", "id != 2"), "Progress")],
+)
+def test_a_new_stall_or_a_new_way_to_an_old_assertion_fails(conform, old, new, violates):
+    code, _, report = conform([old], [new], AGAINST, "--stop-at-first")
+    assert (code, report["findings"][0]["property"]) == (1, violates)
+
+
+@pytest.mark.parametrize(
+    ("options", "complaint"),
+    [
+        (["--against=2.0.0"], "cannot build the base: syntax error. Give --against"),
+        ([AGAINST, "--baseline=b", "--update-baseline"], "would miss the old findings"),
+        ([AGAINST, "--walks=1"], "--against is for the ladder"),
+    ],
+)
+def test_a_base_that_cannot_be_used_is_refused(conform, options, complaint):
+    code, out, _ = conform([], [], *options)
+    assert code == 2
+    assert complaint in out
+
+
+def test_a_known_bug_is_named_and_follows_an_unknown_one(conform):
+    code, out, report = conform([forgets_vote(1, 2, 3)], [PANIC])
+    assert code == 1
+    assert [[it["name"] for it in cause["known"]] for cause in report["causes"]] == [
+        [],
+        ["amnesia"],
+    ]
+    assert "(known bug amnesia)" in out
+
+
+def test_a_name_is_unconfirmed_if_the_release_does_not_show_the_run(conform):
+    _, out, report = conform([], [forgets_vote(1, 2, 3)], "--stop-at-first")
+    assert [match["is_confirmed"] for match in report["causes"][0]["known"]] == [False]
+    assert "(unconfirmed, but like known bug amnesia)" in out
