@@ -18,6 +18,7 @@ from typing import NamedTuple, TypeAlias
 
 from model_check.findings.conditions import (
     CHANGE,
+    CUSTOM,
     OF_ELECTIONS,
     OF_STEPS,
     OLD_CLUSTER,
@@ -147,7 +148,9 @@ class Signature:
         the role and no event. The more samples there are, the more fields are trusted.
         """
         max_values = {"role": MOST_VALUES, "event": MOST_VALUES}
-        is_frequent = len({other.needs - {OLD_CLUSTER} for other in similar}) >= MIN_SAMPLES
+        # Each extension of a run draws other custom events, which makes it no new sample.
+        drawn = {need for other in similar for need in other.needs if need.startswith(CUSTOM)}
+        is_frequent = len({other.needs - {OLD_CLUSTER} - drawn for other in similar}) >= MIN_SAMPLES
         if unusual(self.needs) or (self.violates == TOTALITY and essential(self.needs)):
             max_values = {}  # the entry is narrow already
         elif is_frequent:

@@ -16,7 +16,12 @@ from model_check.drive.choosers.custom import CustomEventMixer
 from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened
+from model_check.explorer.address import ClusterAddress
+from model_check.explorer.answers import ExplorerPages
 from model_check.explorer.moves import move_of, parse_moves
+from model_check.explorer.recordings import setup_for
+from model_check.explorer.schedules import on_adapter
+from model_check.explorer.subjects import adapter_subject
 from model_check.findings.signature import Signature
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.custom import BrokenPromisePart, ListedEventPart
@@ -29,6 +34,7 @@ from model_check.oracle.adapter.schedule import (
     write_schedule,
 )
 from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.learn.learner import Learner
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import event_words, schedule_text
 from model_check.oracle.self_test.checks import self_test
@@ -36,6 +42,7 @@ from model_check.oracle.setup import ForeignSetup, schedule_of
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from spec.monitor.profiles import PAPER
 from tests.support.custom_adapter import COMMAND, EVENTS, PROMISES
 from tests.support.schedules import played
 
@@ -218,6 +225,18 @@ def test_a_line_must_fit_the_declaration(rest, reason):
 def test_a_malformed_line_is_refused(rest):
     with pytest.raises(ScheduleError, match="line 1"):
         parse_text_schedule(f"custom 1 {rest}")
+
+
+def test_the_explorer_opens_a_run_with_custom_events():
+    text = f"option bugs=long-batch\ncustom 2 Stop\n{FETCHING}custom 1 Batch 2 as request v2"
+    schedule = parse_text_schedule(text)
+    setup = setup_for(schedule, COMMAND, PAPER)
+    with Learner(setup.adapter, workers=1) as learner:
+        pages = ExplorerPages(given={"adapter": adapter_subject(setup, learner)})
+        address = pages.address_of(ClusterAddress(of="adapter"), on_adapter(schedule, setup))
+        page = str(pages.answer(str(address).lstrip("?")))
+    assert "batch-limit: S1: it has 3 commands" in page
+    assert "custom-1-Fetched" in page
 
 
 def init_ok(**fields) -> InitOk:
