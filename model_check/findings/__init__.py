@@ -20,4 +20,7 @@ Two policies apply a baseline:
 - `monitor`, for servers that the checker steps. It compares each step with the baseline, so a run
   goes on after a known violation, and no rule is ever turned off.
 - `races` and `rates`, for a library that runs on its own threads, whose runs cannot be shortened.
+
+Two things need no file of the user's: `base` is the comparison with an earlier build, and `known`
+marks the named bugs of a library's releases.
 """

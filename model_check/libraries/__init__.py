@@ -4,16 +4,16 @@ An adapter is a small program that links a Raft library, and lets the checker fe
 event at a time. Each library has a folder here, with its adapter's sources and a manifest,
 ``library.toml``. `catalogue` reads the manifests. `build` compiles an adapter with the `toolchain`
 of its language (`go`, `cargo` or `maven`), against a release or a user's `checkout`, and keeps the
-result in the `cache`. `known_bugs` finds the saved runs that reproduce a library's bugs.
-`release` gets the sources of a release.
+result in the `cache`. `known_bugs` has the named bugs of its releases, with their saved runs.
+`release` gets the sources of a release, and `base` those that ``--against`` names.
 
 To add a library:
 
 1. Put its adapter, build file and ``library.toml`` into a new folder, named as the library with
    ``_`` for ``-``. The build adds the protocol file that ``raft-ref adapter new`` writes.
 2. Put files that differ between versions into ``api/VERSION/``. The newest that compiles is used.
-3. Put the schedules of its known bugs, if any, into ``findings/``, and its fixed bugs into
-   ``history/bugs.toml``.
+3. Put its known bugs, if any, into ``findings/known.toml``, beside their schedules, and its fixed
+   bugs into ``history/bugs.toml``.
 4. Write ``tests/libraries/FOLDER/fork.toml``. ``.ci/slow libraries`` then builds and checks it.
 5. Name it in ``README.md`` and ``docs/how-to/check-a-library.md``.
 

@@ -7,6 +7,7 @@ servers' disks shows.
 
 - `runs`: makes one run, and checks those three records.
 - `causes`: groups the findings of all runs, and compares them with the user's known findings.
+- `against`: compares the findings with those of an earlier build.
 - `plan`: makes all runs, in parallel.
 - `report` has the verdict as JSON, and `answer` as text.
 """
