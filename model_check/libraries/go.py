@@ -172,11 +172,10 @@ class Go(Toolchain):
         package, module = self.choice.library.package, self.choice.package
         if self.checkout is not None:
             module = self.package_in(self.work / "source" / self.checkout.package) or package
-        old, new = f'"{package}'.encode(), f'"{module}'.encode()  # a fork, or a former name
-        mirror(
-            {name: content.replace(old, new) for name, content in files.items()},
-            self.work / "adapter",
-        )
+        # A fork, or a release under a former name, needs other imports and names of symbols.
+        old, new = package.encode(), module.encode()
+        sources = {name: text.replace(old, new) for name, text in files.items() if ".go" in name}
+        mirror({**files, **sources}, self.work / "adapter")
         if self.checkout is None:
             edits = [f"-require={module}@v{self.choice.version}"]
         else:

@@ -19,6 +19,7 @@ from raft_ref.node import restart
 from raft_ref.types import Leader, NodeState
 from spec.describe import DISCARDED
 from spec.extensions.disk.evidence import holds_base
+from spec.extensions.elections.contact import may_ignore_old_leader, rejoin
 from spec.extensions.snapshots.compaction import before_compaction
 from spec.extensions.snapshots.rules import (
     snapshot_truthful,
@@ -101,6 +102,8 @@ class RuleChecker:
         undecided = None
         for step in steps:
             if rule.serves_liveness and isinstance(step.after.state.role, ShutDown):
+                continue
+            if rule is rejoin and may_ignore_old_leader(step, self.features):
                 continue
             verdict = rule.check(step, self.unobserved, self.reported, self.incomplete)
             if verdict and rule.id in _DECIDABLE_PART and DISCARDED in self.unobserved:

@@ -100,6 +100,9 @@ def _of_replication(
             words = f"a quorum has acknowledged entry {last}, and S{leader} does not commit it"
             return StallSymptom("quorum-not-counted", words)
         node = min(filter(members.is_voter, cluster.up - holders))
+    if cluster.term(node) > cluster.term(leader):
+        words = f"S{node} is in a later term than S{leader}, which never learns of it"
+        return StallSymptom("term-not-learnt", words)
     exchanged = [sent for sent in messages if {sent.source, sent.destination} == {leader, node}]
     if any(isinstance(sent, InstallSnapshot) for sent in exchanged):
         return StallSymptom("snapshot-repeated", f"S{leader} keeps sending S{node} a snapshot")

@@ -1,4 +1,4 @@
-// This program is the adapter for go.etcd.io/raft/v3: an application around the library's RawNode,
+// This program is the adapter for go.etcd.io/raft/v3: an application around the library's node,
 // through which the checker raft-ref drives the library and compares it with the rules of Raft.
 //
 // raft-ref sends one event at a time to one server, such as a timeout, a message or a restart. The
@@ -6,43 +6,51 @@
 // disk. protocol.go, which the build adds, implements this protocol and declares its types.
 //
 // This file passes events to the node, and ready.go does the work that the node asks for in return.
+// README.md lists what is exercised.
 package main
 
 import (
 	"errors"
-	"runtime"
-	"runtime/debug"
+	"io"
+	"log"
 
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 func main() {
-	// The live heap is tiny, so the defaults would spend much of the time on collections.
-	runtime.GOMAXPROCS(1)
-	debug.SetGCPercent(400)
+	configureRuntime()
+	raft.SetLogger(quietLogger)
 	Serve(start)
 }
+
+var quietLogger = withoutInfo{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}}
+
+// withoutInfo is a logger that drops informational lines, to save the time for formatting them.
+type withoutInfo struct{ raft.Logger }
+
+func (withoutInfo) Infof(string, ...any) {}
 
 // start reads the options of a cluster, and returns the adapter's capabilities with a constructor
 // for its servers.
 func start(cluster Cluster) (Adapter, error) {
-	byID := map[uint64]*settings{}
+	byID, hasPreVote := map[uint64]*settings{}, false
+	var o *options
 	for _, id := range cluster.Nodes {
-		var err error
-		if byID[id], err = newSettings(id, cluster); err != nil {
+		o = &options{id: id, cluster: cluster}
+		s, err := newSettings(o)
+		if err != nil {
 			return Adapter{}, err
 		}
+		byID[id], hasPreVote = s, hasPreVote || s.config.PreVote
 	}
-	adapter := byID[1].declarations()
-	adapter.NewServer = func(id uint64, snapshot Position) Server {
-		s := &server{settings: byID[id], durable: initialImage(cluster.Voters, snapshot)}
-		s.restart()
-		return s
-	}
+	adapter := byID[1].declarations(hasPreVote)
+	adapter.Settings = o.declared
+	adapter.NewServer = func(id uint64, snapshot Position) Server { return newServer(byID[id], cluster.Voters, snapshot) }
 	return adapter, nil
 }
 
-// A server is a RawNode with the application around it: a simulated disk and a state machine.
+// A server is a node with the application around it: a simulated disk and a state machine.
 type server struct {
 	*settings
 	// durable is the synced content of the disk, from which a restart begins.
@@ -54,7 +62,9 @@ type server struct {
 
 // volatile is the state that a crash loses.
 type volatile struct {
-	node    *raft.RawNode
+	// node gets the calls. raw is the RawNode inside it, which is only observed.
+	node    node
+	raw     *raft.RawNode
 	storage storage
 	// stable is the log of storage, as it was read back after each write.
 	stable storedState
@@ -62,28 +72,25 @@ type volatile struct {
 	written diskImage
 	// writes wait for the disk, the oldest first.
 	writes []write
-	// applyQueue has the MsgStorageApply that wait for the apply thread.
+	// applyQueue has the messages with committed entries that wait for the apply thread.
 	applyQueue []pbMessage
-	machine    stateMachine
-	reads      reads
+	// overtaken counts those at its front that a snapshot has made needless.
+	overtaken int
+	machine   stateMachine
+	reads     reads
+	faults    faults
+	monitor   monitor
+	// wasRemoved is whether this node has applied its own removal.
+	wasRemoved bool
 	// annotations has an element for each message that the node has queued for its next Ready.
 	annotations []annotation
 	// out collects the outputs of the current event.
 	out Outputs
 }
 
-// restart discards the volatile state, and starts a new node from the disk.
-func (s *server) restart() {
-	s.volatile = volatile{storage: s.durable.load(), written: s.durable, machine: s.durable.snapshot}
-	config := s.config
-	config.Storage, config.Applied = s.storage, s.machine.applied
-	s.node = must(raft.NewRawNode(&config))
-	s.reads.trackLeader(s.node.BasicStatus())
-	s.readBack(0)
-}
-
 // Handle processes one event, and returns the messages, applied entries and answers that result.
 func (s *server) Handle(event Event) (out Outputs) {
+	collectGarbage()
 	s.dispatch(event)
 	s.settle()
 	s.answerReads()
@@ -93,6 +100,8 @@ func (s *server) Handle(event Event) (out Outputs) {
 
 func (s *server) dispatch(event Event) {
 	switch event.Type {
+	case "custom":
+		s.dispatchCustom(event)
 	case "restart":
 		s.restart()
 	case "deliver":
@@ -100,11 +109,13 @@ func (s *server) dispatch(event Event) {
 	case "propose":
 		s.propose(event.Command)
 	case "read":
-		s.read(event.Read)
+		if s.raw.BasicStatus().Lead != raft.None {
+			s.read(event.Read)
+		}
 	case "change":
 		s.change(event.Members)
 	case "transfer":
-		s.node.TransferLeader(event.Target)
+		s.transfer(event.Target)
 	case "compact":
 		s.compact(event.Index)
 	case "persist":
@@ -127,29 +138,29 @@ func (s *server) dispatch(event Event) {
 // propose submits a client's command. Only a refusal is reported: the library returns no index, and
 // may lose a proposal without notice.
 func (s *server) propose(command string) {
-	err := s.node.Propose([]byte(command))
-	checkStep(err)
+	proposal := call{kind: pb.MsgProp, size: uint64(len(command)), tellsDrops: true}
+	err := s.observe(proposal, func() error { return s.node.Propose([]byte(command)) })
 	if errors.Is(err, raft.ErrProposalDropped) {
 		s.out.Answers = []Answer{{Command: command, Outcome: "refused"}}
 	}
 	s.out.Redirect = OptionalID(s.otherLeader())
 }
 
-func (s *server) leads() bool { return s.node.BasicStatus().RaftState == raft.StateLeader }
+// proposeBatch submits several entries in one message.
+func (s *server) proposeBatch(entries ...pbEntry) { s.step(newProposal(s.config.ID, entries)) }
+
+func (s *server) transfer(target uint64) {
+	s.do(call{kind: pb.MsgTransferLeader, from: target}, func() { s.node.TransferLeader(target) })
+}
+
+func (s *server) leads() bool { return s.raw.BasicStatus().RaftState == raft.StateLeader }
 
 // otherLeader returns the leader that this server follows, or raft.None.
 func (s *server) otherLeader() uint64 {
 	if s.leads() {
 		return raft.None
 	}
-	return s.node.BasicStatus().Lead
-}
-
-// checkStep panics on an error, unless the library has merely declined a proposal or a message.
-func checkStep(err error) {
-	if !errors.Is(err, raft.ErrProposalDropped) && !errors.Is(err, raft.ErrStepPeerNotFound) {
-		check(err)
-	}
+	return s.raw.BasicStatus().Lead
 }
 
 func check(err error) {

@@ -18,12 +18,12 @@ import (
 // unhashed has the fields that are left out, as type.field.
 var unhashed = map[string]bool{
 	// These are constant, or have no influence.
-	"server.settings": true, "volatile.out": true, "MemoryStorage.Mutex": true, "MemoryStorage.callStats": true,
+	"server.settings": true, "MemoryStorage.Mutex": true, "MemoryStorage.callStats": true,
 	"raft.randomizedElectionTimeout": true, "raft.logger": true, "raftLog.logger": true, "unstable.logger": true,
 	// These are in the State or elsewhere. A waiting message counts once, or each repeated request
 	// would lead to a new state while the disk is busy.
-	"raftLog.storage": true, "Ready.Messages": true, "write.messages": true, "outline.log": true, "volatile.stable": true,
-	"raft.msgs": true, "raft.msgsAfterAppend": true, "volatile.stamps": true,
+	"raftLog.storage": true, "Ready.Messages": true, "write.messages": true, "volatile.stable": true,
+	"raft.msgs": true, "raft.msgsAfterAppend": true, "volatile.node": true,
 }
 
 // scratch is the buffer for the encoding. It is reused to save allocations.
@@ -36,6 +36,9 @@ func (s *server) Fingerprint() string {
 	toSelf := slices.DeleteFunc(slices.Clone(s.unsentResponses()), isForOther)
 	return string(appendValue(scratch, reflect.ValueOf(toSelf)))
 }
+
+// encoding returns the encoding of any value.
+func encoding(value any) string { return string(appendValue(nil, reflect.ValueOf(value))) }
 
 // appendValue appends the encoding of a value to out. It follows pointers, and sorts maps.
 func appendValue(out []byte, value reflect.Value) []byte {

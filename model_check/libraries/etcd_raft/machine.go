@@ -5,6 +5,8 @@
 package main
 
 import (
+	"slices"
+
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -32,8 +34,7 @@ func lastIncluded(snapshot pbSnapshot) Position {
 
 // apply applies committed entries, and reports them to raft-ref.
 func (s *server) apply(committed []pbEntry) {
-	var described []Entry
-	described, s.machine.members = describeEntries(committed, s.machine.members)
+	described, _ := describeEntries(committed, s.machine.members)
 	for i, entry := range committed {
 		s.machine.applied = get(entry.Index)
 		s.out.Applied = append(s.out.Applied, Applied{s.machine.applied, described[i]})
@@ -45,20 +46,44 @@ func (s *server) apply(committed []pbEntry) {
 
 // applyChange passes a committed membership change to the node.
 func (s *server) applyChange(change pb.ConfChangeI) {
+	if s.machine.members.cancels(change) { // the documentation has two ways to do so
+		old, isV1 := change.AsV1()
+		if !isV1 {
+			return
+		}
+		change = changeV1(get(old.Type), raft.None, nil)
+	}
+	s.machine.members = s.machine.members.after(change)
 	if s.hasWorkarounds && !raft.IsEmptySnap(s.unstable().snapshot) {
 		return // the node has the members of a later snapshot already, and would change those
 	}
-	s.machine.conf = s.node.ApplyConfChange(change)
-	if s.storage.isCompacted() { // a new member refuses a snapshot that does not name it
+	wasMember := s.tracker().Progress[s.config.ID] != nil
+	s.do(call{kind: callApplyChange}, func() { s.machine.conf = s.node.ApplyConfChange(change) })
+	s.wasRemoved = s.wasRemoved || wasMember && s.tracker().Progress[s.config.ID] == nil
+	if s.leads() && slices.Equal(sorted(s.machine.conf.Voters, s.machine.conf.VotersOutgoing), []uint64{s.config.ID}) {
+		s.giveUpUnconfirmed()
+	}
+	leaves := entersJoint(change) && get(change.AsV2().Transition) != pb.ConfChangeTransitionJointExplicit
+	s.require(autoLeave, get(s.machine.conf.AutoLeave) == leaves, "ConfState.AutoLeave is %t", !leaves)
+	if !s.snapshotsLate {
+		s.refreshSnapshot()
+	}
+}
+
+// refreshSnapshot replaces the snapshot for followers, since a new member refuses one that does not
+// name it.
+func (s *server) refreshSnapshot() {
+	if s.storage.isCompacted() {
 		s.storage.createSnapshot(s.machine)
 	}
 }
 
-// restore loads a leader's snapshot, once the apply thread has finished the entries before it.
+// restore loads a leader's snapshot. The apply thread finishes its entries first, or skips them later.
 func (s *server) restore(snapshot pbSnapshot) {
-	for len(s.applyQueue) > 0 {
-		s.applyNext()
+	if !s.snapshotOvertakes {
+		s.applyAll()
 	}
+	s.overtaken = len(s.applyQueue)
 	last := lastIncluded(snapshot)
 	s.machine, s.out.Restored = machineIn(snapshot), &last
 }

@@ -8,23 +8,73 @@
 package main
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// change proposes a configuration, if one entry can express it. The library decides whether a change
-// may begin now, and appends an empty entry if not.
+// change proposes a configuration at a leader, on whose log the differences depend.
 func (s *server) change(wanted Members) {
-	if !s.leads() { // the differences depend on the leader's log
-		return
+	if s.leads() {
+		s.proposeChange(s.changeTo(wanted, nil))
 	}
-	old, change := s.inMemory().membersAt(math.MaxUint64), &pb.ConfChangeV2{}
+}
+
+// changeAnywhere proposes a configuration at any server. The proposal may arrive late or twice, so
+// its context names the members that it is meant for, and it never adds a server.
+func (s *server) changeAnywhere(wanted Members) {
+	old := s.lastMembers()
+	known := sorted(old.Voters, old.Learners)
+	if len(sorted(known, wanted.Voters, wanted.Learners)) == len(known) {
+		s.proposeChange(s.changeTo(wanted, fmt.Append(nil, old)))
+	}
+}
+
+// changeInBatch proposes a configuration between an empty entry and a change that must be dropped.
+func (s *server) changeInBatch(wanted Members) {
+	if change := s.changeTo(wanted, nil); change != nil && s.leads() && !s.disablesValidation {
+		s.proposeBatch(commandEntry(""), changeEntry(change), changeEntry(changeV1(pb.ConfChangeUpdateNode, s.config.ID, nil)))
+	}
+}
+
+// changeNothing proposes a change of one server that leaves the members as they are.
+func (s *server) changeNothing(kind pb.ConfChangeType, id uint64, context []byte) {
+	if change := changeV1(kind, id, context); s.leads() && s.usesChangeV1 {
+		s.proposeChange(change)
+	} else if s.leads() {
+		s.proposeChange(change.AsV2())
+	}
+}
+
+// proposeChange proposes a change, if there is one. The library decides whether it may begin now,
+// and appends an empty entry if not. With DisableConfChangeValidation, the application decides.
+func (s *server) proposeChange(change pb.ConfChangeI) {
+	if change != nil && (!s.disablesValidation || s.isValid(change)) {
+		proposal := call{kind: pb.MsgProp, size: uint64(len(changeEntry(change).Data)), tellsDrops: !s.usesNode}
+		s.observe(proposal, func() error { return s.node.ProposeConfChange(change) })
+	}
+}
+
+func (s *server) isValid(change pb.ConfChangeI) bool {
+	status := s.raw.BasicStatus()
+	isPending := func(entry pbEntry) bool { return isChange(entry) || get(entry.Term) < get(status.Term) }
+	isJoint, leaves := len(s.lastMembers().Outgoing) > 0, len(change.AsV2().Changes) == 0
+	return s.leads() && isJoint == leaves && !slices.ContainsFunc(s.entriesAfter(status.Applied), isPending)
+}
+
+// lastMembers returns the last configuration in the log.
+func (s *server) lastMembers() Members { return s.inMemory().membersAt(math.MaxUint64) }
+
+// changeTo returns the change from the last configuration to another, or nil if one entry cannot
+// express it.
+func (s *server) changeTo(wanted Members, context []byte) pb.ConfChangeI {
+	old, change := s.lastMembers(), &pb.ConfChangeV2{Context: context}
 	var single pb.ConfChangeI
 	for _, id := range s.nodes {
 		if kind := wanted.changeTypeFor(id); kind != old.changeTypeFor(id) {
-			single = changeV1(kind, id)
+			single = changeV1(kind, id, context)
 			change.Changes = append(change.Changes, single.AsV2().Changes...)
 		}
 	}
@@ -32,12 +82,17 @@ func (s *server) change(wanted Members) {
 	case isJoint && count > 0 && slices.Equal(sorted(wanted.Outgoing), old.Voters):
 		change.Transition = set(s.jointTransition(count))
 	case isJoint || count > 1:
-		return
+		return nil
 	case count == 1 && s.usesChangeV1:
-		checkStep(s.node.ProposeConfChange(single))
-		return
+		return single
 	}
-	checkStep(s.node.ProposeConfChange(change))
+	return change
+}
+
+func changeEntry(change pb.ConfChangeI) pbEntry {
+	kind, data, err := pb.MarshalConfChange(change)
+	check(err)
+	return pass(&pb.Entry{Type: set(kind), Data: data})
 }
 
 // jointTransition returns the way to enter and leave a joint configuration that changes this number
@@ -56,9 +111,9 @@ func (s *server) jointTransition(changes int) pb.ConfChangeTransition {
 // leaveExplicitJoint proposes the end of a joint configuration that the library does not end by
 // itself.
 func (s *server) leaveExplicitJoint() {
-	conf, last := s.machine.conf, s.inMemory().membersAt(math.MaxUint64)
+	conf, last := s.machine.conf, s.lastMembers()
 	if len(conf.VotersOutgoing) > 0 && !get(conf.AutoLeave) && len(last.Outgoing) > 0 {
-		checkStep(s.node.ProposeConfChange(&pb.ConfChangeV2{}))
+		s.proposeChange(&pb.ConfChangeV2{})
 	}
 }
 
@@ -76,16 +131,52 @@ func (m Members) changeTypeFor(id uint64) pb.ConfChangeType {
 
 // after returns the members after a change. An empty change ends a joint configuration.
 func (m Members) after(change pb.ConfChangeI) Members {
+	if m.cancels(change) {
+		return m
+	}
 	v2, next := change.AsV2(), Members{Voters: m.Voters, Learners: m.Learners}
-	if get(v2.Transition) != pb.ConfChangeTransitionAuto || len(v2.Changes) > 1 {
+	if entersJoint(change) {
 		next.Outgoing = m.Voters
 	}
 	for _, single := range v2.Changes {
 		id, kind := changedServer(single), get(single.Type)
+		if id == 0 || kind == pb.ConfChangeUpdateNode {
+			continue
+		}
 		next.Voters = withMembership(next.Voters, id, kind == pb.ConfChangeAddNode)
 		next.Learners = withMembership(next.Learners, id, kind == pb.ConfChangeAddLearnerNode)
 	}
 	return next
+}
+
+// cancels reports whether the application cancels a change, since its context names other members.
+func (m Members) cancels(change pb.ConfChangeI) bool {
+	context := change.AsV2().Context
+	return len(context) > 0 && string(context) != fmt.Sprint(m)
+}
+
+func (m Members) equals(other Members) bool {
+	return slices.Equal(m.Voters, other.Voters) && slices.Equal(m.Outgoing, other.Outgoing) && slices.Equal(m.Learners, other.Learners)
+}
+
+// hasQuorum reports whether a majority of each set of voters agrees.
+func (m Members) hasQuorum(agrees func(id uint64) bool) bool {
+	isMajority := func(ids []uint64) bool { return 2*len(slices.DeleteFunc(slices.Clone(ids), agrees)) < len(ids) }
+	return isMajority(m.Voters) && (len(m.Outgoing) == 0 || isMajority(m.Outgoing))
+}
+
+// quorumIndex returns the highest index that a quorum has reached.
+func (m Members) quorumIndex(indexOf func(id uint64) uint64) (highest uint64) {
+	for _, voter := range slices.Concat(m.Voters, m.Outgoing) {
+		if index := indexOf(voter); index > highest && m.hasQuorum(func(id uint64) bool { return indexOf(id) >= index }) {
+			highest = index
+		}
+	}
+	return highest
+}
+
+func entersJoint(change pb.ConfChangeI) bool {
+	return get(change.AsV2().Transition) != pb.ConfChangeTransitionAuto || len(change.AsV2().Changes) > 1
 }
 
 func isChange(entry pbEntry) bool { return get(entry.Type) != pb.EntryNormal }

@@ -13,7 +13,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
@@ -28,7 +27,7 @@ type annotation struct {
 // annotateNewMessages annotates the messages that the node has queued since the last call. received
 // is the round of the message that was just delivered, or 0.
 func (s *server) annotateNewMessages(received uint64) {
-	s.reads.trackLeader(s.node.BasicStatus())
+	s.reads.trackLeader(s.raw.BasicStatus())
 	for _, m := range s.unsent()[len(s.annotations):] {
 		var noted annotation
 		switch get(m.Type) {
@@ -52,7 +51,7 @@ func (s *server) annotateNewMessages(received uint64) {
 func (s *server) encodeAll(messages []pbMessage, annotations []annotation) []Message {
 	encoded, seen := []Message{}, map[string]bool{}
 	for i, m := range messages {
-		if to := get(m.To); to == s.config.ID || raft.IsLocalMsgTarget(to) {
+		if to := get(m.To); to == s.config.ID || to == appendThread || to == applyThread {
 			continue
 		}
 		var noted annotation
@@ -84,7 +83,7 @@ func (s *server) deliver(payload string) {
 	if get(m.Type) == pb.MsgReadIndex && s.leads() {
 		s.reads.round++
 	}
-	checkStep(s.node.Step(pass(m)))
+	s.step(pass(m))
 	s.annotateNewMessages(round)
 }
 
@@ -111,9 +110,9 @@ func (s *server) describe(m pbMessage, noted annotation) (kind string, fields Fi
 		}
 		return "AppendEntriesReply", Fields{"term": term, "success": ok, "match_index": index, "round": noted.round}
 	case pb.MsgSnap:
-		last := lastIncluded(pass(m.Snapshot))
+		last := lastIncluded(snapshotIn(m))
 		return "raft.InstallSnapshot", Fields{"term": term, "last_included_index": last.Index,
-			"last_included_term": last.Term, "members": machineIn(pass(m.Snapshot)).members}
+			"last_included_term": last.Term, "members": machineIn(snapshotIn(m)).members}
 	case pb.MsgTimeoutNow:
 		return "raft.TimeoutNow", Fields{"term": term}
 	case pb.MsgReadIndex:
@@ -134,8 +133,9 @@ func describeEntries(entries []pbEntry, members Members) ([]Entry, Members) {
 	for i, entry := range entries {
 		described[i].Term = get(entry.Term)
 		if change := changeIn(entry); change != nil {
-			next := members.after(change)
-			members, described[i].Members = next, &next
+			if next := members.after(change); !next.equals(members) { // otherwise it is a no-op
+				members, described[i].Members = next, &next
+			}
 		} else if len(entry.Data) > 0 {
 			command := string(entry.Data)
 			described[i].Command = &command
@@ -143,3 +143,13 @@ func describeEntries(entries []pbEntry, members Members) ([]Entry, Members) {
 	}
 	return described, members
 }
+
+func newMessage(kind pb.MessageType, from, term uint64) pbMessage {
+	return pass(&pb.Message{Type: set(kind), From: set(from), Term: set(term)})
+}
+
+func newProposal(from uint64, entries []pbEntry) pbMessage {
+	return pass(&pb.Message{Type: set(pb.MsgProp), From: set(from), Entries: entries})
+}
+
+func commandEntry(command string) pbEntry { return pass(&pb.Entry{Data: []byte(command)}) }

@@ -16,6 +16,7 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // reads is the state of a server's reads in the current term.
@@ -41,16 +42,28 @@ type pendingRead struct {
 // noIndex stands for an index that the library has not returned yet.
 const noIndex = math.MaxUint64
 
-// read begins a read. A non-leader ignores it, unless follower reads are on and it knows a leader.
+// read begins a read. A non-leader ignores it, unless follower reads are on.
 func (s *server) read(id uint64) {
+	if s.leads() || s.followersRead {
+		s.readsBegun++
+		s.reads.pending = append(s.reads.pending, pendingRead{id, s.readsBegun, noIndex})
+		s.askForIndex(s.readsBegun)
+	}
+}
+
+func (r *reads) canRetry() bool { return len(r.pending) > 0 && r.pending[0].index == noIndex }
+
+func (s *server) retryRead() {
+	if s.reads.canRetry() {
+		s.askForIndex(s.reads.pending[0].number)
+	}
+}
+
+func (s *server) askForIndex(number uint64) {
 	if s.leads() {
 		s.reads.round++
-	} else if !s.followersRead || s.otherLeader() == raft.None {
-		return
 	}
-	s.readsBegun++
-	s.reads.pending = append(s.reads.pending, pendingRead{id, s.readsBegun, noIndex})
-	s.node.ReadIndex(s.readContext(s.readsBegun))
+	s.do(call{kind: pb.MsgReadIndex}, func() { s.node.ReadIndex(s.readContext(number)) })
 }
 
 // readContext returns the bytes by which the library identifies a read. They are unique in the
@@ -76,6 +89,12 @@ func (r *reads) trackLeader(status raft.BasicStatus) {
 	}
 }
 
+// giveUpUnconfirmed gives up the reads without an index, at a leader that has no other voter left.
+// They would wait for a heartbeat's reply. The documentation of ReadIndex allows such a loss.
+func (s *server) giveUpUnconfirmed() {
+	s.reads.pending = slices.DeleteFunc(s.reads.pending, func(read pendingRead) bool { return read.index == noIndex })
+}
+
 // roundOf returns the round of a new heartbeat.
 func (r *reads) roundOf(heartbeat pbMessage) uint64 {
 	if r.round == 0 && len(heartbeat.Context) > 0 { // for a request that was postponed in an earlier term
@@ -90,7 +109,9 @@ func (s *server) noteReadIndexes(states []raft.ReadState) {
 	for _, state := range states {
 		number, _ := binary.Uvarint(state.RequestCtx)
 		i, isPending := slices.BinarySearchFunc(s.reads.pending, number, byNumber)
-		if isPending && s.reads.pending[i].index == noIndex && bytes.Equal(s.readContext(number), state.RequestCtx) {
+		isOwn := number <= s.readsBegun && bytes.Equal(s.readContext(number), state.RequestCtx)
+		s.require(readStates, isOwn, "it has the context %x", state.RequestCtx)
+		if isOwn && isPending && s.reads.pending[i].index == noIndex {
 			s.reads.pending[i].index = state.Index
 		}
 	}

@@ -20,6 +20,10 @@ import (
 type write struct {
 	update
 	mustSync bool
+	// isPause marks an empty write, before whose end the application takes no Ready.
+	isPause bool
+	// checksum is that of the entries when they were handed out.
+	checksum uint64
 	// messages are sent to other servers after the write.
 	messages []Message
 	// ready is passed to Advance after the write. If it is nil, the node gets the responses
@@ -28,50 +32,82 @@ type write struct {
 	responses []pbMessage
 }
 
+// maxIdleReadys is the number of Readys in a row, without a newly applied entry, that count as a
+// livelock. A correct node has at most four: those of a sole voter's election.
+const maxIdleReadys = 50
+
 // settle does all work that need not wait for "persist" or "apply_turn".
 func (s *server) settle() {
-	for {
+	for idle, handedOut := 0, uint64(0); idle < maxIdleReadys; {
 		s.annotateNewMessages(0)
 		switch {
 		case len(s.writes) > 0 && !(s.hasSlowDisk && s.writes[0].mustSync):
 			s.completeWrite()
 		case len(s.applyQueue) > 0 && !s.hasSlowDisk:
 			s.applyNext()
-		case !s.awaitsAdvance() && s.node.HasReady():
-			s.takeReady()
-		default:
+		case s.isBusy():
 			return
+		default:
+			hadResponses := len(s.unsentResponses()) > 0
+			ready, exists := s.node.nextReady()
+			if !exists {
+				s.checkIdle()
+				return
+			}
+			s.checkReady(ready, hadResponses)
+			s.queue(ready)
+			if idle++; len(ready.CommittedEntries) > 0 && lastIndex(ready.CommittedEntries) > handedOut {
+				idle, handedOut = 0, lastIndex(ready.CommittedEntries)
+			}
 		}
+	}
+	s.require(readyEnds, false, "it offers %d Readys in a row without progress", maxIdleReadys)
+}
+
+// isBusy reports whether the application takes no Ready now: it still writes the last, or pauses.
+func (s *server) isBusy() bool {
+	return len(s.writes) > 0 && (!s.isAsync || s.writes[len(s.writes)-1].isPause)
+}
+
+// pause lets the work of the next events gather in one Ready.
+func (s *server) pause() {
+	if !s.isBusy() {
+		s.writes = append(s.writes, write{mustSync: true, isPause: true, messages: []Message{}})
 	}
 }
 
-// awaitsAdvance reports whether a Ready is still being written, so that the next must not be taken.
-func (s *server) awaitsAdvance() bool { return !s.config.AsyncStorageWrites && len(s.writes) > 0 }
-
-// takeReady takes the node's next Ready, and queues its work.
-func (s *server) takeReady() {
-	ready := s.node.Ready()
+// queue passes the work of a Ready on.
+func (s *server) queue(ready raft.Ready) {
+	defer func() { s.annotations = nil }()
 	s.noteReadIndexes(ready.ReadStates)
-	if s.config.AsyncStorageWrites {
+	if s.isAsync {
 		s.routeAsync(ready.Messages)
-	} else {
-		s.writes = append(s.writes, write{
-			update:   update{ready.HardState, ready.Snapshot, ready.Entries},
-			mustSync: ready.MustSync || !raft.IsEmptySnap(ready.Snapshot),
-			messages: s.encodeAll(ready.Messages, s.annotations),
-			ready:    &ready,
-		})
+		return
 	}
-	s.annotations = nil
+	w := write{
+		update:   update{ready.HardState, ready.Snapshot, ready.Entries},
+		mustSync: ready.MustSync || !raft.IsEmptySnap(ready.Snapshot),
+		checksum: checksum(ready.Entries),
+		messages: s.encodeAll(ready.Messages, s.annotations),
+		ready:    &ready,
+	}
+	if s.sendsEarly && s.monitor.soft.RaftState == raft.StateLeader {
+		s.out.Messages, w.messages = append(s.out.Messages, w.messages...), []Message{}
+	}
+	if s.splitsSnapshot && !raft.IsEmptySnap(w.snapshot) {
+		s.writes = append(s.writes, write{update: update{snapshot: w.snapshot}, mustSync: true, messages: []Message{}})
+		w.update = update{hard: w.hard, entries: w.entries}
+	}
+	s.writes = append(s.writes, w)
 }
 
 // routeAsync passes messages to the append thread, the apply thread and the network.
 func (s *server) routeAsync(messages []pbMessage) {
 	for _, m := range messages {
 		switch get(m.To) {
-		case raft.LocalAppendThread:
+		case appendThread:
 			s.enqueue(s.writeFor(m))
-		case raft.LocalApplyThread:
+		case applyThread:
 			s.applyQueue = append(s.applyQueue, m)
 		}
 	}
@@ -87,9 +123,12 @@ func (s *server) routeAsync(messages []pbMessage) {
 
 // writeFor returns the write that a MsgStorageAppend asks for.
 func (s *server) writeFor(m pbMessage) write {
-	hard := pass(&pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit})
-	u := update{hard, pass(m.Snapshot), slices.Clip(m.Entries)}
-	return write{update: u, mustSync: !u.isEmpty(), messages: s.encodeAll(m.Responses, nil), responses: slices.Clip(m.Responses)}
+	hard := pass(&pb.HardState{Term: m.Term, Vote: set(voteIn(m)), Commit: m.Commit})
+	u := update{hard, snapshotIn(m), slices.Clip(m.Entries)}
+	responses := slices.Clip(responsesIn(m))
+	isCommitAlone := len(responses) == 0 && get(m.Term) == s.durable.term && voteIn(m) == s.durable.vote
+	return write{update: u, mustSync: !u.isEmpty() && !(s.skipsSyncs && isCommitAlone), checksum: checksum(m.Entries),
+		messages: s.encodeAll(responses, nil), responses: responses}
 }
 
 // enqueue passes a write to the append thread. If that is far behind, it syncs once for several
@@ -103,14 +142,14 @@ func (s *server) enqueue(w write) {
 // absorb merges the next write into w, and reports whether it could. A write that has a snapshot,
 // or replaces entries of w, is not merged.
 func (w *write) absorb(next write) bool {
-	follows := len(w.entries) == 0 || len(next.entries) == 0 || next.lastKept() == get(w.entries[len(w.entries)-1].Index)
+	follows := len(w.entries) == 0 || len(next.entries) == 0 || next.lastKept() == lastIndex(w.entries)
 	if !follows || !raft.IsEmptySnap(next.snapshot) {
 		return false
 	}
 	if !raft.IsEmptyHardState(next.hard) {
 		w.hard = next.hard
 	}
-	w.mustSync = w.mustSync || next.mustSync
+	w.mustSync, w.checksum = w.mustSync || next.mustSync, w.checksum+next.checksum
 	w.entries, w.responses = append(w.entries, next.entries...), append(w.responses, next.responses...)
 	for _, m := range next.messages {
 		if !slices.ContainsFunc(w.messages, func(other Message) bool { return other.Payload == m.Payload }) {
@@ -124,38 +163,64 @@ func (w *write) absorb(next write) bool {
 func (s *server) completeWrite() {
 	w := s.writes[0]
 	s.writes = s.writes[1:]
+	s.require(readyIsStable, checksum(w.entries) == w.checksum, "entries were replaced")
 	if !raft.IsEmptySnap(w.snapshot) {
 		s.restore(w.snapshot)
+		s.monitor.applied = s.machine.applied
 	}
 	s.storage.save(w.update)
 	s.written = s.written.with(w.update)
 	s.readBack(w.lastKept())
-	if w.mustSync {
+	if w.mustSync || len(w.responses) > 0 {
 		s.durable = s.written
 	}
 	s.out.Messages = append(s.out.Messages, w.messages...)
 	if w.ready != nil {
-		s.apply(w.ready.CommittedEntries)
-		s.node.Advance(*w.ready)
+		s.advance(*w.ready)
 	} else {
 		s.stepOwn(w.responses)
 	}
 }
 
-// applyNext lets the apply thread take one MsgStorageApply.
+// advance calls Advance, after it has applied the committed entries or passed them to the apply thread.
+func (s *server) advance(ready raft.Ready) {
+	if committed := ready.CommittedEntries; len(committed) > 0 {
+		s.applyQueue = append(s.applyQueue, pass(&pb.Message{Entries: committed}))
+		if !s.defersChanges && (!s.advancesEarly || slices.ContainsFunc(committed, isChange)) {
+			s.applyAll()
+		}
+		s.monitor.noteApplied(committed)
+	}
+	s.do(call{kind: callAcknowledge}, func() { s.node.Advance(ready) })
+}
+
+func (s *server) applyAll() {
+	for len(s.applyQueue) > 0 {
+		s.applyNext()
+	}
+}
+
+// applyNext lets the apply thread take one message.
 func (s *server) applyNext() {
 	m := s.applyQueue[0]
 	s.applyQueue = s.applyQueue[1:]
-	s.apply(m.Entries)
-	s.out.Messages = append(s.out.Messages, s.encodeAll(m.Responses, nil)...)
-	s.stepOwn(m.Responses)
+	if s.overtaken > 0 {
+		s.overtaken--
+	} else {
+		s.apply(m.Entries)
+	}
+	if s.isAsync {
+		s.monitor.noteApplied(m.Entries)
+	}
+	s.out.Messages = append(s.out.Messages, s.encodeAll(responsesIn(m), nil)...)
+	s.stepOwn(responsesIn(m))
 }
 
 // stepOwn delivers those responses of a thread that are for this server.
 func (s *server) stepOwn(responses []pbMessage) {
 	for _, m := range responses {
 		if get(m.To) == s.config.ID {
-			checkStep(s.node.Step(m))
+			s.observe(call{kind: callAcknowledge}, func() error { return s.node.Step(m) })
 		}
 	}
 }

@@ -1,19 +1,16 @@
-// This file reads the options of the adapter, the program through which the checker raft-ref drives
-// etcd's Raft library one event at a time. From the options follow each server's raft.Config, and
-// the capabilities that the adapter declares. library.toml describes the options.
+// This file declares the settings of the adapter, the program through which the checker raft-ref
+// drives etcd's Raft library one event at a time. raft-ref draws their values for each run. From
+// them follow each server's raft.Config, and the capabilities that the adapter declares.
 //
-// Many defaults differ from server to server, so that one cluster tests several configurations.
+// Where the library has no default, that of its README's example is used. The preset "etcd" is the
+// etcd server. The fixed values hold in saved runs without settings, and must never change.
 
 package main
 
 import (
 	"errors"
 	"fmt"
-	"io"
-	"log"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.etcd.io/raft/v3"
@@ -22,105 +19,130 @@ import (
 // settings is the configuration of one server: the library's Config, and the application's choices.
 type settings struct {
 	config raft.Config
-	nodes  []uint64
+	// These repeat fields that the Config of some versions lacks.
+	isAsync, stepsDown, disablesValidation bool
+	maxInflightBytes                       uint64
+
+	nodes []uint64
 	// maxWrites is the number of outstanding writes at which further writes are merged into the
 	// last.
 	maxWrites int
 
 	hasTransfer, hasSnapshots, hasMembership, autoLeaves bool
-	hasReads, followersRead, hasLeases, hasSlowDisk      bool
-	usesChangeV1, forgetsLeader                          bool
+	hasReads, followersRead, hasLeases                   bool
+	// readChoices describes these.
+	usesNode, bootstraps, hasSlowDisk, usesChangeV1, forgetsLeader  bool
+	sendsEarly, advancesEarly, defersChanges, skipsSyncs            bool
+	hasShortReads, snapshotOvertakes, snapshotsLate, splitsSnapshot bool
 	// hasWorkarounds is whether the application does more than the library's documentation asks for;
 	// see routeAsync and applyChange.
 	hasWorkarounds bool
 }
 
-// limits holds the defaults for sizes, in bytes, and for the window of messages in flight. The
-// servers take the values of a list in turn: with {0, 0, 12}, servers 3 and 6 get 12.
-type limits struct {
-	message, committed, uncommitted, window []uint64
-	isAsync                                 []bool
-	maxWrites                               int
-}
-
-const large = 1 << 20
-
-// narrow and wide are the two sets of defaults. A short run reaches the narrow limits, and a burst
-// of thousands of commands reaches the wide limits. The messages of a synchronous server wait for
-// its disk, so it has a small window.
-var (
-	narrow = limits{
-		message:     []uint64{0, large, 24},
-		committed:   []uint64{large, 24, 1, 1},
-		uncommitted: []uint64{0, 0, 12},
-		window:      []uint64{4, 2, 256, 1, 3},
-		isAsync:     []bool{false, true, true},
-		maxWrites:   16,
-	}
-	wide = limits{
-		message:     []uint64{large, large, 4096},
-		committed:   []uint64{large, large, 4096},
-		uncommitted: []uint64{0, 0, large},
-		window:      []uint64{8192, 2, 300},
-		isAsync:     []bool{true, false, true},
-		maxWrites:   3,
-	}
+const (
+	mebibyte = " 1048576 "
+	often    = "true true true false"
+	half     = "true false"
+	seldom   = "true false false false"
 )
 
-// newSettings returns the settings of server id, or an error for an invalid option.
-func newSettings(id uint64, cluster Cluster) (*settings, error) {
-	o, defaults := options{id: id, given: cluster.Options}, narrow
-	if o.flag("wide_limits", false) {
-		defaults = wide
-	}
+// newSettings returns the settings of the options' server, or an error for an invalid option.
+func newSettings(o *options) (*settings, error) {
 	s := &settings{
-		config: raft.Config{
-			ID:                        id,
-			ElectionTick:              electionTicks,
-			HeartbeatTick:             1,
-			Logger:                    quietLogger{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}},
-			PreVote:                   o.flag("pre_vote", true, true, true, false),
-			CheckQuorum:               o.flag("check_quorum", true),
-			DisableProposalForwarding: !o.flag("forwarding", true, true, true, false),
-			AsyncStorageWrites:        o.flag("async_storage_writes", defaults.isAsync...),
-			StepDownOnRemoval:         o.flag("step_down_on_removal", false, true),
-			MaxSizePerMsg:             o.number("max_size_per_msg", defaults.message...),
-			MaxCommittedSizePerReady:  o.number("max_committed_size_per_ready", defaults.committed...),
-			MaxUncommittedEntriesSize: o.number("max_uncommitted_entries_size", defaults.uncommitted...),
-			MaxInflightMsgs:           int(o.number("max_inflight_msgs", defaults.window...)),
-		},
-		nodes:          cluster.Nodes,
-		maxWrites:      defaults.maxWrites,
+		config:         raft.Config{ID: o.id, ElectionTick: electionTicks, HeartbeatTick: 1, Logger: quietLogger},
+		nodes:          o.cluster.Nodes,
 		hasTransfer:    o.flag("transfer", true),
 		hasSnapshots:   o.flag("snapshots", true),
 		hasMembership:  o.flag("membership", true),
 		autoLeaves:     o.flag("auto_leave", true),
 		hasReads:       o.flag("reads", true),
 		followersRead:  o.flag("follower_reads", true),
-		hasLeases:      o.flag("lease_reads", false),
-		hasSlowDisk:    o.flag("slow_disk", true),
-		usesChangeV1:   o.flag("conf_change_v1", false, true),
-		forgetsLeader:  o.flag("forget_leader", false, false, true),
 		hasWorkarounds: o.flag("workarounds", false),
 	}
-	s.config.MaxInflightBytes = o.number("max_inflight_bytes", s.config.MaxSizePerMsg+8, 0, 0)
-	if s.hasLeases {
-		s.config.ReadOnlyOption = raft.ReadOnlyLeaseBased
-	}
+	o.config = &s.config
+	s.readModes(o)
+	s.readLimits(o)
+	s.readChoices(o)
 	if err := o.finish(); err != nil {
 		return nil, err
 	}
 	return s, s.validate()
 }
 
-// validate refuses the options on which NewRawNode would panic.
+func (s *settings) readModes(o *options) {
+	o.alias("forwarding", "disable_proposal_forwarding", "false", "true")
+	o.alias("lease_reads", "read_only_option", "ReadOnlyLeaseBased", "ReadOnlySafe")
+	o.isOn(setting{option: "pre_vote", name: "PreVote", draw: often, etcd: "true", fixed: often})
+	o.isOn(setting{option: "check_quorum", name: "CheckQuorum", draw: often, etcd: "true", fixed: "true", isShared: true})
+	o.isOn(setting{option: "disable_proposal_forwarding", name: "DisableProposalForwarding", draw: seldom, fixed: "false false false true"})
+	s.stepsDown = o.isOn(setting{option: "step_down_on_removal", name: "StepDownOnRemoval", draw: half, fixed: "false true"})
+	s.disablesValidation = o.isOn(setting{option: "disable_conf_change_validation", name: "DisableConfChangeValidation",
+		draw: seldom + " false false false false", isShared: true})
+	s.hasLeases = read(o, setting{option: "read_only_option", name: "ReadOnlyOption", standard: "ReadOnlySafe", isShared: true},
+		"ReadOnlySafe or ReadOnlyLeaseBased", parseReadOnlyOption) == raft.ReadOnlyLeaseBased
+}
+
+// readLimits reads the sizes, in bytes, and the window. A short run reaches the narrow limits, and a
+// burst of thousands of commands reaches the wide limits.
+func (s *settings) readLimits(o *options) {
+	isWide := o.flag("wide_limits", false)
+	either := func(narrow, wide string) string { return map[bool]string{false: narrow, true: wide}[isWide] }
+	s.maxWrites = map[bool]int{false: 16, true: 3}[isWide]
+	s.isAsync = o.isOn(setting{option: "async_storage_writes", name: "AsyncStorageWrites",
+		draw: either(half, often), fixed: either("false true true", "true false true")})
+	message := setting{option: "max_size_per_msg", name: "MaxSizePerMsg", standard: "4096", etcd: mebibyte,
+		draw: either("0 1 1 1 1 1 24 24 40 40 4096 4096", "4096"+mebibyte), fixed: either("0"+mebibyte+"24", mebibyte+mebibyte+"4096")}
+	o.number(message)
+	o.number(setting{option: "max_committed_size_per_ready", name: "MaxCommittedSizePerReady",
+		draw: either("0 1 1 24 40 4096 4096", "0 4096"+mebibyte), fixed: either(mebibyte+"24 1 1", mebibyte+mebibyte+"4096")})
+	o.number(setting{option: "max_uncommitted_entries_size", name: "MaxUncommittedEntriesSize",
+		draw: either("0 0 0 1 6 12", "0"+mebibyte), fixed: either("0 0 12", "0 0"+mebibyte)})
+	o.number(setting{option: "max_inflight_msgs", name: "MaxInflightMsgs", standard: "256", etcd: "512",
+		draw: either("1 2 3 4 256", "2 256 300 8192"), fixed: either("4 2 256 1 3", "8192 2 300")})
+	fixed := ""
+	for id := uint64(1); id <= uint64(len(s.nodes)); id += 3 {
+		size, _ := parseNumber(o.cluster.Value(message.declaration(), id))
+		fixed += fmt.Sprint(size+8, " 0 0 ")
+	}
+	s.maxInflightBytes = o.number(setting{option: "max_inflight_bytes", name: "MaxInflightBytes",
+		draw: either("0 0 0 0 4", "0 0 0 0 4096"), fixed: fixed})
+}
+
+// readChoices reads the choices that the library leaves to the application.
+func (s *settings) readChoices(o *options) {
+	s.usesNode = o.isOn(setting{option: "node", about: "Node in place of RawNode", draw: "true false false", etcd: "true"})
+	s.hasSlowDisk = o.isOn(setting{option: "slow_disk", about: "writes and the apply thread lag",
+		draw: often + " true true", etcd: "true", fixed: "true", isShared: true})
+	s.bootstraps = o.isOn(setting{option: "bootstrap", about: "Bootstrap or StartNode with peers, and joiners without members",
+		draw: seldom, etcd: "true", isShared: true}) && s.hasMembership
+	s.usesChangeV1 = o.isOn(setting{option: "conf_change_v1", about: "a simple change is a ConfChange", draw: half, etcd: "true", fixed: "false true"})
+	s.advancesEarly = o.isOn(setting{option: "early_advance", about: "Advance before commands are applied", draw: seldom, etcd: "true"})
+	s.hasShortReads = o.isOn(setting{option: "short_reads", about: "the Storage counts entries at twice their size", draw: seldom})
+	s.snapshotsLate = o.isOn(setting{option: "late_snapshots", about: "the stored snapshot names new members only after a failed attempt", draw: seldom})
+	// With these two, the application neglects a duty, so they are not drawn.
+	s.defersChanges = o.isOn(setting{option: "advance_before_changes", about: "Advance even before changes are applied"})
+	s.splitsSnapshot = o.isOn(setting{option: "split_snapshot_write", about: "a snapshot is stored before its HardState"})
+
+	s.forgetsLeader = o.isOn(setting{option: "forget_leader", about: "ForgetLeader ends a follower's contact",
+		draw: seldom, fixed: "false false true", isMissing: !hasForgetLeader})
+	s.sendsEarly = o.isOn(setting{option: "early_send", about: "a leader sends while it writes its entries",
+		draw: half, etcd: "true", isMissing: isBefore36})
+	s.skipsSyncs = o.isOn(setting{option: "skip_syncs", about: "the append thread does not sync a commit index alone",
+		draw: half, isMissing: isBefore36})
+	s.snapshotOvertakes = o.isOn(setting{option: "snapshot_overtakes", about: "the apply thread skips entries that a snapshot has overtaken",
+		draw: half, isMissing: isBefore36})
+}
+
+// validate refuses the options with which a server would panic before its first event.
 func (s *settings) validate() error {
 	switch c := s.config; {
 	case s.hasLeases && !(c.CheckQuorum && s.hasReads):
 		return errors.New("the option lease_reads needs check_quorum and reads")
+	case s.bootstraps && c.MaxSizePerMsg == 0 && c.MaxCommittedSizePerReady == 0: // see findings/zero-message-size.txt
+		return errors.New("the option bootstrap needs max_size_per_msg or max_committed_size_per_ready above 0")
 	case c.MaxInflightMsgs == 0:
 		return errors.New("the option max_inflight_msgs must be at least 1")
-	case c.MaxInflightBytes != 0 && c.MaxInflightBytes < c.MaxSizePerMsg:
+	case s.maxInflightBytes != 0 && s.maxInflightBytes < c.MaxSizePerMsg:
 		return fmt.Errorf("the option max_inflight_bytes must be 0 or at least max_size_per_msg, "+
 			"which is %d at server %d", c.MaxSizePerMsg, c.ID)
 	}
@@ -129,8 +151,8 @@ func (s *settings) validate() error {
 
 // declarations returns the adapter's capabilities. Features are the extensions of Raft that are on.
 // Reports are the optional events and fields that the adapter supports.
-func (s *settings) declarations() Adapter {
-	a := Adapter{Name: "etcd-raft", HarmlessKinds: []string{"MsgProp", "MsgTransferLeader"}}
+func (s *settings) declarations(hasPreVote bool) Adapter {
+	a := Adapter{Name: "etcd-raft", HarmlessKinds: []string{"MsgProp", "MsgTransferLeader"}, Promises: promises}
 	declare := func(isOn bool, features, reports string) {
 		if isOn {
 			a.Features = append(a.Features, strings.Fields(features)...)
@@ -138,8 +160,9 @@ func (s *settings) declarations() Adapter {
 		}
 	}
 	declare(true, "noop", "applied redirect answers initial_snapshot wide_limits")
-	declare(s.hasSlowDisk, "", "disk sole_voter_waits apply_turn")
-	declare(s.config.PreVote, "pre_vote", "")
+	declare(s.hasSlowDisk, "", "disk apply_turn")
+	declare(s.hasSlowDisk && !isBefore36, "", "sole_voter_waits")
+	declare(hasPreVote, "pre_vote", "")
 	declare(s.config.CheckQuorum, "sticky check_quorum", "contact_lost quorum_check in_contact")
 	declare(s.hasTransfer, "transfer", "transfer transfer_timeout transferee")
 	declare(s.hasSnapshots, "snapshots", "compact")
@@ -151,52 +174,10 @@ func (s *settings) declarations() Adapter {
 	if s.hasMembership {
 		a.Requires = []string{"unique_ids"} // as the library's documentation does
 	}
-	return a
-}
-
-// options reads the given options for one server.
-type options struct {
-	id    uint64
-	given map[string]string
-	known []string
-	err   error
-}
-
-func (o *options) flag(name string, defaults ...bool) bool {
-	return option(o, name, defaults, "true or false", strconv.ParseBool)
-}
-
-func (o *options) number(name string, defaults ...uint64) uint64 {
-	parse := func(text string) (uint64, error) { return strconv.ParseUint(text, 10, 63) }
-	return option(o, name, defaults, "a number from 0 to 2^63-1", parse)
-}
-
-// option returns the parsed value of an option, or this server's default if it is not given. It
-// leaves a parse error in o.err.
-func option[T any](o *options, name string, defaults []T, expected string, parse func(string) (T, error)) T {
-	o.known = append(o.known, name)
-	text, isGiven := o.given[name]
-	if !isGiven {
-		return defaults[int(o.id-1)%len(defaults)]
-	}
-	value, err := parse(text)
-	if err != nil {
-		o.err = fmt.Errorf("the option %s must be %s, not %q", name, expected, text)
-	}
-	return value
-}
-
-// finish returns an error if an option is unknown or has an invalid value.
-func (o *options) finish() error {
-	for _, name := range slices.Sorted(maps.Keys(o.given)) {
-		if !slices.Contains(o.known, name) {
-			return fmt.Errorf("no option %s; there are %s", name, strings.Join(o.known, ", "))
+	for _, event := range customEvents {
+		if (event.needs == "" || slices.Contains(a.Reports, event.needs)) && (hasForgetLeader || event.Name != "ForgetLeader") {
+			a.Events = append(a.Events, event.CustomEvent)
 		}
 	}
-	return o.err
+	return a
 }
-
-// A quietLogger drops informational lines, to save the time for formatting them.
-type quietLogger struct{ raft.Logger }
-
-func (quietLogger) Infof(string, ...any) {}

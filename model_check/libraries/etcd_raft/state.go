@@ -21,7 +21,7 @@ var roles = map[raft.StateType]string{
 // State returns the server's term, vote, log, role and commit index, and the state of each optional
 // feature that is on.
 func (s *server) State() State {
-	status := s.node.BasicStatus()
+	status := s.raw.BasicStatus()
 	state := State{
 		Stored:       s.stored(s.inMemory()),
 		Role:         roles[status.RaftState],
@@ -30,6 +30,7 @@ func (s *server) State() State {
 		InContact:    reportedIf(s.config.CheckQuorum, s.inContact()),
 		SkipsPreVote: !s.config.PreVote,
 		Transferee:   reportedIf(s.hasTransfer, OptionalID(status.LeadTransferee)),
+		Offered:      s.offered(),
 		Members:      reportedIf(s.hasMembership, membersOf(s.confState())),
 	}
 	if s.hasReads {
@@ -44,7 +45,7 @@ func (s *server) State() State {
 // inMemory returns the term, the vote and the log as the node sees them.
 func (s *server) inMemory() storedState {
 	unstable := s.unstable()
-	unstable.hard = s.node.BasicStatus().HardState
+	unstable.hard = s.raw.BasicStatus().HardState
 	return s.stable.with(unstable)
 }
 
@@ -61,9 +62,9 @@ func (s *server) describeDisk(inMemory Stored) *Disk {
 		future = future.with(w.update)
 		disk.Writes = append(disk.Writes, Write{s.stored(future), w.messages})
 	}
-	if s.awaitsAdvance() { // all that the node does until then becomes one more write
+	if s.isBusy() { // all that the node does until then becomes one more write
 		messages := s.nextMessages()
-		if len(messages) > 0 || !reflect.DeepEqual(inMemory, disk.Writes[0].Durable) {
+		if len(messages) > 0 || !reflect.DeepEqual(inMemory, disk.Writes[len(disk.Writes)-1].Durable) {
 			disk.Writes = append(disk.Writes, Write{inMemory, messages})
 		}
 	}

@@ -8,6 +8,7 @@ package main
 
 import (
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 )
 
@@ -17,13 +18,21 @@ const electionTicks = 10
 // electionTimeout fires the election timer.
 func (s *server) electionTimeout() {
 	if s.leads() {
-		check(s.node.Campaign()) // a leader has no such timer, and must ignore the call
 		return
 	}
 	elapsed := s.electionElapsed()
 	*elapsed = 2 * electionTicks
-	s.node.Tick()
+	s.tick(pb.MsgHup)
 	*elapsed = min(*elapsed, electionTicks)
+}
+
+// tick calls Tick, which is to have the effect of a local message of this kind.
+func (s *server) tick(kind pb.MessageType) { s.do(call{kind: kind, isTick: true}, s.node.Tick) }
+
+// campaign calls Campaign. Like an election timeout, it also ends a follower's contact.
+func (s *server) campaign() {
+	s.observe(call{kind: pb.MsgHup}, s.node.Campaign)
+	s.endContact()
 }
 
 // heartbeatTimeout makes a leader send heartbeats, without advancing its election timer. It also
@@ -35,7 +44,7 @@ func (s *server) heartbeatTimeout() {
 	if s.hasLeases {
 		s.reads.round++
 	}
-	s.node.Tick()
+	s.tick(pb.MsgBeat)
 	*s.electionElapsed() = 0
 	s.reportSnapshots()
 	if s.autoLeaves {
@@ -52,7 +61,21 @@ func (s *server) reportSnapshots() {
 		status = raft.SnapshotFinish
 	}
 	for _, id := range s.followers(func(p tracker.Progress) bool { return p.State == tracker.StateSnapshot }) {
-		s.node.ReportSnapshot(id, status)
+		s.reportSnapshot(id, status)
+	}
+}
+
+func (s *server) reportSnapshot(id uint64, status raft.SnapshotStatus) {
+	if s.snapshotsLate {
+		s.refreshSnapshot()
+	}
+	report := call{kind: pb.MsgSnapStatus, from: id, isRejection: status == raft.SnapshotFailure}
+	s.do(report, func() { s.node.ReportSnapshot(id, status) })
+}
+
+func (s *server) reportUnreachable(id uint64) {
+	if id != s.config.ID { // no transport carries a server's messages to itself
+		s.do(call{kind: pb.MsgUnreachable, from: id}, func() { s.node.ReportUnreachable(id) })
 	}
 }
 
@@ -63,13 +86,13 @@ func (s *server) leaderTimeout() {
 		return
 	}
 	for _, id := range s.followers(func(p tracker.Progress) bool { return !p.RecentActive }) {
-		s.node.ReportUnreachable(id)
+		s.reportUnreachable(id)
 	}
 	if s.hasLeases {
 		s.reads.checked = s.reads.round
 	}
 	*s.electionElapsed(), *s.heartbeatElapsed() = electionTicks-1, -1
-	s.node.Tick()
+	s.tick(pb.MsgCheckQuorum)
 }
 
 // expireLease lets an election timeout pass since a numbered round of heartbeats, which ends the
@@ -90,18 +113,24 @@ func (s *server) inContact() bool {
 // loseContact lets the minimum election timeout pass at a follower, without starting an election.
 // The follower may then vote for other servers again.
 func (s *server) loseContact() {
-	if !s.inContact() {
-		return
-	}
-	*s.electionElapsed() = electionTicks
-	if s.forgetsLeader {
-		check(s.node.ForgetLeader())
+	if s.endContact() && s.forgetsLeader {
+		s.forgetLeader()
 	}
 }
 
+// endContact ends a follower's contact with its leader, and reports whether it had any.
+func (s *server) endContact() (hadContact bool) {
+	if hadContact = s.inContact(); hadContact {
+		*s.electionElapsed() = electionTicks
+	}
+	return hadContact
+}
+
+func (s *server) forgetLeader() { s.observe(call{kind: callForget}, s.node.(forgetter).ForgetLeader) }
+
 // followers returns the ids of the other servers whose replication progress matches.
 func (s *server) followers(matches func(tracker.Progress) bool) (ids []uint64) {
-	s.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
+	s.raw.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
 		if id != s.config.ID && matches(progress) {
 			ids = append(ids, id)
 		}

@@ -15,6 +15,7 @@ from raft_ref.messages import (
     RequestVote,
 )
 from raft_ref.types import Candidate, PreCandidate
+from spec.extensions.disk.evidence import ReportedState
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import contact_role, contact_text, majority_text, voters_text
@@ -104,3 +105,11 @@ def rejoin(step: ObservedStep) -> Mismatch | None:
     return Mismatch(
         where, f"a reply of term {term}", "no such reply", key=f"answer-to/{type(request).__name__}"
     )
+
+
+def may_ignore_old_leader(step: ObservedStep, features: frozenset[str]) -> bool:
+    """Return whether `rejoin` does not bind this step: in a mixed cluster without stickiness, the
+    next election of a server without pre-votes spreads its term, as in Figure 2."""
+    state = step.before.state
+    skips_pre_vote = isinstance(state, ReportedState) and state.skips_pre_vote
+    return skips_pre_vote and "sticky" not in features and step.received(AppendEntries) is not None

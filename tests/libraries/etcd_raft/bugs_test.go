@@ -32,11 +32,11 @@ func TestChangeAfterSnapshot(t *testing.T) {
 	s1, s2, s3 := n.peers[0], n.peers[1], n.peers[2]
 	n.elect(s1, s2, s3)
 	s3.applyStalls = true
-	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeAddLearnerNode, 2)))
+	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeAddLearnerNode, 2, nil)))
 	n.run(s1, s2, s3)
-	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeAddNode, 2)))
+	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeAddNode, 2, nil)))
 	n.run(s1, s2, s3)
-	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeAddLearnerNode, 1)))
+	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeAddLearnerNode, 1, nil)))
 	n.run(s1, s2)
 
 	n.inFlight = nil
@@ -60,7 +60,7 @@ func TestRemovedLeaderReads(t *testing.T) {
 	n := newNetwork(2, raft.Config{})
 	s1, s2 := n.peers[0], n.peers[1]
 	n.elect(s1, s2)
-	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeRemoveNode, 1)))
+	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeRemoveNode, 1, nil)))
 	n.run(s1, s2)
 	n.elect(s2)
 	n.propose("new", s2)

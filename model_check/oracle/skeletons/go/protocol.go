@@ -435,10 +435,25 @@ type dispatcher struct {
 	servers  map[uint64]Server
 }
 
+type locatedPanic string
+
+// Recovered adds the place of a panic to the result of recover. If you catch the panic of another
+// goroutine, call it in the deferred function, and let Handle panic with its result.
+func Recovered(cause any) any {
+	switch cause.(type) {
+	case nil, AdapterError, locatedPanic:
+		return cause
+	}
+	if os.Getenv("RAFT_REF_STACKS") != "" {
+		debug.PrintStack()
+	}
+	return locatedPanic(fmt.Sprint("panic", panicSite(), ": ", cause))
+}
+
 // panicSite is the place of the current panic, outside the runtime and loggers.
 func panicSite() string {
 	var callers [32]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(3, callers[:])])
+	frames := runtime.CallersFrames(callers[:runtime.Callers(4, callers[:])])
 	for frame, more := frames.Next(); more; frame, more = frames.Next() {
 		name := frame.Function
 		if !strings.HasPrefix(name, "runtime.") && !strings.Contains(name, ".Panic") {
@@ -454,15 +469,11 @@ func (d *dispatcher) answer(line []byte) (reply []byte) {
 		return r.failed(codeMalformed, err)
 	}
 	defer func() {
-		switch cause := recover().(type) {
-		case nil:
+		switch cause := Recovered(recover()).(type) {
 		case AdapterError:
 			reply = r.failed(codeMalformed, cause)
-		default:
-			reply = r.failed(codeCrash, "panic", panicSite(), ": ", cause)
-			if os.Getenv("RAFT_REF_STACKS") != "" {
-				debug.PrintStack()
-			}
+		case locatedPanic:
+			reply = r.failed(codeCrash, cause)
 		}
 	}()
 	switch {

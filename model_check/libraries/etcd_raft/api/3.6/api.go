@@ -5,7 +5,10 @@
 
 package main
 
-import pb "go.etcd.io/raft/v3/raftpb"
+import (
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
 
 type (
 	pbMessage   = pb.Message
@@ -14,6 +17,11 @@ type (
 	pbHardState = pb.HardState
 	pbConfState = pb.ConfState
 )
+
+// isBefore36 is whether the library lacks the storage threads and the promises that came with 3.6.
+const isBefore36 = false
+
+const appendThread, applyThread = raft.LocalAppendThread, raft.LocalApplyThread
 
 // get returns the value of a scalar field.
 func get[T any](field T) T { return field }
@@ -41,6 +49,14 @@ func unmarshal(data []byte, into interface{ Unmarshal([]byte) error }) error {
 func changedServer(change pb.ConfChangeSingle) uint64 { return change.NodeID }
 
 // changeV1 returns a change of one server in the library's older format.
-func changeV1(kind pb.ConfChangeType, id uint64) pb.ConfChangeI {
-	return pb.ConfChange{Type: kind, NodeID: id}
+func changeV1(kind pb.ConfChangeType, id uint64, context []byte) pb.ConfChangeI {
+	return pb.ConfChange{Type: kind, NodeID: id, Context: context}
 }
+
+func entrySize(entry pbEntry) int { return entry.Size() }
+
+func snapshotIn(m pbMessage) pbSnapshot { return pass(m.Snapshot) }
+
+func responsesIn(m pbMessage) []pbMessage { return m.Responses }
+
+func voteIn(m pbMessage) uint64 { return get(m.Vote) }

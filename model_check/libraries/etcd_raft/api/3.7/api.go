@@ -6,6 +6,7 @@
 package main
 
 import (
+	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 )
@@ -17,6 +18,11 @@ type (
 	pbHardState = *pb.HardState
 	pbConfState = *pb.ConfState
 )
+
+// isBefore36 is whether the library lacks the storage threads and the promises that came with 3.6.
+const isBefore36 = false
+
+const appendThread, applyThread = raft.LocalAppendThread, raft.LocalApplyThread
 
 // get returns the value of a scalar field, or zero if the field is unset.
 func get[T any](field *T) (value T) {
@@ -42,6 +48,14 @@ func unmarshal(data []byte, into proto.Message) error { return proto.Unmarshal(d
 func changedServer(change *pb.ConfChangeSingle) uint64 { return change.GetNodeId() }
 
 // changeV1 returns a change of one server in the library's older format.
-func changeV1(kind pb.ConfChangeType, id uint64) pb.ConfChangeI {
-	return &pb.ConfChange{Type: &kind, NodeId: &id}
+func changeV1(kind pb.ConfChangeType, id uint64, context []byte) pb.ConfChangeI {
+	return &pb.ConfChange{Type: &kind, NodeId: &id, Context: context}
 }
+
+func entrySize(entry pbEntry) int { return proto.Size(entry) }
+
+func snapshotIn(m pbMessage) pbSnapshot { return pass(m.Snapshot) }
+
+func responsesIn(m pbMessage) []pbMessage { return m.Responses }
+
+func voteIn(m pbMessage) uint64 { return get(m.Vote) }

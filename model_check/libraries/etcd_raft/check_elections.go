@@ -1,0 +1,160 @@
+// This file checks what etcd's Raft library promises about timers, elections and the leader that it
+// names. promises.go observes the calls, and reports to raft-ref.
+
+package main
+
+import (
+	"slices"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+var (
+	namedLeader = promise("named-leader", "doc.go, MsgApp and MsgHeartbeat; node.go, Node.ForgetLeader",
+		"Lead is the leader that a follower has heard from in its term and not forgotten, the server itself if it leads, or None.")
+	electionTimer = promise("election-timer", "raft.go, Config.ElectionTick and raft.electionElapsed",
+		"A message of the leader, a granted vote and an election reset the election timer; other messages of the same term do not.")
+	campaigns = promise("campaigns", "doc.go, MsgHup; node.go, Node.Campaign",
+		"A voter campaigns on a timeout, Campaign or MsgTimeoutNow, unless it must first apply a snapshot or a change.")
+	countsVotes = promise("counts-votes", "doc.go, MsgVoteResp",
+		"A candidacy ends when a quorum has granted its vote or no longer can, and not on other replies of its term.")
+	grantsVotes = promise("grants-votes", "doc.go, MsgVote and MsgPreVote",
+		"A server without a leader or another vote grants its vote or pre-vote to a log that is as up-to-date as its own.")
+	answersLeader = promise("answers-leader", "doc.go, MsgAppResp and MsgHeartbeat",
+		"A server answers the requests of the leader, and adopts the commit index of those that it accepts.")
+	leaderStays = promise("leader-stays", "raft.go, Config.CheckQuorum and StepDownOnRemoval",
+		"A leader steps down only for a later term, an inactive quorum or its removal.")
+	stepDownOnRemoval = promise("step-down-on-removal", "raft.go, Config.StepDownOnRemoval",
+		"With StepDownOnRemoval, a leader steps down when it loses its vote.")
+	heartbeats = promise("heartbeats", "raft.go, Config.HeartbeatTick",
+		"A leader sends each member a heartbeat every HeartbeatTick ticks.")
+)
+
+func (o *observation) isFromLeader() bool {
+	isRequest := o.kind == pb.MsgApp || o.kind == pb.MsgHeartbeat || o.kind == pb.MsgSnap
+	return isRequest && (o.term > o.before.term || o.term == o.before.term && !o.before.leads())
+}
+
+func (o *observation) keepsRole() bool {
+	return o.before.RaftState == o.after.RaftState && o.before.term == o.after.term
+}
+
+func (o *observation) grants(kind pb.MessageType) bool {
+	m := o.lastSent(kind, o.from)
+	return m != nil && !get(m.Reject)
+}
+
+func (s *server) checkElections(o *observation) {
+	s.checkNamedLeader(o)
+	s.checkTimer(o)
+	isFollower := o.before.RaftState == raft.StateFollower
+	switch {
+	case o.isFromLeader():
+		s.checkAnswer(o)
+	case o.before.leads():
+		s.checkLeader(o)
+	case o.kind == pb.MsgHup, o.kind == pb.MsgTimeoutNow && o.term >= o.before.term && isFollower:
+		s.checkCampaign(o)
+	case o.kind == pb.MsgVote, o.kind == pb.MsgPreVote:
+		s.checkVote(o)
+	case o.kind == pb.MsgVoteResp && o.before.RaftState == raft.StateCandidate,
+		o.kind == pb.MsgPreVoteResp && o.before.RaftState == raft.StatePreCandidate:
+		s.checkCount(o)
+	}
+}
+
+func (s *server) checkNamedLeader(o *observation) {
+	expected := o.before.Lead
+	switch {
+	case o.after.leads():
+		expected = s.config.ID
+	case o.isFromLeader():
+		expected = o.from
+	case !o.keepsRole(), o.kind == callForget && !s.hasLeases:
+		expected = raft.None
+	}
+	s.require(namedLeader, o.after.Lead == expected, "it is %d, not %d", o.after.Lead, expected)
+	s.require(namedLeader, o.kind != callForget || o.keepsRole(), "ForgetLeader changes the role or the term")
+}
+
+func (s *server) checkTimer(o *observation) {
+	isElection := !o.keepsRole() && (o.after.leads() || o.after.RaftState == raft.StateCandidate)
+	switch {
+	case o.isFromLeader(), isElection, o.grants(pb.MsgVoteResp), o.isTick && !o.keepsRole():
+		s.require(electionTimer, o.resetsTimer, "the timer keeps running")
+	case o.keepsRole() && !o.isTick && o.kind != pb.MsgHup && o.before.transferee == o.after.transferee:
+		isOfLeader := o.from != raft.None && o.from == o.after.Lead && o.term == o.after.term
+		s.require(electionTimer, !o.resetsTimer || isOfLeader, "the timer is reset")
+	}
+}
+
+func (s *server) checkAnswer(o *observation) {
+	kind, commit := pb.MsgAppResp, uint64(0)
+	if o.kind == pb.MsgHeartbeat {
+		kind, commit = pb.MsgHeartbeatResp, o.commit
+	} else if o.kind == pb.MsgApp && o.grants(kind) && o.index >= o.before.commit {
+		commit = min(o.commit, o.index+o.count)
+	}
+	s.require(answersLeader, o.lastSent(kind, o.from) != nil, "%v gets no answer", o.kind)
+	s.require(answersLeader, o.after.commit >= commit, "the commit index is %d, not %d", o.after.commit, commit)
+	matches := o.kind == pb.MsgApp && (o.index <= o.before.commit || o.logTerm > 0 && s.termAt(o.index) == o.logTerm)
+	s.require(answersLeader, !matches || o.grants(kind), "an append after the matching entry %d is rejected", o.index)
+}
+
+func (s *server) checkLeader(o *observation) {
+	id := s.config.ID
+	if o.keepsLeading() {
+		s.require(stepDownOnRemoval, !s.stepsDown || o.after.isVoter(id), "it still leads")
+		for _, other := range s.nodes {
+			if _, isMember := o.after.progress[other]; isMember && other != id && o.kind == pb.MsgBeat {
+				s.require(heartbeats, o.lastSent(pb.MsgHeartbeat, other) != nil, "server %d gets none", other)
+			}
+		}
+	} else if o.term <= o.before.term && o.after.isVoter(id) {
+		isActive := func(other uint64) bool { return other == id || o.before.progress[other].RecentActive }
+		fails := o.kind == pb.MsgCheckQuorum && s.config.CheckQuorum && !membersOf(s.confState()).hasQuorum(isActive)
+		s.require(leaderStays, fails, "it steps down in term %d", o.before.term)
+	}
+}
+
+func (s *server) checkCampaign(o *observation) {
+	isAble := o.before.isVoter(s.config.ID) && raft.IsEmptySnap(s.unstable().snapshot) &&
+		!slices.ContainsFunc(s.entriesIn(o.before.applied, o.before.commit), isChange)
+	hasBegun := len(o.sent) > 0 || o.after.leads()
+	s.require(campaigns, hasBegun || !isAble, "no election begins")
+	s.require(campaigns, !hasBegun || isAble, "an election begins at a server that must not campaign")
+}
+
+func (s *server) checkVote(o *observation) {
+	reply, lastTerm := pb.MsgVoteResp, s.termAt(o.after.last)
+	if o.kind == pb.MsgPreVote {
+		reply = pb.MsgPreVoteResp
+	}
+	if lastTerm == 0 {
+		lastTerm = s.inMemory().base.Term
+	}
+	isFree := o.term > o.before.term && !(s.config.CheckQuorum && s.inContact()) ||
+		o.term == o.before.term && o.kind == pb.MsgVote && o.before.Lead == raft.None && (o.before.vote == raft.None || o.before.vote == o.from)
+	isUpToDate := o.logTerm > lastTerm || o.logTerm == lastTerm && o.index >= o.after.last
+	s.require(grantsVotes, !isFree || !isUpToDate || o.grants(reply), "%v of server %d is not granted", o.kind, o.from)
+}
+
+// checkCount checks a candidate or a pre-candidate that gets a reply to its current request.
+func (s *server) checkCount(o *observation) {
+	term := o.before.term
+	if o.kind == pb.MsgPreVoteResp && !o.isRejection {
+		term++
+	}
+	if o.term != term || !o.before.isVoter(o.from) {
+		return
+	}
+	if _, hasReplied := o.votes[o.from]; !hasReplied {
+		o.votes[o.from] = !o.isRejection
+	}
+	members := membersOf(s.confState())
+	canWin := members.hasQuorum(func(id uint64) bool { isGranted, hasReplied := o.votes[id]; return isGranted || !hasReplied })
+	hasWon := members.hasQuorum(func(id uint64) bool { return o.votes[id] })
+	s.require(countsVotes, canWin == (o.after.RaftState != raft.StateFollower) && !(hasWon && o.votes[s.config.ID] && o.keepsRole()),
+		"it is in %v with the votes %v", o.after.RaftState, o.votes)
+}

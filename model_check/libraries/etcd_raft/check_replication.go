@@ -1,0 +1,236 @@
+// This file checks what etcd's Raft library promises about a leader's replication: the Progress of
+// each follower, and flow control. promises.go observes the calls, and reports to raft-ref.
+
+package main
+
+import (
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+var (
+	maxSizePerMsg = promise("max-size-per-msg", "raft.go, Config.MaxSizePerMsg",
+		"An append has one entry, or entries of at most MaxSizePerMsg bytes.")
+	maxInflightMsgs = promise("max-inflight-msgs", "raft.go, Config.MaxInflightMsgs",
+		"In StateReplicate, at most MaxInflightMsgs appends with entries are unacknowledged.")
+	maxInflightBytes = promise("max-inflight-bytes", "raft.go, Config.MaxInflightBytes; tracker/inflights.go, NewInflights",
+		"In StateReplicate, no entries are sent while MaxInflightBytes are unacknowledged.")
+	oneProbe = promise("one-probe", "design.md, Progress",
+		"In StateProbe, entries are sent again only after a reply of the follower.")
+	snapshotPauses = promise("snapshot-pauses", "tracker/progress.go, Progress.State",
+		"In StateSnapshot, a follower gets no entries and no further snapshot.")
+	snapshotNeeded = promise("snapshot-needed", "tracker/state.go, StateSnapshot; raft.go, maybeSendSnapshot",
+		"A snapshot goes only to a recently active follower that may need compacted entries.")
+	resumesReplication = promise("resumes-replication", "doc.go, MsgHeartbeatResp; tracker/state.go, StateProbe",
+		"A follower that answers a heartbeat gets an append if it lags or is being probed.")
+	progressIndexes = promise("progress-indexes", "tracker/progress.go, Progress.Match and Next",
+		"Match is the highest index that the follower has acknowledged to this leader, and Next is above it.")
+	progressStates = promise("progress-states", "design.md, Progress; tracker/progress.go, Progress.PendingSnapshot",
+		"A Progress changes its State and Next as described for each reply and report.")
+	recentActive = promise("recent-active", "tracker/progress.go, Progress.RecentActive",
+		"RecentActive holds for the leader, and for the members that were added or have replied since the last quorum check.")
+	skipsTerms = promise("skips-terms", "log.go, findConflictByTerm",
+		"A rejection's hint, and the next probe, skip exactly the entries whose terms are too high to match.")
+	commitsOnQuorum = promise("commits-on-quorum", "tracker/tracker.go, Committed; raft.go, switchToConfig",
+		"A leader commits an entry of its term once the Match of a quorum has reached it.")
+)
+
+// A flow has the appends with entries that a follower has not answered, since its State last changed.
+type flow struct {
+	appends []sentAppend
+	bytes   uint64
+}
+
+type sentAppend struct{ last, bytes uint64 }
+
+func (f *flow) freeUpTo(index uint64) {
+	for len(f.appends) > 0 && f.appends[0].last <= index {
+		f.appends, f.bytes = f.appends[1:], f.bytes-f.appends[0].bytes
+	}
+}
+
+// A followerStep is a call at a leader, as it concerns one follower.
+type followerStep struct {
+	*observation
+	id       uint64
+	old, new tracker.Progress
+	// input is the kind of the call if it is a current reply of this follower, or a report on it.
+	input pb.MessageType
+}
+
+func (f followerStep) isAck() bool { return f.input == pb.MsgAppResp && !f.isRejection }
+
+func (f followerStep) isReply() bool {
+	return f.input == pb.MsgAppResp || f.input == pb.MsgHeartbeatResp
+}
+
+func (s *server) checkReplication(o *observation) {
+	flows := s.monitor.flows
+	if s.monitor.flows = nil; !o.after.leads() {
+		s.checkHint(o)
+		return
+	}
+	s.monitor.flows = map[uint64]flow{}
+	for _, id := range s.nodes {
+		progress, isMember := o.after.progress[id]
+		if !isMember {
+			continue
+		}
+		s.require(progressIndexes, progress.Match < progress.Next || isBefore36,
+			"server %d has Match %d and Next %d", id, progress.Match, progress.Next)
+		if id == s.config.ID {
+			s.require(recentActive, progress.RecentActive || isBefore36, "the leader is not active")
+			s.require(progressStates, progress.State == tracker.StateReplicate, "the leader is in %v", progress.State)
+			continue
+		}
+		old, wasMember := o.before.progress[id]
+		if !wasMember || !o.keepsLeading() {
+			old = tracker.Progress{Next: progress.Next, RecentActive: !wasMember}
+		}
+		step := followerStep{observation: o, id: id, old: old, new: progress}
+		if o.from == id && (o.term == 0 || o.term == o.after.term) {
+			step.input = o.kind
+		}
+		s.checkProgress(step)
+		s.monitor.flows[id] = s.checkFlow(step, flows[id])
+	}
+	s.checkCommit(o)
+}
+
+func (s *server) checkProgress(f followerStep) {
+	match := f.old.Match
+	if f.isAck() {
+		match = max(match, f.index)
+	}
+	s.require(progressIndexes, f.new.Match == match, "server %d has Match %d, not %d", f.id, f.new.Match, match)
+	isActive := f.isReply() || f.old.RecentActive && !(f.kind == pb.MsgCheckQuorum && s.config.CheckQuorum)
+	s.require(recentActive, f.new.RecentActive == isActive || f.new.RecentActive && f.from == f.id,
+		"it is %t for server %d", f.new.RecentActive, f.id)
+
+	if f.old.State == tracker.StateSnapshot && f.before.first != f.after.first {
+		return // during a compaction, the library may have seen either first index
+	}
+	state, lowest, highest := f.transition()
+	if m := f.lastSent(pb.MsgSnap, f.id); m != nil {
+		index := lastIncluded(snapshotIn(pass(m))).Index
+		s.require(snapshotPauses, state != tracker.StateSnapshot, "server %d gets a second snapshot", f.id)
+		s.require(snapshotNeeded, isActive && (lowest < f.after.first || isBefore36),
+			"server %d (%t for RecentActive) needs entry %d, and the log begins at %d", f.id, isActive, lowest, f.after.first)
+		s.require(progressStates, f.new.State == tracker.StateSnapshot && f.new.PendingSnapshot == index &&
+			(f.new.Next == index+1 || isBefore36), "after snapshot %d, server %d is in %v with PendingSnapshot %d and Next %d",
+			index, f.id, f.new.State, f.new.PendingSnapshot, f.new.Next)
+		return
+	}
+	for _, m := range f.sent {
+		if state == tracker.StateReplicate && get(m.To) == f.id && get(m.Type) == pb.MsgApp && len(m.Entries) > 0 {
+			lowest, highest = lastIndex(m.Entries)+1, lastIndex(m.Entries)+1
+		}
+	}
+	s.require(progressStates, f.new.State == state, "server %d was in %v, and is in %v, not %v", f.id, f.old.State, f.new.State, state)
+	s.require(progressStates, state == tracker.StateSnapshot || lowest <= f.new.Next && f.new.Next <= highest,
+		"server %d has Next %d, not %d", f.id, f.new.Next, highest)
+	if f.rejectsProbe() && f.logTerm > 0 && f.new.Next > max(f.new.Match+1, f.after.first) {
+		s.require(skipsTerms, s.termAt(f.new.Next-1) <= f.logTerm && (f.new.Next >= highest || s.termAt(f.new.Next) > f.logTerm),
+			"server %d is probed at entry %d after a hint of entry %d with term %d", f.id, f.new.Next-1, f.hint, f.logTerm)
+	}
+}
+
+func (f followerStep) rejectsProbe() bool {
+	return f.input == pb.MsgAppResp && f.isRejection && f.old.State == tracker.StateProbe && f.index == f.old.Next-1
+}
+
+// transition returns the documented State after the input, and the range of Next, before anything is sent.
+func (f followerStep) transition() (state tracker.StateType, lowest, highest uint64) {
+	old, next := f.old, f.old.Next
+	state = old.State
+	isNew, reconnects := f.isAck() && f.index > old.Match, f.index+1 >= f.after.first
+	if isBefore36 {
+		reconnects = f.index >= old.PendingSnapshot
+	}
+	switch {
+	case f.rejectsProbe(): // checkReplication compares Next with Match
+		return state, 1, max(min(f.index, f.hint+1), old.Match+1)
+	case state == tracker.StateProbe && (isNew || f.isAck() && f.index == old.Match && !isBefore36),
+		state == tracker.StateSnapshot && isNew && reconnects:
+		state, next = tracker.StateReplicate, f.index+1
+	case f.isAck():
+		next = max(next, f.index+1)
+	case state == tracker.StateReplicate && (f.input == pb.MsgUnreachable || f.input == pb.MsgAppResp && f.index > old.Match),
+		state == tracker.StateSnapshot && f.input == pb.MsgSnapStatus && f.isRejection:
+		state, next = tracker.StateProbe, old.Match+1
+	case state == tracker.StateSnapshot && f.input == pb.MsgSnapStatus:
+		state, next = tracker.StateProbe, max(old.Match, old.PendingSnapshot)+1
+	}
+	return state, next, next
+}
+
+// checkFlow checks the new appends for a follower, and returns its flow after them.
+func (s *server) checkFlow(f followerStep, open flow) flow {
+	state, window := f.new.State, s.config.MaxInflightMsgs
+	switch {
+	case f.input == pb.MsgSnapStatus && state != f.old.State: // the snapshot was the probe
+		open = flow{appends: []sentAppend{{}}}
+	case state != f.old.State, state == tracker.StateProbe && f.isReply():
+		open = flow{}
+	case f.isAck():
+		open.freeUpTo(f.index)
+	case isBefore36 && f.input == pb.MsgHeartbeatResp && len(open.appends) == window: // it is taken for lost
+		open.freeUpTo(open.appends[0].last)
+	}
+	for _, m := range f.sent {
+		if get(m.To) != f.id || get(m.Type) != pb.MsgApp || len(m.Entries) == 0 {
+			continue
+		}
+		size := encodedSize(m.Entries)
+		s.require(maxSizePerMsg, len(m.Entries) == 1 || size <= s.config.MaxSizePerMsg,
+			"%d entries have %d bytes, and the limit is %d", len(m.Entries), size, s.config.MaxSizePerMsg)
+		switch state {
+		case tracker.StateSnapshot:
+			s.require(snapshotPauses, f.lastSent(pb.MsgSnap, f.id) != nil, "server %d gets entries", f.id)
+		case tracker.StateProbe:
+			s.require(oneProbe, len(open.appends) == 0, "server %d gets a second probe", f.id)
+			open.appends = []sentAppend{{}}
+		case tracker.StateReplicate:
+			s.require(maxInflightMsgs, len(open.appends) < window,
+				"%d appends are in flight to server %d, and the limit is %d", len(open.appends)+1, f.id, window)
+			s.require(maxInflightBytes, s.maxInflightBytes == 0 || open.bytes < s.maxInflightBytes,
+				"%d bytes were in flight to server %d, and the limit is %d", open.bytes, f.id, s.maxInflightBytes)
+			bytes := dataSize(m.Entries)
+			open = flow{append(open.appends, sentAppend{lastIndex(m.Entries), bytes}), open.bytes + bytes}
+		}
+	}
+	if state == tracker.StateReplicate {
+		count := s.tracker().Progress[f.id].Inflights.Count()
+		s.require(maxInflightMsgs, count == len(open.appends),
+			"Inflights counts %d appends to server %d, but %d are unacknowledged", count, f.id, len(open.appends))
+	}
+	lags := f.new.Match < f.after.last || state == tracker.StateProbe && !isBefore36
+	if f.input == pb.MsgHeartbeatResp && lags && state != tracker.StateSnapshot && f.new.Next >= f.after.first {
+		s.require(resumesReplication, f.lastSent(pb.MsgApp, f.id) != nil,
+			"server %d in %v with Match %d gets none", f.id, state, f.new.Match)
+	}
+	return open
+}
+
+// checkHint checks a follower's rejection of an append.
+func (s *server) checkHint(o *observation) {
+	m := o.lastSent(pb.MsgAppResp, o.from)
+	if o.kind != pb.MsgApp || m == nil || !get(m.Reject) || get(m.RejectHint) < o.after.first {
+		return
+	}
+	hint, highest := get(m.RejectHint), min(o.index, o.after.last)
+	isExact := hint == highest || hint < highest && s.termAt(hint+1) > o.logTerm
+	s.require(skipsTerms, isExact && get(m.LogTerm) == s.termAt(hint) && s.termAt(hint) <= o.logTerm,
+		"entry %d with term %d gets a hint of entry %d with term %d", o.index, o.logTerm, hint, get(m.LogTerm))
+}
+
+func (s *server) checkCommit(o *observation) {
+	if !o.after.isVoter(s.config.ID) || !slices.Contains([]pb.MessageType{pb.MsgAppResp, callAcknowledge, callApplyChange}, o.kind) {
+		return
+	}
+	index := membersOf(s.confState()).quorumIndex(func(id uint64) uint64 { return o.after.progress[id].Match })
+	s.require(commitsOnQuorum, index <= o.after.commit || s.termAt(index) != o.after.term,
+		"a quorum has entry %d, and the commit index is %d", index, o.after.commit)
+}

@@ -1,0 +1,166 @@
+// This file checks what etcd's Raft library promises about the application's requests: proposals,
+// changes, transfers, Status and invalid messages. promises.go observes the calls, and reports to
+// raft-ref.
+
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+var (
+	proposalDropped = promise("proposal-dropped", "raft.go, ErrProposalDropped",
+		"A proposal returns ErrProposalDropped exactly if the server neither appends nor forwards it.")
+	forwarding = promise("forwarding", "README.md, Features; raft.go, Config.DisableProposalForwarding",
+		"A follower passes reads and transfers to its leader, and proposals unless DisableProposalForwarding is set.")
+	maxUncommitted = promise("max-uncommitted-entries-size", "raft.go, Config.MaxUncommittedEntriesSize and increaseUncommittedSize",
+		"A leader drops a proposal for its size exactly if it would take a non-empty tail of the log over the limit.")
+	refusingLeader = promise("refusing-leader", "raft.go, stepLeader and raft.leadTransferee",
+		"A leader drops proposals after its removal, and during a transfer.")
+	oneChange = promise("one-change", "node.go, Node.ProposeConfChange",
+		"A leader appends no change while its log has an unapplied change.")
+	autoLeave = promise("auto-leave", "raftpb/raft.proto, ConfChangeTransition; tracker/tracker.go, Config.AutoLeave",
+		"AutoLeave is set for the transitions that ask for it, and the leader then appends one entry to leave; it adds no others unasked.")
+	transfers = promise("transfers", "raft.go, raft.leadTransferee; node.go, Node.TransferLeadership",
+		"A transfer to the voter that was last asked for runs until a timeout, and sends MsgTimeoutNow once that voter has the whole log.")
+	statusIsCurrent = promise("status", "status.go, Status and getStatus",
+		"Status is a copy of the node's current state, with Progress only at a leader.")
+	statusAutoLeave = promise("status-auto-leave", "tracker/tracker.go, Config.AutoLeave and Config.Clone",
+		"Status.Config.AutoLeave tells whether the joint configuration is left automatically.")
+	invalidMessages = promise("invalid-messages", "rawnode.go, ErrStepLocalMsg and ErrStepPeerNotFound",
+		"Step refuses exactly the local messages from the network and the replies of non-members, without any effect.")
+)
+
+func (s *server) checkRequests(o *observation) {
+	if _, isMember := o.before.progress[o.from]; errors.Is(o.err, raft.ErrStepPeerNotFound) {
+		isRequest := o.isFromLeader() || slices.Contains([]pb.MessageType{pb.MsgVote, pb.MsgPreVote, pb.MsgProp}, o.kind)
+		s.require(invalidMessages, !isMember && !isRequest, "%v of server %d is refused", o.kind, o.from)
+	}
+	isForwarded := o.lastSent(o.kind, o.before.Lead) != nil
+	if slices.Contains([]pb.MessageType{pb.MsgProp, pb.MsgReadIndex, pb.MsgTransferLeader}, o.kind) && o.term == 0 && !o.before.leads() {
+		expected := o.before.Lead != raft.None && !(o.kind == pb.MsgProp && s.config.DisableProposalForwarding)
+		s.require(forwarding, isForwarded == expected, "%v with the leader %d: forwarded is %t", o.kind, o.before.Lead, isForwarded)
+	}
+	if o.kind == pb.MsgProp && o.tellsDrops {
+		isTaken := isForwarded || o.after.last > o.before.last
+		s.require(proposalDropped, isTaken == (o.err == nil), "it returns %v", o.err)
+	}
+	if !o.keepsLeading() {
+		s.monitor.proposed = 0
+		s.require(transfers, o.after.transferee == raft.None, "a transfer outlasts the leadership")
+		return
+	}
+	s.checkAppended(o, s.entriesAfter(o.before.last))
+	s.checkTransfer(o)
+}
+
+// checkAppended checks the entries that a leader has appended in a call.
+func (s *server) checkAppended(o *observation, appended []pbEntry) {
+	if slices.ContainsFunc(appended, isChange) {
+		changes := slices.DeleteFunc(s.entriesAfter(o.after.applied), func(entry pbEntry) bool { return !isChange(entry) })
+		s.require(oneChange, len(changes) <= 1, "%d changes are unapplied", len(changes))
+	}
+	_, isMember := o.before.progress[s.config.ID]
+	isOpen := isMember && o.before.transferee == raft.None
+	limit, size := s.config.MaxUncommittedEntriesSize, dataSize(appended)
+	exceeds := func(tail, size uint64) bool { return limit > 0 && tail > 0 && size > 0 && tail+size > limit }
+	switch {
+	case o.kind != pb.MsgProp:
+		leaves := len(appended) == 1 && isChange(appended[0]) && s.tracker().AutoLeave
+		s.require(autoLeave, len(appended) == 0 || leaves, "%d entries are appended unasked", len(appended))
+	case len(appended) > 0:
+		s.require(refusingLeader, isOpen, "a proposal is appended")
+		// The library may underestimate the tail, and may count an entry until it is applied.
+		if exceeds(s.monitor.proposed, size) {
+			tail := dataSize(s.entriesIn(o.before.commit, o.before.last))
+			s.require(maxUncommitted, !exceeds(tail, size), "%d bytes are added to %d, and the limit is %d", size, tail, limit)
+		}
+	case isOpen && o.before.isVoter(s.config.ID):
+		tail := dataSize(s.entriesAfter(o.before.applied))
+		s.require(maxUncommitted, exceeds(tail, o.size), "%d bytes are dropped after %d, and the limit is %d", o.size, tail, limit)
+	}
+	s.monitor.proposed += size
+}
+
+func (s *server) checkTransfer(o *observation) {
+	target, actual := o.before.transferee, o.after.transferee
+	if o.kind == pb.MsgTransferLeader && (o.term == 0 || o.term == o.before.term) && o.before.isVoter(o.from) {
+		target = o.from
+	}
+	if !o.after.isVoter(target) && !o.after.isVoter(s.config.ID) {
+		return // a leader without a vote may keep such a transfer until its timeout
+	}
+	if target == s.config.ID || !o.after.isVoter(target) || o.kind == pb.MsgCheckQuorum {
+		target = raft.None
+	}
+	s.require(transfers, actual == target, "LeadTransferee is %d, not %d", actual, target)
+	if target == raft.None {
+		return
+	}
+	isNew, match := target != o.before.transferee, o.after.progress[target].Match
+	s.require(transfers, !isNew || o.resetsTimer, "the transfer gets less than an election timeout")
+	if match == o.after.last && (isNew || match > o.before.progress[target].Match) {
+		s.require(transfers, o.lastSent(pb.MsgTimeoutNow, target) != nil, "server %d gets no MsgTimeoutNow", target)
+	}
+}
+
+// checkStatus compares Status with the node's fields, and then overwrites the result.
+func (s *server) checkStatus() {
+	status, actual := s.node.Status(), s.tracker()
+	before, config := encoding(s.raw), status.Config
+	s.require(statusAutoLeave, config.AutoLeave == actual.AutoLeave, "it is %t", config.AutoLeave)
+	config.AutoLeave = actual.AutoLeave
+	s.require(statusIsCurrent, config.String() == actual.Config.String(), "Config is %v, not %v", config, actual.Config)
+	basic := s.raw.BasicStatus()
+	s.require(statusIsCurrent, status.ID == s.config.ID && reflect.DeepEqual(status.BasicStatus, basic), "it differs from BasicStatus")
+	s.require(statusIsCurrent, json.Valid([]byte(status.String())), "its text is not JSON")
+	s.raw.WithProgress(func(id uint64, kind raft.ProgressType, _ tracker.Progress) {
+		progress, exists := status.Progress[id]
+		_, isLearner := config.Learners[id]
+		isEqual := exists && progress.Inflights != nil && progress.String() == actual.Progress[id].String()
+		s.require(statusIsCurrent, exists == s.leads() && isEqual == exists && isLearner == (kind == raft.ProgressTypeLearner),
+			"the Progress of server %d is wrong", id)
+		if isEqual {
+			progress.Inflights.FreeLE(progress.Next)
+		}
+	})
+	clear(config.Voters[0])
+	clear(config.Voters[1])
+	clear(config.Learners)
+	clear(config.LearnersNext)
+	s.require(statusIsCurrent, encoding(s.raw) == before, "it shares memory with the node")
+}
+
+// invalidKinds has the errors for messages of a non-member, by the name of their type.
+var invalidKinds = map[string]error{
+	"MsgHup": raft.ErrStepLocalMsg, "MsgBeat": raft.ErrStepLocalMsg, "MsgCheckQuorum": raft.ErrStepLocalMsg,
+	"MsgUnreachable": raft.ErrStepLocalMsg, "MsgSnapStatus": raft.ErrStepLocalMsg,
+	"MsgStorageAppend": raft.ErrStepLocalMsg, "MsgStorageAppendResp": raft.ErrStepLocalMsg,
+	"MsgStorageApply": raft.ErrStepLocalMsg, "MsgStorageApplyResp": raft.ErrStepLocalMsg,
+	"MsgAppResp": raft.ErrStepPeerNotFound, "MsgHeartbeatResp": raft.ErrStepPeerNotFound,
+	"MsgVoteResp": raft.ErrStepPeerNotFound, "MsgPreVoteResp": raft.ErrStepPeerNotFound,
+	"MsgReadIndexResp": raft.ErrStepPeerNotFound,
+}
+
+// stepInvalid passes messages that the node must refuse. Their later term shows if it does not.
+func (s *server) stepInvalid() {
+	term, nonMember := get(s.raw.BasicStatus().Term), uint64(len(s.nodes)+1)
+	before := encoding(s.raw)
+	_ = s.node.Step(pass[pb.Message](nil))
+	s.require(invalidMessages, encoding(s.raw) == before, "an empty message has an effect")
+	for _, name := range slices.Sorted(maps.Keys(invalidKinds)) {
+		if kind, exists := pb.MessageType_value[name]; exists && !(isBefore36 && name == "MsgReadIndexResp") {
+			err := s.node.Step(newMessage(pb.MessageType(kind), nonMember, term+1))
+			s.require(invalidMessages, (s.usesNode || errors.Is(err, invalidKinds[name])) && get(s.raw.BasicStatus().Term) == term,
+				"%s is not refused", name)
+		}
+	}
+}

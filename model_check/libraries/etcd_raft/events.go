@@ -1,0 +1,115 @@
+// This file declares the custom events of the adapter, the program through which the checker
+// raft-ref drives etcd's Raft library one event at a time. They are the calls and faults that
+// raft-ref has no standard event for. Saved runs contain their names and arguments.
+
+package main
+
+import (
+	"math/rand/v2"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+// A customEvent is a declaration with its implementation.
+type customEvent struct {
+	CustomEvent
+	// needs is an optional standard event, without which this one is not declared.
+	needs string
+	run   func(*server, Event)
+}
+
+var atLeader = []string{"leader"}
+
+var customEvents = []customEvent{
+	{CustomEvent{Name: "Campaign", Like: "election_timeout", Description: "the application asks for an election"},
+		"", func(s *server, _ Event) { s.campaign() }},
+	{CustomEvent{Name: "ForgetLeader", Description: "the application takes the leader for dead"},
+		"", func(s *server, _ Event) {
+			if !s.config.CheckQuorum || !s.inContact() { // otherwise it is the event "contact_lost"
+				s.forgetLeader()
+			}
+		}},
+	{CustomEvent{Name: "ReadIndex", Like: "read", Description: "the application reads, even without a leader"},
+		"read", func(s *server, e Event) { s.read(e.Like.Read) }},
+	{CustomEvent{Name: "ReadIndex.retry", ListedOnly: true, Description: "the oldest read is repeated with its context"},
+		"read", func(s *server, _ Event) { s.retryRead() }},
+	{CustomEvent{Name: "ReportUnreachable", Argument: "server", Weight: 2, Description: "a message could not be sent"},
+		"", func(s *server, e Event) { s.reportUnreachable(e.Argument) }},
+	{CustomEvent{Name: "ReportSnapshot.finish", Argument: "server", Description: "a snapshot was sent"},
+		"compact", func(s *server, e Event) { s.reportSnapshot(e.Argument, raft.SnapshotFinish) }},
+	{CustomEvent{Name: "ReportSnapshot.failure", Argument: "server", Description: "a snapshot could not be sent"},
+		"compact", func(s *server, e Event) { s.reportSnapshot(e.Argument, raft.SnapshotFailure) }},
+
+	{CustomEvent{Name: "Step.commands", Like: "propose", Description: "one MsgProp has the command and an empty entry"},
+		"", func(s *server, e Event) { s.proposeBatch(commandEntry(e.Like.Command), commandEntry("")) }},
+	{CustomEvent{Name: "Step.changes", Like: "change", Description: "one MsgProp has an empty entry, the change, and another change"},
+		"change", func(s *server, e Event) { s.changeInBatch(e.Like.Members) }},
+	{CustomEvent{Name: "ProposeConfChange", Like: "change", Description: "a change at any server, cancelled if the members change first"},
+		"change", func(s *server, e Event) { s.changeAnywhere(e.Like.Members) }},
+	{CustomEvent{Name: "ProposeConfChange.redundant", Argument: "server", Roles: atLeader, Description: "makes a server what it already is"},
+		"change", func(s *server, e Event) { s.changeNothing(s.lastMembers().changeTypeFor(e.Argument), e.Argument, nil) }},
+	{CustomEvent{Name: "ProposeConfChange.update", Argument: "server", Roles: atLeader, Description: "ConfChangeUpdateNode"},
+		"change", func(s *server, e Event) { s.changeNothing(pb.ConfChangeUpdateNode, e.Argument, nil) }},
+	{CustomEvent{Name: "ProposeConfChange.cancelled", Argument: "server", Roles: atLeader, Description: "an addition that is cancelled when it is applied"},
+		"change", func(s *server, e Event) { s.changeNothing(pb.ConfChangeAddNode, e.Argument, []byte("never")) }},
+
+	{CustomEvent{Name: "Ready.late", Arms: true, Weight: 2, Description: "the application takes no Ready until an empty write ends"},
+		"", func(s *server, _ Event) { s.pause() }},
+	{CustomEvent{Name: "Entries.compacted", Arms: true, Weight: 2, Description: "a compaction overtakes the next Entries for applied entries"},
+		"compact", func(s *server, _ Event) { s.faults.racing = "Entries" }},
+	{CustomEvent{Name: "Term.compacted", Arms: true, Weight: 2, Description: "a compaction overtakes the next Term for an applied entry"},
+		"compact", func(s *server, _ Event) { s.faults.racing = "Term" }},
+	{CustomEvent{Name: "FirstIndex.compacted", Arms: true, Description: "a compaction directly follows the next FirstIndex"},
+		"compact", func(s *server, _ Event) { s.faults.racing = "FirstIndex" }},
+	{CustomEvent{Name: "Snapshot.unavailable", Arms: true, Roles: atLeader, Description: "the next Snapshot returns ErrSnapshotTemporarilyUnavailable"},
+		"compact", func(s *server, _ Event) { s.faults.delaysSnapshot = true }},
+	{CustomEvent{Name: "Stop", Like: "restart", Description: "a Node gets every call after Stop, and the server restarts"},
+		"", func(s *server, _ Event) {
+			if n, isNode := s.node.(threadedNode); isNode {
+				n.stop()
+			}
+			s.restart()
+		}},
+
+	{CustomEvent{Name: "Status", Description: "the application asks for the status"},
+		"", func(s *server, _ Event) { s.checkStatus() }},
+	{CustomEvent{Name: "Step.invalid", Description: "local messages and replies of a non-member arrive"},
+		"", func(s *server, _ Event) { s.stepInvalid() }},
+	{CustomEvent{Name: "NewRawNode", Weight: 0.5, Description: "separate nodes get invalid settings, storage errors, Bootstrap and single ticks"},
+		"", func(s *server, _ Event) { s.checkSeparateNodes() }},
+	{CustomEvent{Name: "MemoryStorage", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate storage gets random calls from this seed"},
+		"", func(s *server, e Event) { withSeed(e.Argument, s.checkMemoryStorage) }},
+	{CustomEvent{Name: "Changer", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate configuration gets random changes from this seed"},
+		"change", func(s *server, e Event) { withSeed(e.Argument, s.checkChanger) }},
+}
+
+// withSeed runs a random check several times.
+func withSeed(seed uint64, run func(*rand.Rand)) {
+	random := rand.New(rand.NewPCG(seed, 0))
+	repeat(6, func() { run(random) })
+}
+
+func (s *server) dispatchCustom(event Event) {
+	for _, custom := range customEvents {
+		if custom.Name == event.Name {
+			custom.run(s, event)
+			return
+		}
+	}
+	panic(AdapterError("this adapter has no event " + event.Name))
+}
+
+// offered returns the custom events that matter in the server's state.
+func (s *server) offered() (events []ListedEvent) {
+	if s.hasSnapshots {
+		for _, id := range s.followers(func(p tracker.Progress) bool { return p.State == tracker.StateSnapshot }) {
+			events = append(events, ListedEvent{"ReportSnapshot.finish", id}, ListedEvent{"ReportSnapshot.failure", id})
+		}
+	}
+	if s.reads.canRetry() {
+		events = append(events, ListedEvent{Name: "ReadIndex.retry"})
+	}
+	return events
+}

@@ -1,0 +1,98 @@
+// This file checks that etcd's Raft library stops on the errors of a Storage that it cannot survive.
+// A separate node lives through a short run, in which each call of the Storage fails in turn.
+// promises.go reports a broken promise to raft-ref.
+
+package main
+
+import (
+	"errors"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+var storageErrors = promise("storage-errors", "storage.go, Storage",
+	"A node does not go on after an unexpected error of its Storage, or without the entries that it must apply.")
+
+// A failingStorage returns err from one call.
+type failingStorage struct {
+	storage
+	err error
+	// only restricts the failure to one method. left counts the calls until the failure.
+	only string
+	left int
+	// failed is the method that has failed.
+	failed string
+}
+
+func (f *failingStorage) result(method string, err error) error {
+	if f.only == "" || f.only == method {
+		if f.left--; f.left == 0 {
+			f.failed = method
+			return f.err
+		}
+	}
+	return err
+}
+
+func (f *failingStorage) InitialState() (pbHardState, pbConfState, error) {
+	hard, conf, err := f.storage.InitialState()
+	return hard, conf, f.result("InitialState", err)
+}
+
+func (f *failingStorage) FirstIndex() (uint64, error) {
+	first, err := f.storage.FirstIndex()
+	return first, f.result("FirstIndex", err)
+}
+
+func (f *failingStorage) LastIndex() (uint64, error) {
+	last, err := f.storage.LastIndex()
+	return last, f.result("LastIndex", err)
+}
+
+func (f *failingStorage) Term(index uint64) (uint64, error) {
+	term, err := f.storage.Term(index)
+	return term, f.result("Term", err)
+}
+
+func (f *failingStorage) Entries(low, high, maxSize uint64) ([]pbEntry, error) {
+	entries, err := f.storage.Entries(low, high, maxSize)
+	return entries, f.result("Entries", err)
+}
+
+func (f *failingStorage) Snapshot() (pbSnapshot, error) {
+	snapshot, err := f.storage.Snapshot()
+	return snapshot, f.result("Snapshot", err)
+}
+
+func (s *server) checkStorageErrors() {
+	used := initialImage([]uint64{1, 2}, Position{1, 1}).with(update{
+		hard:    pass(&pb.HardState{Term: set[uint64](1), Commit: set[uint64](2)}),
+		entries: []pbEntry{pass(&pb.Entry{Term: set[uint64](1), Index: set[uint64](2)})},
+	})
+	errDisk := errors.New("the disk has failed")
+	s.failEachCall(initialImage(nil, Position{}), "", errDisk, func(n separateNode) { check(n.Bootstrap([]raft.Peer{{ID: 1}})) })
+	s.failEachCall(used, "", errDisk, func(n separateNode) {
+		n.elect()
+		needsSnapshot := newMessage(pb.MsgAppResp, 2, 2)
+		needsSnapshot.Index, needsSnapshot.Reject = set[uint64](2), set(true)
+		check(n.Step(needsSnapshot))
+	})
+	for _, err := range []error{raft.ErrUnavailable, raft.ErrCompacted} {
+		s.failEachCall(used, "Entries", err, func(n separateNode) { check(n.Campaign()); n.drain() })
+	}
+}
+
+// failEachCall repeats a run from a disk, with the first call of the Storage failing, then the
+// second, and so on. If there is a method, only its calls count.
+func (s *server) failEachCall(disk diskImage, method string, err error, run func(separateNode)) {
+	for number := 1; ; number++ {
+		config, failing := separateConfig(0), &failingStorage{storage: disk.load(), err: err, only: method, left: number}
+		config.Storage = failing
+		hasStopped := panics(func() { run(newSeparate(config)) })
+		if failing.failed == "" {
+			return
+		}
+		s.require(storageErrors, hasStopped, "it goes on after %s has returned %q", failing.failed, err)
+	}
+}

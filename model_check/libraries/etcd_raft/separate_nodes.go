@@ -1,0 +1,242 @@
+// This file checks promises of etcd's Raft library that no server of a run can show: on invalid
+// settings, Bootstrap, single ticks and leases. It uses separate nodes, which are discarded.
+// promises.go reports a broken promise to raft-ref.
+
+package main
+
+import (
+	"math"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+var (
+	validatesConfig = promise("validates-config", "raft.go, Config",
+		"A node does not start with settings that the documentation forbids, indexes outside its log, or impossible members.")
+	refusesMisuse = promise("refuses-misuse", "rawnode.go, RawNode.Ready and Advance; raft.go, Config.DisableConfChangeValidation and commitTo",
+		"A node stops on calls in a forbidden order, an invalid change, or a sign that its log was lost.")
+	bootstrap = promise("bootstrap", "bootstrap.go, RawNode.Bootstrap; node.go, StartNode",
+		"Bootstrap needs peers and an empty Storage, and commits a ConfChangeAddNode for each peer.")
+	electionTick = promise("election-tick", "raft.go, Config.ElectionTick and pastElectionTimeout",
+		"An election timeout is random, from ElectionTick to below twice that; a leader's timeout is ElectionTick.")
+	tickQuiesced = promise("tick-quiesced", "rawnode.go, RawNode.TickQuiesced",
+		"TickQuiesced advances the clock, and does nothing else.")
+	leaseReads = promise("lease-reads", "raft.go, ReadOnlyLeaseBased; node.go, Node.ForgetLeader",
+		"With leases, a read gets the commit index once an entry of the term is committed, and ForgetLeader does nothing.")
+)
+
+const shortElection, shortHeartbeat = 5, 2
+
+// separateConfig returns valid settings for server 1, with a log that begins after base.
+func separateConfig(base uint64, voters ...uint64) *raft.Config {
+	return &raft.Config{ID: 1, ElectionTick: shortElection, HeartbeatTick: shortHeartbeat, CheckQuorum: true,
+		MaxSizePerMsg: 4096, MaxInflightMsgs: 256, Storage: initialImage(voters, Position{base, min(base, 1)}).load()}
+}
+
+// A separateNode is a node outside the cluster.
+type separateNode struct {
+	*raft.RawNode
+	storage writable
+}
+
+type writable interface{ save(update) }
+
+func newSeparate(config *raft.Config) separateNode {
+	return separateNode{must(raft.NewRawNode(config)), config.Storage.(writable)}
+}
+
+// drain handles the node's work, and returns its messages, reads and committed entries.
+func (n separateNode) drain() (all raft.Ready) {
+	for i := 0; i < 10 && n.HasReady(); i++ {
+		ready := n.Ready()
+		n.storage.save(update{ready.HardState, ready.Snapshot, ready.Entries})
+		all.Messages, all.ReadStates = append(all.Messages, ready.Messages...), append(all.ReadStates, ready.ReadStates...)
+		all.CommittedEntries = append(all.CommittedEntries, ready.CommittedEntries...)
+		n.Advance(ready)
+	}
+	return all
+}
+
+// receive passes a message of server 2 in the node's term, and returns the resulting work.
+func (n separateNode) receive(kind pb.MessageType, index uint64) raft.Ready {
+	m := newMessage(kind, 2, get(n.BasicStatus().Term))
+	m.Index, m.Commit = set(index), set(index)
+	check(n.Step(m))
+	return n.drain()
+}
+
+func (n separateNode) elect() {
+	check(n.Campaign())
+	n.drain()
+	n.receive(pb.MsgVoteResp, 0)
+}
+
+// ticksUntil returns the number of ticks until a condition holds, or a number that is too high.
+func (n separateNode) ticksUntil(holds func() bool) (ticks int) {
+	for ; ticks < 3*shortElection && !holds(); ticks++ {
+		n.Tick()
+	}
+	return ticks
+}
+
+func (s *server) checkSeparateNodes() {
+	s.checkValidation()
+	s.checkMisuse()
+	s.checkStorageErrors()
+	s.checkBootstrap()
+	s.checkTicks()
+	s.checkLeases()
+}
+
+func (s *server) checkValidation() {
+	refuses := func(field string, value any) {
+		config := separateConfig(1, 1, 2)
+		config.CheckQuorum = false
+		if setField(config, field, value) {
+			s.require(validatesConfig, panics(func() { must(raft.NewRawNode(config)) }), "an invalid %s is accepted", field)
+		}
+	}
+	refuses("ID", 0)
+	refuses("HeartbeatTick", 0)
+	refuses("ElectionTick", shortHeartbeat)
+	refuses("MaxInflightMsgs", 0)
+	refuses("MaxInflightBytes", 4095)
+	refuses("ReadOnlyOption", raft.ReadOnlyLeaseBased)
+	refuses("Applied", 2)
+	refuses("Storage", nil)
+	if !isBefore36 {
+		refuses("ID", uint64(math.MaxUint64))
+	}
+	for _, commit := range []uint64{1, 3} {
+		disk := initialImage([]uint64{1}, Position{2, 1})
+		disk.commit = commit
+		refuses("Storage", disk.load())
+	}
+	for _, voters := range [][]uint64{nil, {1, 2}} { // no voter, and a voter that is a learner
+		disk := initialImage(voters, Position{2, 1})
+		disk.snapshot.conf.Learners = []uint64{1}
+		refuses("Storage", disk.load())
+	}
+}
+
+func (s *server) checkMisuse() {
+	refuses := func(what string, isAsync bool, misuse func(separateNode)) {
+		config := separateConfig(1, 1)
+		setField(config, "AsyncStorageWrites", isAsync)
+		n := newSeparate(config)
+		s.require(refusesMisuse, panics(func() { misuse(n) }), "it accepts %s", what)
+	}
+	proposal := func(entries ...pbEntry) func(separateNode) {
+		return func(n separateNode) {
+			check(n.Campaign())
+			n.drain()
+			check(n.Step(newProposal(1, entries)))
+		}
+	}
+	refuses("a proposal without entries", false, proposal())
+	for _, kind := range []pb.EntryType{pb.EntryConfChange, pb.EntryConfChangeV2} {
+		refuses("an unreadable change", false, proposal(pass(&pb.Entry{Type: set(kind), Data: []byte{0xff}})))
+	}
+	refuses("the removal of the last voter", false, func(n separateNode) { n.ApplyConfChange(changeV1(pb.ConfChangeRemoveNode, 1, nil)) })
+	refuses("an unknown transition", false, func(n separateNode) {
+		n.ApplyConfChange(&pb.ConfChangeV2{Transition: set(pb.ConfChangeTransition(99))})
+	})
+	refuses("a commit index beyond its log", false, func(n separateNode) {
+		if n.receive(pb.MsgHeartbeat, 9); get(n.BasicStatus().Commit) == 1 {
+			panic("ignoring it is safe, too")
+		}
+	})
+	if !isBefore36 {
+		refuses("Advance with AsyncStorageWrites", true, func(n separateNode) { n.Advance(n.Ready()) })
+		refuses("a second Ready before Advance", false, func(n separateNode) { check(n.Campaign()); n.Ready(); n.Ready() })
+	}
+}
+
+func (s *server) checkBootstrap() {
+	peers := []raft.Peer{{ID: 1, Context: []byte("one")}, {ID: 2, Context: []byte("two")}}
+	used := newSeparate(separateConfig(1, 1))
+	s.require(bootstrap, used.Bootstrap(peers) != nil && !used.HasReady(), "a used Storage is bootstrapped")
+	s.require(bootstrap, panics(func() { spawn(raft.StartNode(separateConfig(0), nil).Stop) }), "StartNode needs no peers")
+	spawn(func() {
+		started := raft.StartNode(separateConfig(1, 1), peers)
+		defer started.Stop()
+		s.require(bootstrap, len(started.Status().Config.Voters[0]) == 1, "StartNode changes the members of a used Storage")
+	})
+
+	n := newSeparate(separateConfig(0))
+	s.require(bootstrap, n.Bootstrap(nil) != nil, "it needs no peers")
+	repeat(2*shortElection, n.Tick)
+	s.require(campaigns, !n.HasReady(), "a node without members has work")
+	check(n.Bootstrap(peers))
+	s.require(bootstrap, len(n.Status().Config.Voters[0]) == len(peers), "the peers are not voters at once")
+	var added []raft.Peer
+	for _, entry := range n.drain().CommittedEntries {
+		if change := changeIn(entry); change != nil && get(change.AsV2().Changes[0].Type) == pb.ConfChangeAddNode {
+			added = append(added, raft.Peer{ID: changedServer(change.AsV2().Changes[0]), Context: change.AsV2().Context})
+		}
+	}
+	s.require(bootstrap, isSame(added, peers), "it commits %v, not %v", added, peers)
+}
+
+func (s *server) checkTicks() {
+	// The library's timeouts are random. Of 150, each value occurs but for a chance below 1e-11.
+	n, shortest, longest := newSeparate(separateConfig(1, 1, 2)), math.MaxInt, 0
+	for range 150 {
+		term := get(n.BasicStatus().Term)
+		ticks := n.ticksUntil(func() bool { return get(n.BasicStatus().Term) > term })
+		shortest, longest = min(shortest, ticks), max(longest, ticks)
+	}
+	s.require(electionTick, shortElection <= shortest && shortest < longest && longest < 2*shortElection,
+		"the timeouts are constant, or outside that range")
+
+	n = newSeparate(separateConfig(1, 1, 2))
+	if quiesced, exists := any(n).(interface{ TickQuiesced() }); exists { // it is deprecated
+		repeat(2*shortElection, quiesced.TickQuiesced)
+		s.require(tickQuiesced, n.ticksUntil(n.HasReady) == 1, "the next Tick is not the one that starts an election")
+	}
+	n.elect()
+	for range 2 {
+		ticks := n.ticksUntil(n.HasReady)
+		s.require(heartbeats, ticks == shortHeartbeat, "they follow after %d ticks, not %d", ticks, shortHeartbeat)
+		n.receive(pb.MsgHeartbeatResp, 0)
+	}
+	n.TransferLeader(2)
+	ticks := n.ticksUntil(func() bool { return n.BasicStatus().LeadTransferee == raft.None })
+	s.require(electionTick, ticks == shortElection, "a transfer ends after %d ticks, not %d", ticks, shortElection)
+	ticks = n.ticksUntil(func() bool { return n.BasicStatus().RaftState != raft.StateLeader })
+	s.require(electionTick, ticks <= shortElection, "a leader without replies stays for two election timeouts")
+}
+
+func (s *server) checkLeases() {
+	config := separateConfig(1, 1, 2)
+	config.ReadOnlyOption = raft.ReadOnlyLeaseBased
+	n := newSeparate(config)
+	if n.receive(pb.MsgHeartbeat, 0); hasForgetLeader {
+		check(any(n).(forgetter).ForgetLeader())
+		s.require(leaseReads, n.BasicStatus().Lead == 2, "a follower forgets its leader")
+	}
+	s.require(readStates, len(n.receive(pb.MsgReadIndexResp, 1).ReadStates) == 0, "a reply without a context yields one")
+	n.elect()
+	n.ReadIndex([]byte("early"))
+	s.require(leaseReads, len(n.drain().ReadStates) == 0, "a new leader answers at once")
+	n.receive(pb.MsgAppResp, 2)
+	n.ReadIndex([]byte("own"))
+	forwarded := newMessage(pb.MsgReadIndex, 2, 0)
+	forwarded.Entries = []pbEntry{commandEntry("forwarded")}
+	check(n.Step(forwarded))
+	work := n.drain()
+	for _, read := range work.ReadStates {
+		s.require(leaseReads, read.Index == 2 && string(read.RequestCtx) == "own", "the read %s gets index %d", read.RequestCtx, read.Index)
+	}
+	s.require(leaseReads, len(work.Messages) > 0, "a follower's read is ignored")
+	for _, m := range work.Messages {
+		s.require(leaseReads, get(m.Type) != pb.MsgReadIndexResp || get(m.Index) == 2, "a follower gets index %d, not 2", get(m.Index))
+	}
+}
+
+func repeat(times int, work func()) {
+	for range times {
+		work()
+	}
+}
