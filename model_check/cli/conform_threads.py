@@ -103,6 +103,7 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
         workers=plan.workers or min(cores(), MOST_WORKERS),
         stop_at_first=ladder.stop_at_first,
         baseline=known,
+        known=tuple(entry for bug in known_bugs_of(library.library) for entry in bug.signatures),
         options=dict(options.adapter.adapter_options),
         base=ThreadedBase(base.name, Path(base.command[0]), base.known) if base else None,
         keep=None if keep is None else Path(keep),
@@ -189,7 +190,7 @@ def _named(names: BugNames, cause: FoundCause) -> FoundCause:
     return (
         cause
         if cause.exceeded
-        else replace(cause, known=names.of_cause([(found, ())], is_shown_by))
+        else replace(cause, known=names.of_cause([(found, run.settings)], is_shown_by))
     )
 
 

@@ -12,6 +12,9 @@ runs never meet a given unusual condition, so these runs still show the bugs tha
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from model_check.compat.files.harness_keys import is_successor
 from model_check.findings.severity import severity_class
 from model_check.findings.signature import Signature
 
@@ -20,4 +23,6 @@ def accepts(entry: Signature, found: Signature, unusual: frozenset[str]) -> bool
     """Return whether ``entry`` accepts the finding, given the library's ``unusual`` conditions."""
     follows_the_race = bool(entry.needs & unusual) and entry.needs <= found.needs
     is_no_worse = severity_class(entry.violates) <= severity_class(found.violates)
+    if is_successor((entry.violates, entry.key), (found.violates, found.key)):
+        entry = replace(entry, violates=found.violates, key=found.key)
     return entry.covers(found) or (follows_the_race and is_no_worse)

@@ -18,7 +18,11 @@ SOURCES = {
     "rules": ["spec/rule*.py", "spec/rules/*.py", "spec/extensions/*/*.py", "spec/monitor/*.py"],
     "goals": ["model_check/drive/healing/*.py"],
     "wire": ["model_check/wiretap/*.py"],
-    "harness": ["model_check/libraries/hashicorp_raft/*.go", "model_check/wiretap/threaded/*.py"],
+    "harness": [
+        "model_check/libraries/hashicorp_raft/*.go",
+        "model_check/compat/files/harness_keys.py",
+        "model_check/wiretap/threaded/*.py",
+    ],
     "failures": ["model_check/findings/crashes.py", "model_check/wiretap/threaded/*.py"],
 }
 

@@ -36,7 +36,11 @@ def keys_of_findings():
         r'(?:UnmetGoal|_Demand|StallSymptom)\(\s*"(.*?)"', "".join(sources("goals"))
     ):
         yield f"goals: {key}"
-    for key in re.findall(r'\.report\w*\([^,()]+, "(.*?)"', "".join(sources("harness"))):
+    for key in re.findall(
+        r'\.report\w*(?<!Transfer)\([^,()]+, "(.*?)"', "".join(sources("harness"))
+    ):
+        yield f"harness: {key}"
+    for key in re.findall(r'(?:promise\{|reportTransfer\()"(.*?)"', "".join(sources("harness"))):
         yield f"harness: {key}"
 
 

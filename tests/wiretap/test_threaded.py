@@ -108,6 +108,41 @@ def test_a_panic_is_a_finding_but_a_silent_end_is_an_error(checked, harness, cap
     assert "the harness has ended" in capsys.readouterr().err
 
 
+def test_a_broken_promise_cites_its_source_and_hides_nothing(checked, capsys):
+    promise = {"name": "ends", "text": "It ends.", "source": "api.go", "harm": "progress"}
+    stack = [{"function": "wait", "place": "raft.go:7"}]
+    broken = "finding", {**finding("", "part")[1], "promise": promise, "stack": stack}
+    first, second = checked(1, given(broken, finding("COMMIT-STABLE", line=9)))["causes"]
+    assert (first["name"], first["promise"]) == ("ProgressPromise (ends/part)", promise)
+    assert second["name"] == "COMMIT-STABLE"
+    assert run(shlex.split(CONFORM)) == 1
+    text = flat(capsys.readouterr().out)
+    assert "ends (api.go): It ends." in text
+    assert "wait (raft.go:7)" in text
+
+
+def test_a_finding_names_its_settings_and_replays_with_its_options(harness, answer):
+    batch = {"option": "batch", "name": "BatchApplyCh", "default": "false", "values": ["true"]}
+    harness(given(finding("COMMIT-STABLE"), ("settings", [batch])))
+    text = answer(1, f"{CONFORM} --option batch=true")
+    assert "with BatchApplyCh=true" in flat(text)
+    assert "--option=batch=true" in replay_in(text)
+
+
+def test_refused_options_are_an_error(harness, capsys):
+    harness(GivenRun(Script(), [("refused", "there is no option x")]))
+    assert run(shlex.split(f"{CONFORM} --option x=1")) == 2
+    assert "there is no option x" in capsys.readouterr().err
+
+
+def test_a_key_of_a_deleted_check_accepts_only_its_successor(checked):
+    options = "--baseline known.toml"
+    old = given(finding("VOTE-UP-TO-DATE", "grants-to-older-log"))
+    checked(0, old, options=f"{options} --update-baseline")
+    checked(0, given(finding("VOTE-UP-TO-DATE", "candidate-last-entry/Vote")), options=options)
+    checked(1, given(finding("PREVOTE-UP-TO-DATE", "precandidate-last-entry")), options=options)
+
+
 def test_a_run_that_is_not_judged_in_full_is_no_pass(checked):
     report = checked(4, given(("cut", "it has reached the limit")))
     assert report["reason"].endswith("with seed 0, it has reached the limit")

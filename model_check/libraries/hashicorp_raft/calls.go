@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // localFaults holds the probabilities of faults within a server, for one phase of a run.
@@ -24,6 +25,16 @@ type localFaults struct {
 	// stallInNewRole is the probability of a long pause in a server's first call after a change of
 	// role.
 	stallInNewRole float64
+	// race is the probability that provoke strikes at a call that is made for the first time.
+	race float64
+	// shutdown is the probability of Shutdown during any call.
+	shutdown float64
+}
+
+// A callSite is a method of the harness, or the text of a log message, with the caller's role.
+type callSite struct {
+	name string
+	role raft.RaftState
 }
 
 // drawLocalFaults draws the probabilities for the next phase, for the faults that this run has.
@@ -38,6 +49,9 @@ func (c *cluster) drawLocalFaults() {
 	if c.hasStalls {
 		c.local.stall, c.local.stallInNewRole = pick(0, 0.01, 0.04), pick(0, 0.1, 0.4)
 	}
+	if c.hasRaces {
+		c.local.race = pick(0, 0.03, 0.1)
+	}
 	if c.hasTornWrites {
 		c.local.tear = pick(0.1, 0.4)
 	}
@@ -46,28 +60,30 @@ func (c *cluster) drawLocalFaults() {
 // enter wraps a call of the library into the harness. It delays the goroutine by least, and
 // sometimes by more, as a scheduler may. It then runs act under mu. If the server has crashed, it
 // blocks for ever instead.
-func (node *life) enter(least time.Duration, act func()) {
+func (node *life) enter(site string, least time.Duration, act func()) {
 	Loop("the library")
 	mu.Lock()
+	node.observe()
 	if node.callsDuringRaise++; node.termRaisers > 0 && node.callsDuringRaise > 1 {
 		noteCondition("concurrent heartbeat")
 	}
-	if node.raft != nil && node.raft.State() != node.role {
-		// The others may go on without it, while it is halfway into its new role.
-		if node.role = node.raft.State(); chance(node.local.stallInNewRole) {
-			least += node.units(0.5, 4)
-		}
+	// The others may go on without it, while it is halfway into its new role.
+	if node.isNewInRole && chance(node.local.stallInNewRole) {
+		least += node.units(0.5, 4)
 	}
-	if delay := least + drawPause(); delay > 0 && !node.isDown {
+	node.isNewInRole = false
+	if delay := least + drawPause() + node.provoke(site); delay > 0 && !node.isDown {
 		node.delayed++
+		node.disturb(delay)
 		mu.Unlock()
 		time.Sleep(delay)
 		mu.Lock()
 		node.delayed--
+		node.observe()
+		node.observeSoon()
 	}
 	isDown := node.isDown
 	if !isDown {
-		node.checkCommit()
 		act()
 	}
 	mu.Unlock()
@@ -76,8 +92,46 @@ func (node *life) enter(least time.Duration, act func()) {
 	}
 }
 
+// provoke may return a pause, during which the server's queues fill with calls, or it is cut off,
+// crashed or shut down. It prefers the sites that the run has seldom passed, where a fault at a
+// random time would hardly ever strike.
+func (node *life) provoke(name string) time.Duration {
+	if node.raft == nil || node.isDown || node.isStopping || node.local.race+node.local.shutdown == 0 {
+		return 0
+	}
+	site := callSite{name, node.role}
+	node.visits[site]++
+	stops := chance(node.local.shutdown)
+	if !stops && !chance(node.local.race/float64(node.visits[site])) {
+		return 0
+	}
+	pause, downtime := node.units(0.01, pick(0.1, 0.5, 2)), node.units(0, 2)
+	if chance(0.6) && !node.isRewritten {
+		node.callAll()
+	}
+	switch moment := between(0, pause); {
+	case stops || node.hasShutdowns && chance(0.5):
+		time.AfterFunc(moment, func() { node.shutDown(downtime) })
+	case chance(0.2):
+		time.AfterFunc(moment, func() { locked(func() { node.restart(node.server, downtime) }) })
+	case chance(0.3) && node.canSpare():
+		node.isolate(node.server)
+	}
+	return pause
+}
+
+// read is enter for a call that may fail instead of running act.
+func (node *life) read(site string, act func()) (err error) {
+	node.enter(site, 0, func() {
+		if err = node.failure(site, false); err == nil {
+			act()
+		}
+	})
+	return err
+}
+
 // write is enter for a call that changes the disk. It adds latency, and may crash the server first.
-func (node *life) write(act func()) {
+func (node *life) write(site string, act func()) {
 	var latency time.Duration
 	locked(func() {
 		if chance(node.local.stall) {
@@ -89,26 +143,28 @@ func (node *life) write(act func()) {
 			node.restart(node.server, node.units(0, pick(0, 2)))
 		}
 	})
-	node.enter(latency, act)
+	node.enter(site, latency, act)
 }
 
-// fails draws whether a write returns an error and has no effect. That is likeliest if the write
+// failure draws the error of a call of a store, mostly nil. An error is likeliest if the call
 // isPart of a larger step, which it leaves half done: an append after a truncation, for example.
 // The caller holds mu.
-func (node *life) fails(what string, isPart bool) bool {
+func (node *life) failure(method string, isPart bool) error {
 	rate := node.local.failure
 	if node.hasStoreErrors && !node.isFaultFree && isPart {
 		rate = 0.15
 	}
-	if node.raft == nil || !chance(rate) {
-		return false
+	if node.raft == nil && !node.isStarting || !chance(rate) {
+		return nil
 	}
 	for range int(pick(0, 3)) { // further requests overtake the refusal
 		time.AfterFunc(between(0, 3*time.Millisecond), func() { locked(func() { node.propose(1) }) })
 	}
 	noteCondition("store error")
-	node.remember("failure", "gets an error when it stores %s", what)
-	return true
+	node.remember("failure", "gets an error from %s", method)
+	node.failures++
+	node.disturb(0)
+	return errDisk
 }
 
 // A logger turns the library's log calls into points at which a goroutine may pause. It keeps
@@ -120,10 +176,12 @@ type logger struct {
 
 func newLogger(node *life) hclog.Logger { return logger{hclog.NewNullLogger(), node} }
 
-func (l logger) Debug(string, ...any)        { l.node.enter(0, func() {}) }
-func (l logger) Info(string, ...any)         { l.node.enter(0, func() {}) }
+func (l logger) Debug(text string, _ ...any) { l.node.enter(text, 0, func() {}) }
+func (l logger) Info(text string, _ ...any)  { l.node.enter(text, 0, func() {}) }
 func (l logger) Warn(text string, _ ...any)  { l.warn(text) }
 func (l logger) Error(text string, _ ...any) { l.warn(text) }
 func (l logger) With(...any) hclog.Logger    { return l }
 
-func (l logger) warn(text string) { l.node.enter(0, func() { l.node.remember(text, "logs %q", text) }) }
+func (l logger) warn(text string) {
+	l.node.enter(text, 0, func() { l.node.remember(text, "logs %q", text) })
+}

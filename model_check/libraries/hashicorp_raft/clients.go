@@ -9,7 +9,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,8 +17,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxOpenCalls is the limit of unanswered API calls at one server.
-const maxOpenCalls = 24
+// floodSize is a number of calls that overfills each queue of the library.
+const floodSize = 140
 
 // An operation is a client's read or write in the history; see spec/formats/history_format.md.
 type operation struct {
@@ -40,16 +39,18 @@ type operation struct {
 
 // clients holds the operations of all clients of a run.
 type clients struct {
-	history []*operation
-	writes  []*operation // by value, from 1
-	clock   int          // in thousandths of a line of the wire
+	history    []*operation
+	writes     []*operation // by value, from 1
+	hasFlooded bool         // with writes
+	clock      int          // in thousandths of a line of the wire
 }
 
 // callers is the state of the clients of one life.
 type callers struct {
-	calls       map[*string]uint64 // by name: each open call, with the index of the configuration at its start
-	hasClients  bool               // they stay with a leader until it refuses them
-	barrierTerm uint64             // the last term in which it has completed a Barrier
+	calls       []*openCall // the oldest first
+	clientCount int
+	hasClients  bool   // they stay with a leader until it refuses them
+	barrierTerm uint64 // the last term in which it has completed a Barrier
 }
 
 // now returns a logical time that never repeats: 12.003 is a moment after line 12 of the wire.
@@ -91,35 +92,63 @@ func (c *cluster) propose(count int) {
 // serve begins count writes, and perhaps reads. The caller holds mu.
 func (node *life) serve(count int) {
 	for range count {
-		node.begin("Apply", node.put)
+		node.begin(node.put)
 	}
 	if chance(0.15) {
-		node.begin("Barrier", node.getAfterBarrier)
+		node.begin(node.getAfterBarrier)
 	}
 	if chance(0.4) {
-		node.begin("VerifyLeader", node.getAsLeader)
+		node.begin(node.getAsLeader)
 	}
 }
 
-// begin calls the server's API on another goroutine, and returns the channel of the result. The
-// caller holds mu.
-func (node *life) begin(name string, call func() error) <-chan error {
-	done := make(chan error, 1)
-	if len(node.calls) >= maxOpenCalls {
-		done <- errors.New("earlier calls have not returned")
-		return done
+// flood fills the queue of VerifyLeader, or once in a run those of Apply and of a stalled state
+// machine. These calls are no part of the history. The caller holds mu.
+func (node *life) flood() {
+	noteCondition("flood")
+	if node.hasFlooded || node.config.MaxAppendEntries < 4 || chance(0.7) {
+		for range floodSize {
+			go ask(node, "VerifyLeader", 0, node.raft.VerifyLeader)
+		}
+		return
 	}
-	_, node.calls[&name] = node.disk.members()
+	gap := time.Duration(pick(0, 12)) * time.Millisecond // with a gap, each is a batch of its own
+	node.hasFlooded, node.machine.stalledUntil = true, time.Now().Add(floodSize*gap+unit)
 	go func() {
-		err := call()
-		locked(func() {
-			if delete(node.calls, &name); err != nil {
-				node.remember(name, "answers %s with %q", name, err)
-			}
-		})
-		done <- err
+		for range floodSize {
+			go node.apply("z=", unit)
+			time.Sleep(gap)
+		}
 	}()
-	return done
+}
+
+// extensionsOf returns the Extensions with which a command is proposed.
+func extensionsOf(command string) string {
+	if strings.HasPrefix(command, "y") {
+		return "of " + command
+	}
+	return ""
+}
+
+func (node *life) apply(command string, timeout time.Duration) (raft.ApplyFuture, error) {
+	return ask(node, "Apply", timeout, func() raft.ApplyFuture {
+		if extensions := extensionsOf(command); extensions != "" {
+			return node.raft.ApplyLog(raft.Log{Data: []byte(command), Extensions: []byte(extensions)}, timeout)
+		}
+		return node.raft.Apply([]byte(command), timeout)
+	})
+}
+
+func (node *life) barrier() error {
+	timeout := node.drawTimeout()
+	_, err := ask(node, "Barrier", timeout, func() raft.Future { return node.raft.Barrier(timeout) })
+	return err
+}
+
+// drawTimeout returns the timeout of a call; 0 stands for none.
+func (node *life) drawTimeout() (timeout time.Duration) {
+	locked(func() { timeout = time.Duration(pick(0, 0.1, 1, 1) * float64(unit)) })
+	return timeout
 }
 
 // invoke adds a "set" or a "get" of a random key to the history. Each "set" has a unique value.
@@ -139,8 +168,7 @@ func (node *life) invoke(kind string) (op *operation) {
 func (node *life) put() error {
 	op := node.invoke("set")
 	command := op.Key + "=" + op.Value
-	future := node.raft.Apply([]byte(command), unit)
-	err := future.Error()
+	future, err := node.apply(command, node.drawTimeout())
 	locked(func() {
 		switch {
 		case node.isDown:
@@ -176,9 +204,9 @@ func (node *life) checkRefusal(op *operation) {
 	}
 }
 
-// read answers from the state machine. The client's name tells the kinds of reads apart: its last
+// answerRead answers from the state machine. The client's name tells the kinds of reads apart: its last
 // word is the library's method, and becomes a part of the key of a wrong answer.
-func (node *life) read(op *operation, kind string) {
+func (node *life) answerRead(op *operation, kind string) {
 	if node.isDown {
 		return
 	}
@@ -193,9 +221,9 @@ func (node *life) read(op *operation, kind string) {
 // getAfterBarrier reads once a Barrier has gone through the log.
 func (node *life) getAfterBarrier() error {
 	op := node.invoke("get")
-	err := node.raft.Barrier(unit).Error()
+	err := node.barrier()
 	if err == nil {
-		locked(func() { node.read(op, "after Barrier") })
+		locked(func() { node.answerRead(op, "after Barrier") })
 	}
 	return err
 }
@@ -206,7 +234,7 @@ func (node *life) getAsLeader() error {
 	var isReady bool
 	locked(func() { isReady = node.barrierTerm == term })
 	if !isReady {
-		if err := node.raft.Barrier(unit).Error(); err != nil || node.raft.CurrentTerm() != term {
+		if err := node.barrier(); err != nil || node.raft.CurrentTerm() != term {
 			return err
 		}
 		locked(func() { node.barrierTerm = term })
@@ -214,11 +242,11 @@ func (node *life) getAsLeader() error {
 	op, members, began := node.invoke("get"), node.members(), time.Now()
 	var changed uint64
 	locked(func() { _, changed = node.disk.members() })
-	err := node.raft.VerifyLeader().Error()
+	_, err := ask(node, "VerifyLeader", 0, node.raft.VerifyLeader)
 	locked(func() {
 		if _, index := node.disk.members(); err == nil && !node.isDown && node.raft.CurrentTerm() == term && index == changed {
 			op.isUnconfirmed = !node.checkConfirmed(members, int(op.Invoked), began)
-			node.read(op, "after VerifyLeader")
+			node.answerRead(op, "after VerifyLeader")
 		}
 	})
 	return err
@@ -247,7 +275,7 @@ func (node *life) checkConfirmed(members raft.Configuration, line int, began tim
 			"completes VerifyLeader with replies to requests that it sent before the call")
 	case 2*(replies+count(learnersOf(members), returned)) > len(voters):
 		node.reportSymptom("READ-CONFIRMED", "verify-counts-non-voter", "non-voter", "counts a non-voter in the majority for VerifyLeader")
-	case !node.isVoter():
+	case statusOf(node.server, members) != voter:
 		node.reportSymptom("READ-CONFIRMED", "verify-counts-itself", "leader without a vote",
 			"counts itself in the majority for VerifyLeader, although it is no voter")
 	default:

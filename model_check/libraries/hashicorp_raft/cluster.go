@@ -7,17 +7,19 @@ package main
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// longestTimeout is the election timeout of the slow servers in a run with unequal timeouts.
-const longestTimeout = 3 * unit
+// slowness is the factor by which the timeouts of a slow server are longer.
+const slowness = 3
 
 // A cluster is the state of a run. All of it is guarded by the global lock mu.
 type cluster struct {
 	features
+	settings
 	network
 	entries
 	clients
@@ -25,6 +27,9 @@ type cluster struct {
 	disks       []*disk
 	local       localFaults
 	isFaultFree bool // whether the faults have ended
+	isRewritten bool // whether Restore or RecoverCluster has put the rules of Raft out of force
+	visits      map[callSite]int
+	away        map[int]bool // the servers that stay cut off
 }
 
 // A life is a server from one start to the next crash.
@@ -38,33 +43,62 @@ type life struct {
 	isDown  bool
 	gone    chan struct{} // closed at the crash
 
-	requests    chan raft.RPC
-	onHeartbeat func(raft.RPC)
+	config raft.Config // with the values of its last reload
+	// isStopping: Shutdown was called, by the harness if isAskedToStop. hasStopped: its future has ended.
+	isStopping, isAskedToStop, hasStopped bool
+	isBootstrapping                       bool // it runs, but has yet to store its first entry, which no leader creates
+	isStarting                            bool // it is within NewRaft
 	// delayed counts the server's goroutines that are paused in a call to the harness. At 0, the
 	// server is idle.
-	delayed int
-	role    raft.RaftState   // at its last call
-	recent  map[string]event // by kind: the latest event, to explain findings
+	delayed  int
+	failures int // the number of errors that were injected
+	// role and term are those of its last observation.
+	role        raft.RaftState
+	term        uint64
+	isNewInRole bool             // it has made no call in that role yet
+	recent      map[string]event // by kind: the latest event, to explain findings
+	stack       []frame          // where it is blocked, to explain the next finding
 
 	traffic
+	inbox
 	lastWrites
+	snapshotUse
 	callers
 	claims
+	stepRecord
+	clocks
+	notices
 }
 
-func idOf(server int) raft.ServerID           { return raft.ServerID(strconv.Itoa(server)) }
-func addressOf(server int) raft.ServerAddress { return raft.ServerAddress("host" + idOf(server)) }
+// idPrefix makes an ID equal to the address, as protocol versions below 3 require.
+var idPrefix string
+
+func idOf(server int) raft.ServerID { return raft.ServerID(idPrefix + strconv.Itoa(server)) }
+func addressOf(server int) raft.ServerAddress {
+	return raft.ServerAddress("host" + strconv.Itoa(server))
+}
 
 func serverOf(id raft.ServerID) int {
-	server, _ := strconv.Atoi(string(id))
+	server, _ := strconv.Atoi(strings.TrimPrefix(string(id), idPrefix))
 	return server
 }
 
-func newCluster(f features) *cluster {
-	c := &cluster{features: f, lives: make([]*life, f.voters+f.spares)}
+// isOld reports whether the server acts like a release without pre-votes.
+func (node *life) isOld() bool { return node.hasOldServer && node.server == 1 }
+
+// hasOldHeaders reports whether its requests lack ID and Addr, like those of still older releases.
+// The others then take it for a voter, so it must be one.
+func (node *life) hasOldHeaders() bool { return node.isOld() && !node.hasChanges }
+
+func newCluster(f features, s settings) *cluster {
+	if unit = s.template.HeartbeatTimeout; s.template.ProtocolVersion < 3 {
+		idPrefix = "host"
+	}
+	c := &cluster{features: f, settings: s, lives: make([]*life, f.voters+f.spares)}
+	c.visits, c.away = map[callSite]int{}, map[int]bool{}
 	c.network = newNetwork(c, len(c.lives), unit)
 	c.created, c.committed = map[position]*entry{}, []*entry{{}}
-	c.creators, c.tips, c.grants = map[uint64]int{}, map[uint64]*entry{}, map[grant]bool{}
+	c.creators, c.tips = map[uint64]int{}, map[uint64]*entry{}
 	for range c.lives {
 		c.disks = append(c.disks, newDisk())
 	}
@@ -81,7 +115,7 @@ func (c *cluster) bootstrap() {
 		record("cluster", `"voters":%s,"changes":"on_append","bootstrap":1`, asJSON(votersOf(first)))
 	})
 	for server := range c.lives {
-		if server < c.voters {
+		if server == 0 || server < c.voters && c.bootstrapKind != "one" {
 			c.start(server, first)
 		} else {
 			c.start(server, raft.Configuration{})
@@ -89,39 +123,96 @@ func (c *cluster) bootstrap() {
 	}
 }
 
-// start begins a life of a server, whose disk is first bootstrapped if there are members.
-func (c *cluster) start(server int, members raft.Configuration) {
+func (c *cluster) newLife(server int) *life {
+	lastLife++
 	node := &life{
-		cluster: c, server: server, disk: c.disks[server], gone: make(chan struct{}),
-		requests: make(chan raft.RPC), recent: map[string]event{},
-		traffic: traffic{answers: map[int]exchange{}, sent: map[int]int{}, received: map[position]bool{}},
-		callers: callers{calls: map[*string]uint64{}},
-		claims:  claims{commitIn: map[uint64]uint64{}, transfers: map[uint64]bool{}},
+		cluster: c, server: server, number: lastLife, disk: c.disks[server], gone: make(chan struct{}),
+		recent: map[string]event{},
+		inbox:  inbox{requests: make(chan raft.RPC, maxQueued)},
+		traffic: traffic{
+			answers: map[int]exchange{}, sent: map[int]int{}, received: map[position]bool{},
+			links: make([]link, len(c.lives)), failing: map[*raft.AppendEntriesRequest]bool{},
+		},
+		claims:     claims{commitIn: map[uint64]uint64{}, transfers: map[uint64]bool{}},
+		stepRecord: stepRecord{repeated: map[string]bool{}, termSources: map[uint64]string{}, leaderOf: map[uint64]int{}},
+		notices:    notices{observedPeers: map[raft.ServerID]bool{}, observed: map[string]int{}, expected: map[string]int{}},
 	}
-	var config *raft.Config
-	var fsm raft.FSM
+	node.config, node.machine = node.drawConfig(), newMachine(node)
+	node.config.NotifyCh = node.listen()
+	node.lowest, node.highest = reloadableOf(node.config), reloadableOf(node.config)
+	return node
+}
+
+// start begins a life of a server, which is bootstrapped if there are members.
+func (c *cluster) start(server int, members raft.Configuration) {
+	var node *life
 	locked(func() {
-		lastLife++
-		node.number = lastLife
-		if c.lives[server] == nil && server >= c.voters {
+		if node = c.newLife(server); c.lives[server] == nil && server >= c.voters {
 			record("up", `"server":%d,"life":%d,"voter":false`, server, node.number)
 		} else {
 			record("up", `"server":%d,"life":%d`, server, node.number)
 		}
 		node.remember("up", "starts")
-		c.lives[server], config, fsm = node, c.drawConfig(node), newMachine(node)
+		c.lives[server], node.isBootstrapping = node, len(members.Servers) > 0 && c.bootstrapKind == "live"
 	})
-	logs, stable, snapshots, link := newLogStore(node), stableStore{node}, snapshotStore{node}, transport{node}
-	if len(members.Servers) > 0 {
-		if err := raft.BootstrapCluster(config, logs, stable, snapshots, link, members); err != nil {
-			panic(fmt.Sprintf("BootstrapCluster fails: %v", err))
-		}
+	node.labelled(func() { node.run(members) })
+	if node.isBootstrapping {
+		must("BootstrapCluster", node.raft.BootstrapCluster(members).Error())
+		locked(func() {
+			node.isBootstrapping = false
+			node.recordStart()
+		})
 	}
-	started, err := raft.NewRaft(config, fsm, logs, stable, snapshots, link)
+}
+
+func must(call string, err error) {
 	if err != nil {
-		panic(fmt.Sprintf("NewRaft fails: %v", err))
+		panic(fmt.Sprintf("%s fails: %v", call, err))
 	}
-	locked(func() { node.raft = started })
+}
+
+// run prepares the stores as an application does, and calls NewRaft.
+func (node *life) run(members raft.Configuration) {
+	d, config := node.disk, node.config
+	logs, stable, snapshots, link := newLogStore(node), stableStore{node}, snapshotStore{node}, newTransport(node)
+	hasState, err := raft.HasExistingState(logs, stable, snapshots)
+	locked(func() {
+		if err != nil || hasState != (d.numbers[termKey] > 0 || d.end().index > 0) {
+			node.breaks(storedState, "HasExistingState", "gets %v and %v from HasExistingState", hasState, err)
+		}
+	})
+	if len(members.Servers) > 0 && !node.isBootstrapping {
+		must("BootstrapCluster", raft.BootstrapCluster(&config, logs, stable, snapshots, link, members))
+	}
+	if forced := d.forced; forced != nil {
+		d.forced = nil
+		must("RecoverCluster", raft.RecoverCluster(&config, newMachine(node), logs, stable, snapshots, link, *forced))
+		locked(func() { node.checkReleased("RecoverCluster/") })
+	}
+	if copied := config; node.number%8 == 0 {
+		found, err := raft.GetConfiguration(&copied, newMachine(node), logs, stable, snapshots, link)
+		locked(func() {
+			if stored, _ := d.members(); err != nil || describe(found) != describe(stored) {
+				node.breaks(storedState, "GetConfiguration", "gets %v and %v from GetConfiguration, but has stored %v", describe(found), err, describe(stored))
+			}
+		})
+	}
+	locked(func() { node.isStarting = true })
+	started, err := raft.NewRaft(&config, node.machine.asFSM(), logs, stable, snapshots, link)
+	mu.Lock()
+	defer mu.Unlock()
+	if err != nil && node.failures > 0 {
+		node.crash(node.units(0, 0.5))
+		return
+	}
+	must("NewRaft", err)
+	node.raft, node.isStarting, node.roleSince = started, false, time.Now()
+	node.highestIndex, node.ownBase = d.end().index, d.base().index
+	if stored := min(d.commit, d.last); started.AppliedIndex() < stored {
+		node.breaks(replaysCommitted, "", "starts at index %d, but has stored the commit index %d", started.AppliedIndex(), stored)
+	}
+	node.registerObservers()
+	node.recordStart()
 }
 
 func (c *cluster) isUp(server int) bool {
@@ -132,7 +223,7 @@ func (c *cluster) isUp(server int) bool {
 // restart crashes a server and starts it again after downtime, if the features of this run allow
 // that.
 func (c *cluster) restart(server int, downtime time.Duration) {
-	if c.hasRestarts && c.isUp(server) && (c.hasTornWrites || !c.lives[server].isBetweenWrites) {
+	if c.hasRestarts && c.isUp(server) && !c.lives[server].isStopping && (c.hasTornWrites || !c.lives[server].isBetweenWrites) {
 		noteCondition("restart")
 		c.lives[server].crash(downtime)
 	}
@@ -141,6 +232,11 @@ func (c *cluster) restart(server int, downtime time.Duration) {
 // crash ends a life without Shutdown, and schedules the next. Each goroutine of the old life blocks
 // for ever at its next call to the harness.
 func (node *life) crash(downtime time.Duration) {
+	if node.isDown {
+		return
+	}
+	node.observe()
+	node.recordSoFar()
 	if node.isBetweenWrites {
 		noteCondition("torn write")
 	}
@@ -148,15 +244,18 @@ func (node *life) crash(downtime time.Duration) {
 		node.report("VOTE-STORED-WITH-TERM", "torn-vote", "crashes with the term of a new vote and the candidate of the last one on its disk")
 	}
 	node.isDown = true
+	for _, stored := range node.disk.snapshots {
+		node.disk.use(stored, true)
+	}
 	record("down", `"server":%d`, node.server)
 	close(node.gone)
 	time.AfterFunc(downtime, func() { node.start(node.server, raft.Configuration{}) })
 }
 
-// leaders returns the running servers that consider themselves leader.
+// leaders returns the running servers that consider themselves leader, and are not kept away.
 func (c *cluster) leaders() (found []*life) {
 	for server, node := range c.lives {
-		if c.isUp(server) && node.raft.State() == raft.Leader {
+		if c.isUp(server) && !c.away[server] && !node.isStopping && node.raft.State() == raft.Leader {
 			found = append(found, node)
 		}
 	}
@@ -168,13 +267,13 @@ func (c *cluster) monitor() {
 	for rest := unit; ; time.Sleep(rest) {
 		locked(func() {
 			for server, node := range c.lives {
-				switch {
-				case !c.isUp(server):
-				case node.raft.State() == raft.Shutdown:
+				switch node.observe(); {
+				case !c.isUp(server) || node.isAskedToStop || node.delayed > 0:
+				case node.isStopping:
+					node.checkAbandoned()
 					node.crash(c.units(0, 2))
-				case node.delayed == 0:
-					node.checkMembers()
-					node.checkLeaderCh()
+				case node.handling == nil && time.Now().After(node.calmSince):
+					node.checkIdle()
 				}
 			}
 			rest = c.units(0.2, 0.6)

@@ -10,6 +10,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/raft"
 )
@@ -33,9 +34,8 @@ type entry struct {
 	command  string
 	// members is the latest configuration in the log up to this entry.
 	members raft.Configuration
-	// These are indexes in that log: of the configuration, of the last command, and of the first
-	// entry of this term.
-	membersIndex, lastCommand, termFrom uint64
+	// These are indexes in that log: of the configuration, and of the last command.
+	membersIndex, lastCommand uint64
 	// committedBy is the highest term in the cluster when the entry was first seen to be committed.
 	committedBy uint64
 }
@@ -48,15 +48,8 @@ func (e *entry) extends(other position) bool {
 	return e.position == other
 }
 
-// A grant is a vote for another server.
-type grant struct {
-	term             uint64
-	voter, candidate int
-}
-
-// entries is the record of the entries, leaders and votes of a run.
+// entries is the record of the entries and leaders of a run.
 type entries struct {
-	grants      map[grant]bool
 	tips        map[uint64]*entry // by term: the last entry that its leader has created
 	creators    map[uint64]int    // by term: its leader
 	created     map[position]*entry
@@ -72,14 +65,10 @@ func (node *life) create(log *raft.Log) *entry {
 	}
 	added := *previous
 	added.position, added.previous, added.command = positionOf(log), previous, commandOf(log)
-	if log.Term != previous.term {
-		added.termFrom = log.Index
-	}
-	switch log.Type {
-	case raft.LogCommand:
+	if members, isChange := membersIn(log); isChange {
+		added.members, added.membersIndex = members, log.Index
+	} else if log.Type == raft.LogCommand {
 		added.lastCommand = log.Index
-	case raft.LogConfiguration:
-		added.members, added.membersIndex = raft.DecodeConfiguration(log.Data), log.Index
 	}
 	node.created[added.position], node.tips[added.term] = &added, &added
 	return &added
@@ -88,6 +77,9 @@ func (node *life) create(log *raft.Log) *entry {
 // commit notes that the server considers an entry committed, and with it all earlier entries. It
 // returns the entry, or nil after a violation.
 func (node *life) commit(pos position) *entry {
+	if node.isRewritten {
+		return nil
+	}
 	last := node.created[pos]
 	if last == nil {
 		node.report("StateMachineSafety", "commits-invented-entry", "takes %v for committed, which no leader has stored", pos)
@@ -117,6 +109,29 @@ func (e *entries) committedAt(pos position) *entry {
 		return e.committed[pos.index]
 	}
 	return nil
+}
+
+// decoded caches the results of membersIn, by the data of the entry.
+var decoded = map[string]raft.Configuration{}
+
+// membersIn returns the configuration in an entry, if it has one. The caller holds mu.
+func membersIn(log *raft.Log) (members raft.Configuration, isChange bool) {
+	if log.Type != raft.LogConfiguration && log.Type != raft.LogRemovePeerDeprecated {
+		return members, false
+	}
+	if members, isKnown := decoded[string(log.Data)]; isKnown {
+		return members, true
+	}
+	if log.Type == raft.LogConfiguration {
+		members = raft.DecodeConfiguration(log.Data)
+	} else { // a list of the voters' addresses, for which the library exports no decoder
+		for _, rest := range strings.Split(string(log.Data), idPrefix)[1:] {
+			server := int(rest[0] - '0')
+			members.Servers = append(members.Servers, raft.Server{ID: idOf(server), Address: addressOf(server)})
+		}
+	}
+	decoded[string(log.Data)] = members
+	return members, true
 }
 
 func votersOf(members raft.Configuration) []int { return withSuffrage(members, true) }

@@ -67,10 +67,31 @@ func (node *life) report(rule, key, format string, values ...any) {
 // reportSymptom is report for a finding with a recognizable cause, such as "snapshot loop". That
 // symptom identifies the finding, whichever conditions have occurred in the run.
 func (node *life) reportSymptom(rule, key, symptom, format string, values ...any) {
-	if reported[rule+key] {
+	// The record of the entries does not follow a rewritten history.
+	if rule == progress || !node.isRewritten {
+		node.noteFinding(rule, key, map[string]any{"rule": rule, "symptom": symptom}, format, values)
+	}
+}
+
+// breaks is report for a promise of the library. part tells the ways to break it apart.
+func (node *life) breaks(broken promise, part, format string, values ...any) {
+	node.noteFinding(broken.Name, part, map[string]any{"promise": broken}, format, values)
+}
+
+// breaksAlways is breaks for a breach that no earlier race can have caused.
+func (node *life) breaksAlways(broken promise, part, format string, values ...any) {
+	node.noteFinding(broken.Name, part, map[string]any{"promise": broken, "symptom": broken.Name}, format, values)
+}
+
+func (node *life) noteFinding(name, key string, fields map[string]any, format string, values []any) {
+	if node.stack != nil {
+		fields["stack"], node.stack = node.stack, nil
+	}
+	// The goroutines of a crashed server may still run until their next call.
+	if reported[name+key] || node.isDown && fields["promise"] != nil && fields["symptom"] == nil {
 		return
 	}
-	reported[rule+key] = true
+	reported[name+key] = true
 	type step struct {
 		Line int    `json:"line"`
 		Text string `json:"text"`
@@ -80,8 +101,7 @@ func (node *life) reportSymptom(rule, key, symptom, format string, values ...any
 	for _, recent := range events[max(0, len(events)-maxEvents):] {
 		steps = append(steps, step{recent.line, who + fmt.Sprintf(recent.format, recent.values...)})
 	}
-	note("finding", asJSON(map[string]any{
-		"rule": rule, "key": key, "line": lines, "summary": who + fmt.Sprintf(format, values...),
-		"format": "server %d " + format, "steps": steps, "symptom": symptom,
-	}))
+	fields["key"], fields["line"], fields["steps"] = key, lines, steps
+	fields["summary"], fields["format"] = who+fmt.Sprintf(format, values...), "server %d "+format
+	note("finding", asJSON(fields))
 }

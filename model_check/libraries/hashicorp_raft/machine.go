@@ -12,32 +12,64 @@ import (
 	"io"
 	"maps"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// A state is the content of the key-value store. It also implements raft.FSMSnapshot.
+// A state is the content of the key-value store.
 type state struct {
 	Values map[string]string
 	Index  uint64 // the index of the last applied command
 }
 
-func (s state) Persist(sink raft.SnapshotSink) error {
-	if stored, isOurs := sink.(*snapshot); isOurs {
-		stored.isLocal = true
-	}
-	if _, err := io.WriteString(sink, asJSON(s)); err != nil {
-		return err
-	}
-	return sink.Close()
+// A frozenState implements raft.FSMSnapshot.
+type frozenState struct {
+	state
+	node *life
+	// Once it is stored, the log must be compacted up to compactsTo, unless there are more failures
+	// or a truncation after storedAt.
+	compactsTo uint64
+	failures   int
+	storedAt   time.Time
 }
 
-func (state) Release() {}
+func (s *frozenState) Persist(sink raft.SnapshotSink) error {
+	stored, isOurs := sink.(*snapshot)
+	if isOurs {
+		stored.isLocal = true
+	}
+	if _, err := io.WriteString(sink, asJSON(s.state)); err != nil {
+		return err
+	}
+	err := sink.Close()
+	if node := s.node; err == nil && isOurs {
+		locked(func() {
+			node.ownBase, s.failures, s.storedAt = stored.meta.Index, node.failures, time.Now()
+			s.compactsTo = min(stored.meta.Index, node.disk.last-min(node.disk.last, node.highest.TrailingLogs))
+		})
+	}
+	return err
+}
+
+func (s *frozenState) Release() {
+	node := s.node
+	locked(func() {
+		node.openStates--
+		if first := node.disk.first; 0 < first && first <= s.compactsTo && s.failures == node.failures && node.deletedAt.Before(s.storedAt) {
+			node.breaks(trailingLogs, "too-many", "keeps its log from index %d, although it can compact up to index %d", first, s.compactsTo)
+		}
+	})
+}
 
 // A machine implements raft.FSM. A command is KEY=VALUE, and its response is the command itself.
 type machine struct {
 	node *life
 	state
+	isBusy       bool
+	stalledUntil time.Time
+	// membersIndex is the index of the last configuration that it has got, or of its snapshot.
+	membersIndex uint64
 }
 
 // batchingMachine and configuringMachine add the optional interfaces BatchingFSM and
@@ -47,30 +79,73 @@ type (
 	configuringMachine struct{ *machine }
 )
 
-// newMachine returns an empty state machine of one of the three kinds, chosen at random.
-func newMachine(node *life) raft.FSM {
-	node.machine = &machine{node, state{Values: map[string]string{}}}
-	kinds := []raft.FSM{node.machine, batchingMachine{node.machine}, configuringMachine{node.machine}}
-	return kinds[random.Intn(len(kinds))]
+func newMachine(node *life) *machine {
+	return &machine{node: node, state: state{Values: map[string]string{}}}
+}
+
+// asFSM returns the machine with the interfaces that this run gives it. With
+// NoSnapshotRestoreOnStart, it first recovers its state by itself.
+func (m *machine) asFSM() raft.FSM {
+	if stored := m.node.disk.snapshot(); m.node.config.NoSnapshotRestoreOnStart && stored.data != nil {
+		must("reading a snapshot", json.Unmarshal(stored.data, &m.state))
+		m.membersIndex = stored.meta.Index
+	}
+	kinds := map[string]raft.FSM{"FSM": m, "BatchingFSM": batchingMachine{m}, "ConfigurationStore": configuringMachine{m}}
+	return kinds[m.node.machineKind]
+}
+
+// enter is the life's enter for a method of the machine.
+func (m *machine) enter(method string, act func()) {
+	var stall time.Duration
+	locked(func() {
+		if m.isBusy {
+			m.node.breaks(oneMachineCall, "", "calls %v during another call of its state machine", method)
+		}
+		m.isBusy, stall = true, max(0, time.Until(m.stalledUntil))
+	})
+	m.node.enter(method, stall, func() {
+		m.isBusy = false
+		m.node.checkRunning(method)
+		act()
+	})
 }
 
 func (m *machine) Apply(log *raft.Log) any {
-	command := string(log.Data)
-	m.node.enter(0, func() {
-		record("apply", `"life":%d,"v":{"Index":%d,"Command":%q}`, m.node.number, log.Index, commandOf(log))
-		m.node.remember("apply", "applies %v", positionOf(log))
-		m.node.checkApplied(log, m.Index)
+	node, command := m.node, string(log.Data)
+	m.enter("FSM.Apply", func() {
+		record("apply", `"life":%d,"v":{"Index":%d,"Command":%q}`, node.number, log.Index, commandOf(log))
+		node.remember("apply", "applies %v", positionOf(log))
+		node.checkApplied(log, m.Index)
+		if string(log.Extensions) != extensionsOf(command) || log.AppendedAt.IsZero() {
+			node.breaks(logFields, "", "applies %q with the extensions %q, appended at %v", command, log.Extensions, log.AppendedAt)
+		}
+		m.checkGivenBefore(node.committedAt(positionOf(log)))
 		key, value, _ := strings.Cut(command, "=")
 		m.Values[key], m.Index = value, log.Index
 	})
 	return command
 }
 
+// checkGivenBefore checks that the machine has got the last configuration before an entry.
+func (m *machine) checkGivenBefore(next *entry) {
+	node := m.node
+	takesThem := node.machineKind != "FSM" && node.config.ProtocolVersion > 2 && !node.isRewritten
+	if takesThem && next != nil && next.previous.membersIndex > m.membersIndex {
+		node.breaks(givesConfigurations, "missing", "does not give its state machine the configuration at index %d", next.previous.membersIndex)
+	}
+}
+
 func (m batchingMachine) ApplyBatch(logs []*raft.Log) []any {
+	if most := m.node.template.MaxAppendEntries; len(logs) > most {
+		locked(func() {
+			m.node.breaks(maxAppendEntries, "batch", "applies a batch of %d entries; MaxAppendEntries is %d", len(logs), most)
+		})
+	}
 	responses := make([]any, len(logs))
 	for i, log := range logs {
 		if log.Type == raft.LogConfiguration {
-			m.node.enter(0, func() { m.node.commit(positionOf(log)) })
+			locked(func() { m.node.commit(positionOf(log)) })
+			configuringMachine(m).StoreConfiguration(log.Index, raft.DecodeConfiguration(log.Data))
 		} else {
 			responses[i] = m.Apply(log)
 		}
@@ -78,23 +153,47 @@ func (m batchingMachine) ApplyBatch(logs []*raft.Log) []any {
 	return responses
 }
 
-func (m configuringMachine) StoreConfiguration(uint64, raft.Configuration) {
-	m.node.enter(0, func() {})
+func (m configuringMachine) StoreConfiguration(index uint64, members raft.Configuration) {
+	node := m.node
+	m.enter("FSM.StoreConfiguration", func() {
+		if index < uint64(len(node.committed)) && node.committed[index].command == describe(members) {
+			m.checkGivenBefore(node.committed[index])
+		} else if !node.isRewritten {
+			node.breaks(givesConfigurations, "other", "gives its state machine %v at index %d, where that is not committed", describe(members), index)
+		}
+		m.membersIndex = index
+	})
 }
 
-func (m *machine) Snapshot() (taken raft.FSMSnapshot, _ error) {
-	m.node.enter(0, func() { taken = state{maps.Clone(m.Values), m.Index} })
-	return taken, nil
+func (m *machine) Snapshot() (taken raft.FSMSnapshot, err error) {
+	m.enter("FSM.Snapshot", func() {
+		m.node.checkThreshold()
+		if err = m.node.failure("FSM.Snapshot", false); err == nil {
+			m.node.openStates++
+			taken = &frozenState{state: state{maps.Clone(m.Values), m.Index}, node: m.node}
+		}
+	})
+	return taken, err
 }
 
-func (m *machine) Restore(data io.ReadCloser) error {
+func (m *machine) Restore(data io.ReadCloser) (err error) {
 	var restored state
 	if err := json.NewDecoder(data).Decode(&restored); err != nil {
 		return err
 	}
-	m.node.enter(0, func() {
-		m.node.remember("restore", "restores its state machine to the command at index %d", restored.Index)
-		m.state = restored
+	node := m.node
+	m.enter("FSM.Restore", func() {
+		if node.isStarting && node.config.NoSnapshotRestoreOnStart {
+			node.breaks(noRestoreOnStart, "", "restores its state machine in NewRaft")
+		}
+		if err = node.loadFailure("FSM.Restore"); err != nil {
+			return
+		}
+		if node.handling != nil {
+			node.disk.use(node.handling.stored, true)
+		}
+		node.remember("restore", "restores its state machine to the command at index %d", restored.Index)
+		m.state, m.membersIndex = restored, node.disk.base().index
 	})
-	return nil
+	return err
 }

@@ -6,28 +6,30 @@
 // life is one server from a start to its next crash. The build adds the files of ../steering, which
 // have the network, the recording, the random draws and the global lock mu.
 //
-//	main.go       the settings and phases of a run
+// README.md lists what is exercised and checked.
+//
+//	main.go       the faults and phases of a run; settings.go has its settings
 //	cluster.go    the servers and their lives; calls.go has the faults at their calls
-//	transport.go  the Transport; pipeline.go is its AppendPipeline, messages.go writes the wire
-//	stores.go     the LogStore and the StableStore; snapshots.go has the SnapshotStore
+//	transport.go  sends requests, and requests.go receives them; pipeline.go is the AppendPipeline
+//	disk.go       what survives a crash; stores.go and snapshots.go are the stores on it
 //	machine.go    the FSM
-//	clients.go    writes and reads; operator.go has transfers and membership changes
-//	entries.go    all entries of the run, and those that are committed
-//	checks.go     the rules that the wire does not show; findings.go reports them
-//	recovery.go   progress after the faults have ended; stalls.go explains a lack of progress
+//	clients.go    writes and reads; operator.go has the other calls, futures.go awaits them all
+//	messages.go   writes the wire, and steps.go the steps that the specification checks
+//	checks.go     the rules that neither shows; entries.go has all entries of the run
+//	promises.go   the library's own promises; status.go, timers.go and contracts.go check many
+//	recovery.go   progress after the faults; stalls.go and stacks.go explain a lack of it
+//	disasters.go  Restore and RecoverCluster
+//	findings.go   reports violations
 package main
 
 import (
 	"math/rand"
 	"os"
-	"reflect"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
-// unit is the library's default election timeout.
-const unit = time.Second
+// unit is the HeartbeatTimeout of the run. Faults and deadlines are measured in it.
+var unit = time.Second
 
 // features selects the faults and the parts of the library that a run uses. Most runs lack several,
 // so that a bug of one feature does not hide the bugs of the others (Groce et al., "Swarm Testing",
@@ -40,21 +42,24 @@ type features struct {
 	// stuck cluster, so that only short runs show the bug.
 	phases int
 
-	hasRestarts, hasCrashesInWrites, hasPauses, hasSlowDisks   bool
-	hasSnapshots, hasTransfers, hasChanges, hasUnequalTimeouts bool
-	hasStoreErrors, hasStalls, hasLogCache                     bool
+	hasRestarts, hasCrashesInWrites, hasPauses, hasSlowDisks         bool
+	hasSnapshots, hasTransfers, hasChanges, hasShutdowns             bool
+	hasStoreErrors, hasStalls, hasReloads, hasRestore, hasLostQuorum bool
+	// hasRaces: calls and faults are aimed at a server while one of its goroutines is paused.
+	hasRaces bool
+	// hasFloods: clients make more calls than the library's queues hold.
+	hasFloods bool
+	// hasOutage: a minority stays down when the faults end.
+	hasOutage bool
 	// hasSilentLoss: a sender learns of a loss only by its timeout.
 	hasSilentLoss bool
 	// hasTornWrites: a fault may come between two writes to the StableStore.
 	hasTornWrites bool
-	// hasFastPath: heartbeats are handled on the transport's goroutine.
-	hasFastPath bool
 	// hasDeposedSenders: entries and snapshots are still sent after the sender has left their term.
 	hasDeposedSenders bool
 
-	hasPreVote, isMonotonic, tracksCommits bool
-	maxInFlight                            int // below 2, there is no pipeline
-	rpcTimeout                             time.Duration
+	rpcTimeout time.Duration // in units
+	preset     string        // of the settings; empty if they are random
 }
 
 func drawFeatures() features {
@@ -68,58 +73,38 @@ func drawFeatures() features {
 		hasSnapshots:       chance(0.5),
 		hasTransfers:       chance(0.5),
 		hasChanges:         chance(0.4),
-		hasUnequalTimeouts: chance(0.4),
+		hasShutdowns:       chance(0.3),
+		hasReloads:         chance(0.25),
+		hasRaces:           chance(0.5),
+		hasFloods:          chance(0.12),
+		hasOutage:          chance(0.5),
+		hasRestore:         chance(0.2),
+		hasLostQuorum:      chance(0.1),
 		hasStoreErrors:     chance(0.2),
 		hasStalls:          chance(0.4),
-		hasLogCache:        chance(0.3),
 		hasSilentLoss:      chance(0.4),
 		hasTornWrites:      chance(0.15),
-		hasFastPath:        chance(0.4),
 		hasDeposedSenders:  chance(0.2),
-		hasPreVote:         chance(0.6),
-		isMonotonic:        chance(0.3),
-		tracksCommits:      chance(0.2),
-		maxInFlight:        int(pick(1, 2, 2, 8)),
-		rpcTimeout:         time.Duration(pick(1, 10)) * unit,
+		rpcTimeout:         time.Duration(pick(1, 10)),
 	}
 	f.hasRestarts = f.hasRestarts || f.hasTornWrites
-	f.hasLogCache = f.hasLogCache && !f.tracksCommits // a LogCache tracks no commit index
+	// The presets send many more messages, so their runs are few and short.
+	if share := random.Float64(); share < 0.02 {
+		f.preset, f.phases, f.hasDeposedSenders = "vault", 2, true
+	} else if share < 0.1 {
+		f.preset, f.phases, f.hasDeposedSenders = "default", min(f.phases, 3), true
+	}
 	if f.hasChanges {
 		f.voters, f.spares = int(pick(1, 2, 3, 3, 3)), int(pick(1, 2, 2))
 	}
 	return f
 }
 
-// drawConfig returns random settings for one life. The limits are tiny, so that a short run reaches
-// them.
-func (c *cluster) drawConfig(node *life) *raft.Config {
-	config := raft.DefaultConfig()
-	config.LocalID, config.Logger = idOf(node.server), newLogger(node)
-	if c.hasUnequalTimeouts && chance(0.4) {
-		config.HeartbeatTimeout, config.ElectionTimeout = longestTimeout, longestTimeout
-	}
-	config.LeaderLeaseTimeout = config.HeartbeatTimeout / time.Duration(pick(1, 1, 2))
-	config.CommitTimeout = unit / time.Duration(pick(2, 2, 5))
-	config.MaxAppendEntries = int(pick(1, 2, 4, 64, 64))
-	config.BatchApplyCh, config.ShutdownOnRemove = chance(0.5), chance(0.5)
-	config.PreVoteDisabled, config.NoLegacyTelemetry = !c.hasPreVote, true
-	if c.hasSnapshots {
-		config.SnapshotInterval = time.Duration(pick(1, 3)) * unit
-		config.SnapshotThreshold, config.TrailingLogs = uint64(pick(2, 5, 12)), uint64(pick(0, 1, 3, 8))
-	}
-	if field := reflect.ValueOf(config).Elem().FieldByName("RestoreCommittedLogs"); field.IsValid() {
-		field.SetBool(c.tracksCommits) // since 1.8.0
-		if c.tracksCommits && node.disk.commit > 0 {
-			noteCondition("stored commit index")
-		}
-	}
-	return config
-}
-
 func main() {
 	rand.Seed(seed)               // for the library's timeouts
 	random.Seed(seed % (1 << 40)) // the higher bits vary only the schedule
-	c := newCluster(drawFeatures())
+	f := drawFeatures()
+	c := newCluster(f, drawSettings(f.preset, f.hasSnapshots))
 	random.Seed(seed)
 	c.bootstrap()
 	go c.monitor()
@@ -130,9 +115,15 @@ func main() {
 		c.heal()
 		c.isFaultFree, c.local = true, localFaults{}
 	})
-	c.recover()
+	isRecovered := c.recover()
+	locked(c.noteHistory)
+	if isRecovered {
+		c.rewriteHistory()
+	}
 	mu.Lock()
-	c.noteHistory()
+	if isRecovered && chance(0.1) {
+		c.lives[0].checkContracts()
+	}
 	note("done", "")
 	os.Exit(0)
 }

@@ -72,8 +72,8 @@ func appendOf(r raft.AppendEntriesRequest) message {
 	copies, texts := make([]*raft.Log, len(r.Entries)), make([]string, len(r.Entries))
 	for i, log := range r.Entries {
 		copied, members := *log, ""
-		if log.Type == raft.LogConfiguration {
-			members = `,"Members":` + asJSON(votersOf(raft.DecodeConfiguration(log.Data)))
+		if changed, isChange := membersIn(log); isChange {
+			members = `,"Members":` + asJSON(votersOf(changed))
 		}
 		texts[i] = fmt.Sprintf(`{"Index":%d,"Term":%d,"Command":%q%s}`, log.Index, log.Term, commandOf(log), members)
 		copies[i], m.last = &copied, positionOf(log)
@@ -84,22 +84,35 @@ func appendOf(r raft.AppendEntriesRequest) message {
 	return m
 }
 
-// replyOf returns the fields of a reply as JSON, and whether the reply accepts its request.
-func replyOf(response raft.RPCResponse) (fields string, isAccepted bool) {
-	if response.Error != nil {
-		return "null", false
-	}
+// outcomeOf returns the term of a reply, and whether the reply accepts its request.
+func outcomeOf(response raft.RPCResponse) (term uint64, isAccepted bool) {
 	switch r := response.Response.(type) {
 	case *raft.AppendEntriesResponse:
-		return fmt.Sprintf(`{"Term":%d,"Success":%t}`, r.Term, r.Success), r.Success
+		term, isAccepted = r.Term, r.Success
 	case *raft.InstallSnapshotResponse:
-		return fmt.Sprintf(`{"Term":%d}`, r.Term), r.Success
+		term, isAccepted = r.Term, r.Success
 	case *raft.RequestVoteResponse:
-		return fmt.Sprintf(`{"Term":%d,"Granted":%t}`, r.Term, r.Granted), r.Granted
+		term, isAccepted = r.Term, r.Granted
 	case *raft.RequestPreVoteResponse:
-		return fmt.Sprintf(`{"Term":%d,"Granted":%t}`, r.Term, r.Granted), r.Granted
+		term, isAccepted = r.Term, r.Granted
 	}
-	return "{}", false
+	return term, isAccepted && response.Error == nil
+}
+
+// replyFields returns the fields of a reply to this request as JSON.
+func (sent *exchange) replyFields(response raft.RPCResponse) string {
+	switch term, isAccepted := outcomeOf(response); {
+	case response.Error != nil || sent.isSnapshot && !isAccepted && term <= sent.term:
+		return "null" // on the wire, any reply in the term of a snapshot acknowledges it
+	case sent.method == timeoutNow:
+		return "{}"
+	case sent.isSnapshot:
+		return fmt.Sprintf(`{"Term":%d}`, term)
+	case sent.isVote:
+		return fmt.Sprintf(`{"Term":%d,"Granted":%t}`, term, isAccepted)
+	default:
+		return fmt.Sprintf(`{"Term":%d,"Success":%t}`, term, isAccepted)
+	}
 }
 
 func (m message) String() string {
@@ -116,11 +129,10 @@ func (m message) String() string {
 
 // commandOf returns the content of an entry as text: its command, its members, or else its type.
 func commandOf(log *raft.Log) string {
-	switch log.Type {
-	case raft.LogCommand:
+	if members, isChange := membersIn(log); isChange {
+		return describe(members)
+	} else if log.Type == raft.LogCommand {
 		return string(log.Data)
-	case raft.LogConfiguration:
-		return describe(raft.DecodeConfiguration(log.Data))
 	}
 	return log.Type.String()
 }

@@ -1,12 +1,15 @@
-// This file simulates an operator who asks for leadership transfers, membership changes and
-// snapshots at random, and checks the effect of each completed change. It is part of the harness,
-// the program that runs a cluster of hashicorp/raft under random faults in virtual time. A life is
-// one server from a start to its next crash.
+// This file simulates an operator who asks for leadership transfers, membership changes, snapshots,
+// reloads and shutdowns at random, makes invalid requests, and checks the answers. It is part of the
+// harness, the program that runs a cluster of hashicorp/raft under random faults in virtual time. A
+// life is one server from a start to its next crash.
 
 package main
 
 import (
+	"encoding/json"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -40,33 +43,140 @@ func (c *cluster) drawOperatorRates() operatorRates {
 func (c *cluster) operate(rates operatorRates) {
 	for _, node := range c.leaders() {
 		if chance(rates.transfer) {
-			noteCondition("transfer")
 			if chance(0.8) && slices.Contains(votersOf(node.members()), rates.favourite) {
 				node.transferTo(rates.favourite)
 			} else {
-				node.begin("LeadershipTransfer", func() error { return node.raft.LeadershipTransfer().Error() })
+				node.transferTo(nobody)
 			}
 			if chance(0.05) { // it is deposed by other means meanwhile
 				c.isolate(node.server)
 			}
 		}
+		if c.hasFloods && chance(0.02) {
+			node.flood()
+		}
 		if chance(rates.change) {
 			if chance(0.5) { // a read races with the change
-				node.begin("VerifyLeader", node.getAsLeader)
+				node.begin(node.getAsLeader)
 			}
 			node.changeMembers(random.Intn(len(c.lives)))
 		}
 	}
-	if server := random.Intn(len(c.lives)); c.isUp(server) && chance(rates.snapshot) {
-		node := c.lives[server]
-		node.begin("Snapshot", func() error { return node.raft.Snapshot().Error() })
+	switch node := c.lives[random.Intn(len(c.lives))]; {
+	case !c.isUp(node.server):
+	case chance(rates.snapshot):
+		node.begin(node.takeSnapshot)
+	case c.hasReloads && chance(0.05):
+		node.reload()
+	case c.hasShutdowns && chance(0.01):
+		go node.shutDown(c.units(0, 2))
+	case chance(0.02):
+		node.callAll()
 	}
 }
 
-// transferTo begins a leadership transfer, and returns the channel of its result.
+// callAll makes calls of many kinds at once, whatever the server's role. The caller holds mu.
+func (node *life) callAll() {
+	node.serve(int(pick(0, 1, 3)))
+	for node.hasTransfers && chance(0.5) {
+		node.transferTo(random.Intn(len(node.lives)+1) - 1)
+	}
+	for node.hasChanges && chance(0.4) {
+		node.changeMembers(random.Intn(len(node.lives)))
+	}
+	for node.hasSnapshots && chance(0.5) {
+		node.begin(node.takeSnapshot)
+	}
+	if node.hasFloods && chance(0.2) {
+		node.flood()
+	}
+	if chance(0.5) {
+		node.askInvalid()
+	}
+}
+
+// askInvalid makes a request that must fail in any state.
+func (node *life) askInvalid() {
+	r, id, address := node.raft, idOf(node.server), addressOf(node.server)
+	bootstrap := func(server int) func() raft.Future {
+		return func() raft.Future {
+			return r.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: idOf(server), Address: addressOf(server)}}})
+		}
+	}
+	switch kind := random.Intn(7); {
+	case kind == 0 && node.term > 0:
+		node.expectError("BootstrapCluster", "stores that have state", bootstrap(node.server))
+	case kind == 1:
+		node.expectError("BootstrapCluster", "a configuration in which it has no vote", bootstrap((node.server+1)%len(node.lives)))
+	case kind == 2:
+		node.expectError("AddVoter", "an empty address", func() raft.Future { return r.AddVoter(id, "", 0, unit) })
+	case kind == 3:
+		node.expectError("AddNonvoter", "an empty ID", func() raft.Future { return r.AddNonvoter("", "other", 0, unit) })
+	case kind == 4 && node.config.ProtocolVersion > 2:
+		node.expectError("AddPeer", "protocol version 3", func() raft.Future { return r.AddPeer(address) })
+		node.expectError("RemovePeer", "protocol version 3", func() raft.Future { return r.RemovePeer(address) })
+	default:
+		node.expectError("Restore", "an unknown snapshot version", func() raft.Future {
+			return result{r.Restore(&raft.SnapshotMeta{Version: raft.SnapshotVersionMax + 1}, strings.NewReader(""), unit)}
+		})
+	}
+}
+
+// expectError makes a call that must fail because of the flaw.
+func (node *life) expectError(name, flaw string, method func() raft.Future) {
+	node.begin(func() error {
+		_, err := ask(node, name, 0, method)
+		if err == nil {
+			locked(func() { node.breaks(invalidRequests, name, "accepts "+name+" with %v", flaw) })
+		}
+		return err
+	})
+}
+
+// takeSnapshot calls Snapshot, and reads the result.
+func (node *life) takeSnapshot() error {
+	var applied uint64
+	locked(func() { applied = node.machine.Index })
+	future, err := ask(node, "Snapshot", 0, node.raft.Snapshot)
+	_, data, openErr := future.Open()
+	var inside state
+	if openErr == nil {
+		openErr = json.NewDecoder(data).Decode(&inside)
+		_ = data.Close()
+	}
+	if err == nil && openErr != errDisk && openErr != errNoSnapshot && (openErr != nil || inside.Index < applied) {
+		locked(func() {
+			node.breaks(snapshotResult, "", "opens a snapshot up to the command at index %d, with error %v; it had applied index %d", inside.Index, openErr, applied)
+		})
+	}
+	return err
+}
+
+// transferTo begins a leadership transfer, and returns the channel of its result. For nobody, the
+// library chooses the target.
 func (node *life) transferTo(server int) <-chan error {
-	return node.begin("LeadershipTransfer", func() error {
-		return node.raft.LeadershipTransferToServer(idOf(server), addressOf(server)).Error()
+	noteCondition("transfer")
+	node.namedTargets = append(node.namedTargets, server)
+	began := time.Now()
+	return node.begin(func() error {
+		_, err := ask(node, "LeadershipTransfer", 0, func() raft.Future {
+			if server == nobody {
+				return node.raft.LeadershipTransfer()
+			}
+			return node.raft.LeadershipTransferToServer(idOf(server), addressOf(server))
+		})
+		locked(func() {
+			switch {
+			case err == nil && node.roleSince.Before(began) && !node.isStopping:
+				node.breaks(transferResult, "", "completes a transfer, but is still %v", node.role)
+			case err == nil || err == raft.ErrLeadershipTransferInProgress || err == raft.ErrEnqueueTimeout:
+			case strings.HasPrefix(err.Error(), "cannot find"):
+				node.strayTransferAt = time.Now()
+			default:
+				node.handsOverUntil = time.Time{}
+			}
+		})
+		return err
 	})
 }
 
@@ -93,7 +203,7 @@ type change struct {
 	outcome map[memberStatus]memberStatus
 }
 
-// changeMembers asks this leader to add, demote or remove a server.
+// changeMembers asks this server to add, demote or remove a server.
 func (node *life) changeMembers(server int) {
 	r, id, address := node.raft, idOf(server), addressOf(server)
 	var after uint64 // unless it is zero, the change requires the configuration of this index
@@ -101,24 +211,35 @@ func (node *life) changeMembers(server int) {
 		_, after = node.disk.members()
 		after -= uint64(pick(0, 0, 1))
 	}
-	add := change{"AddVoter", func() raft.IndexFuture { return r.AddVoter(id, address, after, unit) },
+	if idPrefix == "" && chance(0.3) { // the network takes any name of a host
+		address += ".example"
+	}
+	timeout := time.Duration(pick(0, 1, 1, 1)) * unit
+	add := change{"AddVoter", func() raft.IndexFuture { return r.AddVoter(id, address, after, timeout) },
 		map[memberStatus]memberStatus{absent: voter, learner: voter, voter: voter}}
 	changes := []change{
 		add, add, add,
-		{"AddNonvoter", func() raft.IndexFuture { return r.AddNonvoter(id, address, after, unit) },
+		{"AddNonvoter", func() raft.IndexFuture { return r.AddNonvoter(id, address, after, timeout) },
 			map[memberStatus]memberStatus{absent: learner, learner: learner, voter: voter}},
-		{"DemoteVoter", func() raft.IndexFuture { return r.DemoteVoter(id, after, unit) },
+		{"DemoteVoter", func() raft.IndexFuture { return r.DemoteVoter(id, after, timeout) },
 			map[memberStatus]memberStatus{absent: absent, learner: learner, voter: learner}},
-		{"RemoveServer", func() raft.IndexFuture { return r.RemoveServer(id, after, unit) },
+		{"RemoveServer", func() raft.IndexFuture { return r.RemoveServer(id, after, timeout) },
 			map[memberStatus]memberStatus{absent: absent, learner: absent, voter: absent}},
 	}
 	chosen := changes[random.Intn(len(changes))]
-	node.begin(chosen.name, func() error {
-		future, term := chosen.call(), r.CurrentTerm()
-		err := future.Error()
+	if node.config.ProtocolVersion < 3 && chance(0.7) {
+		after, timeout = 0, 0
+		chosen = []change{
+			{"AddPeer", func() raft.IndexFuture { return r.AddPeer(address).(raft.IndexFuture) }, add.outcome},
+			{"RemovePeer", func() raft.IndexFuture { return r.RemovePeer(address).(raft.IndexFuture) }, changes[len(changes)-1].outcome},
+		}[random.Intn(2)]
+	}
+	node.begin(func() error {
+		term := r.CurrentTerm()
+		future, err := ask(node, chosen.name, timeout, chosen.call)
 		locked(func() {
 			if err == nil && !node.isDown && r.CurrentTerm() == term {
-				node.checkChange(chosen, server, after, position{future.Index(), term})
+				node.checkChange(chosen, server, address, after, position{future.Index(), term})
 			}
 		})
 		return err
@@ -127,14 +248,19 @@ func (node *life) changeMembers(server int) {
 
 // checkChange checks a change that has succeeded. It must be committed at pos, follow the
 // configuration at the index after (if that is not 0), and have exactly the expected effect.
-func (node *life) checkChange(made change, server int, after uint64, pos position) {
+func (node *life) checkChange(made change, server int, address raft.ServerAddress, after uint64, pos position) {
 	added := node.created[pos]
-	if added == nil || added.membersIndex != pos.index || node.raft.CommitIndex() < pos.index {
+	if added == nil || added.membersIndex != pos.index || node.commitIndex < pos.index {
 		node.report("ClientAnswers", "change-not-committed/"+made.name, "answers "+made.name+" with index %d, where it has committed no change", pos.index)
 		return
 	}
 	if found := added.previous.membersIndex; after != 0 && after != found {
 		node.report("ClientAnswers", "previous-index-ignored", "changes the configuration of index %d, but was asked to change that of index %d", found, after)
+	}
+	for _, member := range added.members.Servers {
+		if made.outcome[absent] != absent && member.ID == idOf(server) && member.Address != address {
+			node.breaks(updatesAddress, "configuration", "completes "+made.name+" at %q, after which the address is %q", address, member.Address)
+		}
 	}
 	for member := range node.lives {
 		expected := statusOf(member, added.previous.members)

@@ -12,10 +12,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// unreadAfter is the time after which a reply counts as never read. It is longer than any injected
-// pause of the goroutine that reads the replies.
-const unreadAfter = unit
-
 // A pipeline is one connection: requests and replies keep their order, and a loss ends it.
 type pipeline struct {
 	node     *life
@@ -50,10 +46,13 @@ func (f *appendFuture) Error() error {
 
 // AppendEntriesPipeline opens a pipeline to a server, if this run uses pipelines.
 func (t transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
-	t.node.enter(0, func() {})
+	var isRefused bool
+	t.node.enter("AppendEntriesPipeline", 0, func() { isRefused = chance(t.node.loss) })
 	buffer := t.node.maxInFlight - 2
 	if buffer < 0 {
 		return nil, raft.ErrPipelineReplicationNotSupported
+	} else if isRefused {
+		return nil, errNoReply
 	}
 	p := &pipeline{
 		node: t.node, to: id, closed: make(chan struct{}), handled: make(chan bool, 1),
@@ -92,8 +91,15 @@ func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, response *r
 		}, future.carried)
 		handled <- false // if it has not arrived
 	}()
-	locked(func() { p.waiting = sent })
-	defer locked(func() { p.waiting = nil })
+	locked(func() {
+		p.waiting = sent
+		// The library may never await this reply, so the request counts as open only while it waits here.
+		sent.isPipelined = true
+	})
+	defer locked(func() {
+		its := p.node.streamOf(sent.to, sent.method)
+		p.waiting, its.open, its.endedAt = nil, its.open-1, time.Now()
+	})
 	select {
 	case p.inFlight <- future:
 		return future, nil
@@ -106,10 +112,17 @@ func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, response *r
 // stayed unread, so that no room can come.
 func (p *pipeline) checkBlocked() {
 	node := p.node
-	if p.waiting != nil && !node.isDown && node.raft.State() == raft.Leader && node.raft.CurrentTerm() == p.waiting.term {
-		node.reportSymptom(progress, "blocked-pipeline", "blocked pipeline",
-			"stops replicating to server %d: it waits for room in a pipeline whose replies it does not read", p.waiting.to)
+	if p.waiting != nil {
+		node.blocked = p
 	}
+	if p.waiting != nil && !node.isDown && node.raft.State() == raft.Leader && node.raft.CurrentTerm() == p.waiting.term {
+		p.reportBlocked()
+	}
+}
+
+func (p *pipeline) reportBlocked() {
+	p.node.reportSymptom(progress, "blocked-pipeline", "blocked pipeline",
+		"stops replicating to server %d: it waits for room in a pipeline whose replies it does not read", p.waiting.to)
 }
 
 // receive passes the replies to the library in order. After a loss, it closes the pipeline.
@@ -119,7 +132,9 @@ func (p *pipeline) receive() {
 		case future := <-p.inFlight:
 			future.err = p.node.receive(future.sent, future.carried, future.response)
 			close(future.ready)
-			unread := time.AfterFunc(unreadAfter, func() { locked(p.checkBlocked) })
+			// The library takes even a failure in a pipeline for a sign of life.
+			locked(func() { p.node.links[future.sent.to].heardAt = time.Now() })
+			unread := time.AfterFunc(unit, func() { locked(p.checkBlocked) })
 			select {
 			case p.done <- future:
 			case <-p.closed:

@@ -1,15 +1,15 @@
 // This file checks liveness at the end of a run of the harness, the program that runs a cluster of
 // hashicorp/raft under random faults in virtual time.
 //
-// Once the faults have ended, the cluster must reach a series of goals: all members catch up, a
-// leader stays in office, each voter can lead, an isolated leader is replaced, all calls return,
-// and the cluster survives a restart. A missed goal is reported as a finding. A life is one server
-// from a start to its next crash.
+// Once the faults have ended, the cluster must reach a series of goals: a majority works while the
+// others stay down, all members catch up, a leader stays in office, all calls return, each voter can
+// lead, an isolated leader is replaced, and the cluster survives a restart. The first goals find the
+// logs, terms and timers as the faults have left them. A missed goal is reported as a finding. A
+// life is one server from a start to its next crash.
 
 package main
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,18 +17,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// progressTimeout is the time without progress after which a goal counts as missed. It is long,
+// progressTimeout returns the time without progress after which a goal counts as missed. It is long,
 // since the library waits up to ten seconds before it tries a follower again.
-const progressTimeout = 60 * unit
+func progressTimeout() time.Duration { return 60 * max(unit, time.Second) }
 
 // progress is the id of the rule that a missed goal violates.
 const progress = "Progress"
 
-// recover checks one goal after the other, until one is not reached.
-func (c *cluster) recover() {
-	if c.catchUp() && c.keepLeader() && c.leadInTurn() && c.replaceLeader() && c.awaitOpenCalls() && c.restartAll() {
+// recover checks one goal after the other, and reports whether all are reached.
+func (c *cluster) recover() bool {
+	isRecovered := c.surviveOutage() && c.awaitShutdowns() && c.catchUp() && c.keepLeader() && c.awaitOpenCalls() &&
+		c.leadInTurn() && c.replaceLeader() && c.awaitOpenCalls() && c.restartAll()
+	if isRecovered {
 		locked(func() { note("recovered", "") })
 	}
+	return isRecovered
 }
 
 // await polls isReached under the global lock mu, and reports whether it became true. It calls
@@ -46,11 +49,15 @@ func (c *cluster) await(isReached func() bool, explain func()) (isDone bool) {
 					furthest[server], since = index, time.Now()
 				}
 			}
-			if !c.hasPreVote {
-				c.cutOffRemoved()
+			if slices.ContainsFunc(c.lives, isStopping) { // that has its own deadline
+				since = time.Now()
+			}
+			if len(c.away) > 0 && !c.hasMajority() { // a change has made them needed
+				c.reconnect()
+				since = time.Now()
 			}
 			isDone, rest = isReached(), c.units(0.05, 0.15)
-			if isLate = !isDone && time.Since(since) > progressTimeout; isLate {
+			if isLate = !isDone && time.Since(since) > progressTimeout(); isLate && !c.explainBlocked() {
 				explain()
 			}
 		})
@@ -58,20 +65,80 @@ func (c *cluster) await(isReached func() bool, explain func()) (isDone bool) {
 	return isDone
 }
 
-// cutOffRemoved isolates the removed servers, as an operator would stop them. Without pre-votes,
-// Raft lets them disrupt the others for ever (dissertation §4.2.3).
-func (c *cluster) cutOffRemoved() {
+func isStopping(node *life) bool { return node.isAskedToStop && !node.isDown }
+
+func (c *cluster) awaitShutdowns() bool {
+	return c.await(func() bool { return !slices.ContainsFunc(c.lives, isStopping) }, nil)
+}
+
+// keepAway cuts servers off from the others until reconnect. To those, they are down.
+func (c *cluster) keepAway(servers ...int) {
+	c.isolate(servers...)
+	for _, server := range servers {
+		c.away[server], c.until[server] = true, time.Now().Add(never)
+	}
+}
+
+func (c *cluster) reconnect() {
+	clear(c.away)
+	c.heal()
+}
+
+// hasMajority reports whether the servers that are not kept away are a majority of each
+// configuration that one of them uses, or that is not known to be outdated.
+func (c *cluster) hasMajority() bool {
+	isPresent := func(server int) bool { return !c.away[server] }
 	last := c.committed[len(c.committed)-1]
-	for server := range c.lives {
-		isNeeded := last.index == 0 || statusOf(server, last.members) != absent
-		for _, stored := range c.disks {
-			members, index := stored.members()
-			isNeeded = isNeeded || index > last.membersIndex && statusOf(server, members) != absent
-		}
-		if !isNeeded {
-			c.isolate(server)
+	if c.isRewritten {
+		return true
+	}
+	for server, stored := range c.disks {
+		members, index := stored.members()
+		counts := index > last.membersIndex || isPresent(server) && statusOf(server, last.members) == voter
+		if index > 0 && counts && !isMajority(members, isPresent) {
+			return false
 		}
 	}
+	return isMajority(last.members, isPresent)
+}
+
+// keepMinorityAway keeps as many servers away as the cluster can do without, trying them in order.
+func (c *cluster) keepMinorityAway(order []int) {
+	for _, server := range order {
+		if c.away[server] {
+			continue
+		}
+		if c.away[server] = true; c.hasMajority() {
+			noteCondition("minority down")
+			c.keepAway(server)
+		} else {
+			delete(c.away, server)
+		}
+	}
+}
+
+// surviveOutage awaits a write while a minority stays down, often with the last leader in it.
+func (c *cluster) surviveOutage() bool {
+	if !c.hasOutage {
+		return true
+	}
+	var rest time.Duration
+	locked(func() {
+		order := random.Perm(len(c.lives))
+		if chance(0.5) {
+			order = slices.Insert(order, 0, c.leader)
+		}
+		c.keepMinorityAway(order)
+		if chance(0.1) { // long enough for any back-off to reach its limit
+			rest = 20 * unit
+		}
+	})
+	defer locked(c.reconnect)
+	if !c.catchUp() || !c.writeAtLeader() {
+		return false
+	}
+	time.Sleep(rest)
+	return true
 }
 
 // soleLeader returns the only leader if it has committed its whole log, including an entry of its
@@ -96,7 +163,7 @@ func (c *cluster) catchUp() bool {
 		leader, behind = found, found.straggler()
 		return behind == nil
 	}, func() {
-		if behind == nil {
+		if behind == nil || leader.isDown || leader.role != raft.Leader {
 			c.explainNoLeader()
 		} else {
 			behind.explainLag(leader)
@@ -104,12 +171,19 @@ func (c *cluster) catchUp() bool {
 	})
 }
 
-// straggler returns a member that is down or has not applied this leader's whole log, or nil.
+// straggler returns a member that is down or has not applied this leader's whole log, or nil. Those
+// that are kept away do not count.
 func (node *life) straggler() *life {
-	last := node.created[node.disk.end()]
+	end, lastCommand := node.disk.end(), uint64(0)
+	if last := node.created[end]; last != nil && !node.isRewritten {
+		lastCommand = last.lastCommand
+	}
 	for _, member := range node.members().Servers {
 		peer := node.lives[serverOf(member.ID)]
-		if !node.isUp(peer.server) || last == nil || peer.raft.AppliedIndex() < last.index || peer.machine.Index < last.lastCommand {
+		if node.away[peer.server] {
+			continue
+		}
+		if !node.isUp(peer.server) || peer.raft.AppliedIndex() < end.index || peer.machine.Index < lastCommand {
 			return peer
 		}
 	}
@@ -122,8 +196,8 @@ func (c *cluster) keepLeader() bool {
 	var term uint64
 	var since time.Time
 	wait := 2 * unit
-	if c.hasUnequalTimeouts {
-		wait = 2 * longestTimeout
+	if c.hasSlowServers || c.hasReloads {
+		wait = 2 * slowness * unit
 	}
 	return c.await(func() bool {
 		found := c.soleLeader()
@@ -142,6 +216,9 @@ func (c *cluster) keepLeader() bool {
 
 // leadInTurn hands the leadership to each voter, and awaits a write there.
 func (c *cluster) leadInTurn() bool {
+	if c.template.ProtocolVersion < 3 { // it has no transfers
+		return c.writeAtLeader()
+	}
 	var order []int
 	locked(func() {
 		for _, node := range c.leaders() {
@@ -154,6 +231,10 @@ func (c *cluster) leadInTurn() bool {
 		}
 	}
 	return true
+}
+
+func (c *cluster) writeAtLeader() bool {
+	return c.writeAt(func(leader *life) int { return leader.server })
 }
 
 // writeAt awaits a successful write at the server that choose names, given the present leader. It
@@ -177,7 +258,7 @@ func (c *cluster) writeAt(choose func(leader *life) int) bool {
 		}
 		if found := c.soleLeader(); found != nil && (done == nil || leader.isDown) && time.Now().After(next) {
 			if leader, isWrite = found, choose(found) == found.server; isWrite {
-				done = leader.begin("Apply", leader.put)
+				done = leader.begin(leader.put)
 			} else {
 				done = leader.transferTo(choose(leader))
 			}
@@ -198,34 +279,42 @@ func (c *cluster) writeAt(choose func(leader *life) int) bool {
 	})
 }
 
-// replaceLeader cuts off the leader with its non-voters. It must step down, and the others go on.
+// replaceLeader cuts off the leader with its non-voters. It must step down, and a bare majority must
+// go on. Often one voter of that majority has just missed a write, and may have timed out.
 func (c *cluster) replaceLeader() bool {
+	if !c.catchUp() {
+		return false
+	}
 	var old *life
+	var rest time.Duration
 	locked(func() {
 		if old = c.soleLeader(); old == nil || len(votersOf(old.members())) < 3 {
 			old = nil
+		} else if server := random.Intn(len(c.lives)); server != old.server {
+			c.keepAway(server)
+			rest = c.units(0, pick(0, 5))
 		}
 	})
 	if old == nil {
 		return true
 	}
-	if !c.catchUp() {
+	if !c.writeAtLeader() {
 		return false
 	}
+	time.Sleep(rest)
 	locked(func() {
-		cut := append(learnersOf(old.members()), old.server)
-		c.isolate(cut...)
-		for _, server := range cut {
-			c.until[server] = time.Now().Add(24 * time.Hour)
-		}
+		c.reconnect()
+		noteCondition("minority down")
+		c.keepAway(append(learnersOf(old.members()), old.server)...)
+		c.keepMinorityAway(random.Perm(len(c.lives)))
 	})
 	isReplaced := c.await(
-		func() bool { return old.raft.State() != raft.Leader },
+		func() bool { return old.raft.State() != raft.Leader || old.isDown || !c.away[old.server] },
 		func() {
-			old.report("QUORUM-CHECK", "isolated-leader-stays", "still leads, although no voter has answered it for a minute")
+			old.report("QUORUM-CHECK", "isolated-leader-stays", "still leads, although no voter has answered it for %v", progressTimeout())
 		},
-	) && c.writeAt(func(leader *life) int { return leader.server })
-	locked(c.heal)
+	) && c.writeAtLeader()
+	locked(c.reconnect)
 	return isReplaced && c.catchUp()
 }
 
@@ -239,11 +328,11 @@ func (c *cluster) awaitOpenCalls() bool {
 		}
 		return server < 0
 	}, func() {
-		name := slices.MinFunc(slices.Collect(maps.Keys(busy.calls)), func(a, b *string) int { return strings.Compare(*a, *b) })
-		if _, index := busy.disk.members(); index != busy.calls[name] && *name == "VerifyLeader" {
+		call := busy.calls[0]
+		if _, index := busy.disk.members(); index != call.membersIndex && call.name == "VerifyLeader" {
 			busy.reportSymptom(progress, "verify-during-change", "call during a change", "never answers a call of VerifyLeader that precedes a membership change")
 		} else {
-			busy.report(progress, "call-pending/"+*name, "is %v, and never answers a call of "+*name, busy.raft.State())
+			busy.report(progress, "call-pending/"+call.name, "is %v, and never answers a call of "+call.name, busy.raft.State())
 		}
 	})
 }
@@ -251,7 +340,7 @@ func (c *cluster) awaitOpenCalls() bool {
 // restartAll restarts all servers at once, and awaits their recovery from their disks.
 func (c *cluster) restartAll() bool {
 	if !c.hasRestarts {
-		return true
+		return c.catchUp()
 	}
 	locked(func() {
 		for server := range c.lives {

@@ -9,15 +9,19 @@ package main
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// A snapshotStore behaves as FileSnapshotStore does: a snapshot exists once its sink is closed, and
-// the list is ordered by term, index and age.
+var errNoSnapshot = errors.New("there is no such snapshot")
+
+// A snapshotStore behaves as FileSnapshotStore does: a snapshot exists once its sink is closed, the
+// list is ordered by term, index and age, and only the first few are retained.
 type snapshotStore struct{ node *life }
 
 // A snapshot is a stored snapshot, and also the raft.SnapshotSink through which it is written.
@@ -27,41 +31,98 @@ type snapshot struct {
 	data     []byte
 	isClosed bool
 	isLocal  bool // taken from the server's own state machine, and not received from a leader
+	// isUsed is false while the state machine has not been restored from it. It is then stored, but
+	// the server goes on without it until its next start.
+	isUsed bool
 }
 
-func (s snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
-	sink := &snapshot{node: s.node, meta: raft.SnapshotMeta{
-		Version: version, Index: index, Term: term, Configuration: members.Clone(), ConfigurationIndex: membersIndex,
-	}}
-	s.node.write(func() {
-		lastItem++
-		sink.meta.ID = fmt.Sprint(lastItem)
+// snapshotUse is what a life has done with snapshots.
+type snapshotUse struct {
+	// These count what the library has yet to release or close.
+	openStates, openSinks, openReaders int
+	opened                             *snapshot // the last that it has opened
+	highestIndex                       uint64    // of its log
+	ownBase                            uint64    // the index of its last own snapshot, or of that at its start
+	hadShortLog                        bool      // since its last snapshot, it has found its log to end before that
+	dueSince                           time.Time // since when a snapshot is due
+}
+
+func (s snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, _ raft.Transport) (sink raft.SnapshotSink, err error) {
+	s.node.write("Create", func() {
+		if err = s.node.failure("Create", false); err == nil {
+			lastItem++
+			s.node.openSinks++
+			sink = &snapshot{node: s.node, meta: raft.SnapshotMeta{
+				ID: fmt.Sprint(lastItem), Version: version, Index: index, Term: term, Configuration: members.Clone(), ConfigurationIndex: membersIndex,
+			}}
+		}
 	})
-	return sink, nil
+	return sink, err
 }
 
-func (s snapshotStore) List() (list []*raft.SnapshotMeta, _ error) {
-	s.node.enter(0, func() {
-		for _, stored := range s.node.disk.snapshots {
+func (node *life) retainedSnapshots() []*snapshot {
+	return node.disk.snapshots[:min(node.retained, len(node.disk.snapshots))]
+}
+
+func (s snapshotStore) List() (list []*raft.SnapshotMeta, err error) {
+	err = s.node.read("List", func() {
+		for _, stored := range s.node.retainedSnapshots() {
 			list = append(list, stored.metadata())
 		}
 	})
-	return list, nil
+	return list, err
 }
 
 func (s snapshotStore) Open(id string) (meta *raft.SnapshotMeta, data io.ReadCloser, err error) {
-	s.node.enter(0, func() {
-		for _, stored := range s.node.disk.snapshots {
+	node := s.node
+	err = errNoSnapshot
+	node.enter("Open", 0, func() {
+		for _, stored := range node.retainedSnapshots() {
 			if stored.meta.ID == id {
-				meta, data = stored.metadata(), io.NopCloser(bytes.NewReader(stored.data))
+				node.opened = stored
+				if err = node.loadFailure("Open"); err == nil {
+					node.openReaders++
+					meta, data = stored.metadata(), &snapshotReader{Reader: bytes.NewReader(stored.data), node: node}
+				}
 			}
 		}
 	})
-	if meta == nil {
-		return nil, nil, fmt.Errorf("there is no snapshot %q", id)
-	}
-	return meta, data, nil
+	return meta, data, err
 }
+
+// loadFailure is failure for a call that loads the last opened snapshot. NewRaft then tries an older
+// one, and panics on purpose unless the log reaches back to that, so it gets no error in that case.
+func (node *life) loadFailure(method string) error {
+	if !node.isStarting {
+		return node.failure(method, false)
+	}
+	if kept := node.retainedSnapshots(); kept[len(kept)-1] != node.opened {
+		for index := kept[len(kept)-1].meta.Index + 1; index <= node.opened.meta.Index; index++ {
+			if node.committedAt(position{index, node.disk.termAt(index)}) == nil {
+				return nil
+			}
+		}
+	}
+	err := node.failure(method, true)
+	node.disk.use(node.opened, err == nil)
+	return err
+}
+
+type snapshotReader struct {
+	io.Reader
+	node     *life
+	isClosed bool
+}
+
+func (r *snapshotReader) Close() error {
+	if !r.isClosed {
+		r.isClosed = true
+		locked(func() { r.node.openReaders-- })
+	}
+	return nil
+}
+
+func (s *snapshot) position() position { return position{s.meta.Index, s.meta.Term} }
 
 // metadata returns a copy of the snapshot's metadata, with its size.
 func (s *snapshot) metadata() *raft.SnapshotMeta {
@@ -73,12 +134,17 @@ func (s *snapshot) metadata() *raft.SnapshotMeta {
 func (s *snapshot) ID() string { return s.meta.ID }
 
 func (s *snapshot) Write(data []byte) (int, error) {
-	s.data = append(s.data, data...)
+	if err := s.node.read("Write", func() { s.data = append(s.data, data...) }); err != nil {
+		return 0, err
+	}
 	return len(data), nil
 }
 
 func (s *snapshot) Cancel() error {
-	s.isClosed = true
+	if !s.isClosed {
+		s.isClosed = true
+		locked(func() { s.node.openSinks-- })
+	}
 	return nil
 }
 
@@ -89,18 +155,76 @@ func (s *snapshot) Close() (err error) {
 	}
 	s.isClosed = true
 	node, d := s.node, s.node.disk
-	node.write(func() {
-		if node.fails("a snapshot", false) {
-			err = errDiskFull
+	node.write("Close", func() {
+		node.checkRunning("SnapshotSink.Close")
+		node.openSinks--
+		if err = node.failure("Close", false); err != nil {
 			return
 		}
 		noteCondition("snapshot")
-		node.remember("snapshot", "stores a snapshot up to %v", position{s.meta.Index, s.meta.Term})
+		node.remember("snapshot", "stores a snapshot up to %v", s.position())
 		node.checkSnapshot(s)
+		if s.isLocal {
+			node.recordSoFar()
+		}
 		d.snapshots = slices.Insert(d.snapshots, 0, s)
 		slices.SortStableFunc(d.snapshots, func(a, b *snapshot) int {
 			return cmp.Or(cmp.Compare(b.meta.Term, a.meta.Term), cmp.Compare(b.meta.Index, a.meta.Index))
 		})
+		if node.highestIndex = max(node.highestIndex, s.meta.Index); !s.isLocal && node.handling != nil {
+			node.handling.stored = s
+		} else if d.use(s, true); node.raft != nil {
+			node.recordChange()
+		}
 	})
 	return err
+}
+
+// checkReleased checks that an idle server has let go of all snapshots but those that it is sending.
+// prefix begins the key of a finding.
+func (node *life) checkReleased(prefix string) {
+	switch {
+	case node.openStates > 0:
+		node.breaksAlways(releasesSnapshots, prefix+"Release", "does not release an FSMSnapshot")
+		node.openStates = 0
+	case node.openSinks > 0:
+		node.breaksAlways(releasesSnapshots, prefix+"sink", "neither closes nor cancels a SnapshotSink")
+	case node.openReaders > node.snapshotsInFlight:
+		node.breaksAlways(releasesSnapshots, prefix+"reader", "does not close a snapshot that it has opened")
+	}
+}
+
+// checkTrailing checks a deletion up to last. If that is the end of the log, it may also be a
+// truncation, or follow a restore.
+func (node *life) checkTrailing(last uint64) {
+	isCompaction := last < node.disk.last || node.handling == nil && !node.isRewritten
+	if least := node.lowest.TrailingLogs; isCompaction && last+least > node.highestIndex {
+		node.breaks(trailingLogs, "too-few", "compacts up to index %d of %d; TrailingLogs is %d", last, node.highestIndex, least)
+	}
+}
+
+// checkThreshold checks that a snapshot that nobody has asked for was due.
+func (node *life) checkThreshold() {
+	count, least := node.highestIndex-node.ownBase, node.lowest.SnapshotThreshold
+	switch {
+	case node.raft == nil || node.isAsked("Snapshot") || count >= least:
+	case node.hadShortLog:
+		node.breaksAlways(snapshotThreshold, "empty-log", "takes a snapshot because its log ends before its last one; SnapshotThreshold is %d", least)
+	default:
+		node.breaks(snapshotThreshold, "early", "takes a snapshot after %d entries; SnapshotThreshold is %d", count, least)
+	}
+	node.hadShortLog, node.dueSince = false, time.Time{}
+}
+
+// checkSnapshotDue checks that an idle server does not put off a snapshot.
+func (node *life) checkSnapshotDue() {
+	d, interval := node.disk, node.highest.SnapshotInterval
+	switch {
+	case d.last < d.base().index+node.config.SnapshotThreshold || node.machine.Index <= d.base().index:
+		node.dueSince = time.Time{}
+	case node.dueSince.IsZero():
+		node.dueSince = time.Now()
+	case node.waited(node.dueSince, node.deletedAt) > 2*interval:
+		node.breaks(snapshotThreshold, "late", "takes no snapshot of %d entries for %v; SnapshotInterval is %v", d.last-d.base().index, node.waited(node.dueSince), interval)
+	}
 }

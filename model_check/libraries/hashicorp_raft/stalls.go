@@ -10,18 +10,49 @@ package main
 import (
 	"slices"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
+
+// has reports whether the server has had an event of this kind during the stall.
+func (node *life) has(kind string) bool {
+	return time.Since(node.recent[kind].time) < progressTimeout()/2
+}
+
+// explainBlocked reports a server whose start, main loop or pipeline is blocked, which can make the
+// cluster miss any goal. It returns whether there is one.
+func (c *cluster) explainBlocked() bool {
+	for _, node := range c.lives {
+		oldest := node.handling
+		if oldest == nil && len(node.queued) > 0 {
+			oldest = node.queued[0]
+		}
+		switch {
+		case node.isDown || c.away[node.server]:
+			continue
+		case node.raft == nil && !node.has("up"):
+			node.reportSymptom(progress, "lag/no-start", "blocked start", "does not return from NewRaft: it is blocked in %v", node.blockedIn("NewRaft"))
+		case oldest != nil && time.Since(oldest.arrived) > progressTimeout()/2:
+			place := node.blockedIn("run")
+			node.report(progress, "main-loop/"+place, "answers no request: its main loop is blocked in "+place)
+		case node.blocked != nil && node.blocked.waiting != nil && c.lives[node.blocked.waiting.to].term <= node.blocked.waiting.term:
+			node.blocked.reportBlocked()
+		default:
+			continue
+		}
+		return true
+	}
+	return false
+}
 
 // explainLag reports a server that does not catch up, and infers the cause from its recent replies.
 // For example, a server that keeps accepting snapshots while its log conflicts with them is in a
 // snapshot loop.
 func (node *life) explainLag(leader *life) {
-	has := func(kind string) bool { return time.Since(node.recent[kind].time) < progressTimeout/2 }
+	has := node.has
 	installs, refuses := has("accepts"+installSnapshot), has("refuses"+appendEntries)
 	after, symptom, key, text := node.refusedAfter.index, "", "no-entries", "it handles no entries"
 	switch {
-	case node.raft == nil:
-		key, text = "no-start", "NewRaft does not return"
 	case installs && node.conflictsWithSnapshot():
 		symptom, key, text = "snapshot loop", "snapshot-loop", "it installs snapshots again and again, and keeps a conflicting log"
 	case refuses && node.disk.hasCompacted(max(after, 1)) && after < node.disk.end().index:
@@ -44,7 +75,7 @@ func (c *cluster) explainNoLeader() {
 	if found := c.leaders(); len(found) > 0 {
 		leader := found[0]
 		for _, server := range votersOf(leader.members()) {
-			if peer := c.lives[server]; !peer.disk.holds(leader.disk.end()) {
+			if peer := c.lives[server]; !c.away[server] && !peer.disk.holds(leader.disk.end()) {
 				peer.explainLag(leader)
 				return
 			}
@@ -52,19 +83,41 @@ func (c *cluster) explainNoLeader() {
 		leader.report(progress, "not-committed", "leads, but does not commit its log")
 		return
 	}
-	best := slices.MaxFunc(c.lives, func(a, b *life) int {
+	present := slices.DeleteFunc(slices.Clone(c.lives), func(node *life) bool { return c.away[node.server] })
+	electable := slices.DeleteFunc(slices.Clone(present), func(node *life) bool { return !node.isElectable() })
+	byLog := func(a, b *life) int {
 		if a.disk.end().isAhead(b.disk.end()) {
 			return 1
 		}
 		return -1
-	})
-	members, _ := best.disk.members()
-	for _, server := range votersOf(members) {
-		if theirs, _ := c.disks[server].members(); describe(theirs) != describe(members) {
-			best.reportSymptom(progress, "unfinished-change", "unfinished change",
-				"has the best log, but no server is elected while voter %d has another configuration", server)
-			return
-		}
 	}
-	best.report(progress, "no-leader", "has the best log, but no server is elected")
+	if len(electable) == 0 {
+		slices.MaxFunc(present, byLog).reportSymptom(progress, "unfinished-change", "unfinished change",
+			"has the best log, but no server is elected: the configurations of the voters disagree on who may stand")
+		return
+	}
+	best := slices.MaxFunc(electable, byLog)
+	key, text := "no-answer", "nobody answers its requests"
+	switch {
+	case time.Since(best.ledAt) < progressTimeout()/2:
+		key, text = "deposed", "it loses the leadership again and again"
+	case best.role == raft.Follower && time.Since(best.askedAt) > progressTimeout()/2:
+		key, text = "no-election", "it starts no election"
+	case best.has("refused" + requestVote):
+		key, text = "votes-refused", "it is refused votes"
+	case best.has("refused" + requestPreVote):
+		key, text = "pre-votes-refused", "it is refused pre-votes"
+	}
+	best.report(progress, "no-leader/"+key, "can win an election, but there is no leader: "+text)
+}
+
+// isElectable reports whether a majority that is not kept away has no better log than this voter,
+// and has no configuration in which it lacks a vote.
+func (node *life) isElectable() bool {
+	members, _ := node.disk.members()
+	return statusOf(node.server, members) == voter && isMajority(members, func(server int) bool {
+		theirs, index := node.disks[server].members()
+		isKnown := index == 0 || statusOf(node.server, theirs) == voter
+		return !node.away[server] && isKnown && !node.disks[server].end().isAhead(node.disk.end())
+	})
 }

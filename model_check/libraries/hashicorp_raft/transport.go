@@ -8,7 +8,6 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"reflect"
@@ -17,16 +16,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// congestedAfter is the number of requests on a link after which each is delayed by congestedDelay.
+// congestedAfter is the number of requests on a link after which each is delayed.
 // They count only once the faults have ended, and anew for each goal of the recovery. That keeps
 // the recording of an endless exchange short.
-const congestedAfter, congestedDelay = 200, unit / 4
+const congestedAfter = 200
 
 var errNoReply = errors.New("the connection has failed")
 
 // A transport behaves as NetworkTransport does: a request arrives at most once, and may do so after
 // its sender has given up.
 type transport struct{ node *life }
+
+// An oldTransport lacks pre-votes.
+type oldTransport struct {
+	raft.Transport
+	raft.WithClose
+}
+
+func newTransport(node *life) raft.Transport {
+	if node.isOld() {
+		return oldTransport{transport{node}, transport{node}}
+	}
+	return transport{node}
+}
 
 // traffic is what the transport has seen of a life.
 type traffic struct {
@@ -35,18 +47,21 @@ type traffic struct {
 	received     map[position]bool // the entries that requests have brought
 	refusedAfter position          // the previous entry of the last AppendEntries that it has refused
 	timeoutNows  int               // the number of TimeoutNow requests that it has received
-	// termRaisers counts the running heartbeat handlers that raise the server's term.
-	// callsDuringRaise counts its calls to the harness since the latest of them began.
-	termRaisers, callsDuringRaise int
+	links        []link            // by peer
+	// failing has the routines whose last heartbeat has failed, by the request that each reuses.
+	failing                            map[*raft.AppendEntriesRequest]bool
+	blocked                            *pipeline // one whose replies the library has ceased to read
+	snapshotsInFlight, transportCloses int
 }
 
 // An exchange is a sent request, with the number of its line on the wire.
 type exchange struct {
 	flight
 	message
-	snapshot []byte
-	line     int
-	returned time.Time // when its reply has arrived
+	snapshot    []byte
+	line        int
+	isPipelined bool
+	returned    time.Time // when its reply has arrived
 }
 
 // A reply is a server's response, with the number by which the wire knows the delivery.
@@ -54,23 +69,63 @@ type reply struct {
 	call int64
 	raft.RPCResponse
 	isAccepted bool
+	sent       raft.RPCResponse // as the library has made it; it differs only for an unknownCommand
 }
 
 func (t transport) Consumer() <-chan raft.RPC     { return t.node.requests }
 func (t transport) LocalAddr() raft.ServerAddress { return addressOf(t.node.server) }
 
+func (t transport) Close() error {
+	locked(func() { t.node.transportCloses++ })
+	return nil
+}
+
+// EncodePeer also observes the server, since the library calls it first for most requests.
 func (t transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []byte {
+	locked(t.node.observe)
 	return []byte(address)
 }
 
 func (t transport) DecodePeer(data []byte) raft.ServerAddress { return raft.ServerAddress(data) }
 
 func (t transport) SetHeartbeatHandler(handler func(raft.RPC)) {
-	t.node.enter(0, func() { t.node.onHeartbeat = handler })
+	t.node.enter("SetHeartbeatHandler", 0, func() { t.node.onHeartbeat = handler })
 }
 
-func (t transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
-	return t.node.call(id, request, nil, response)
+func (t transport) AppendEntries(id raft.ServerID, address raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
+	node := t.node
+	if request.Entries != nil || request.PrevLogEntry > 0 || request.LeaderCommitIndex > 0 {
+		return node.call(id, request, nil, response)
+	}
+	locked(func() { node.checkAddress(id, address, request.Term) })
+	err := node.call(id, request, nil, response)
+	locked(func() {
+		if err != nil {
+			node.expected["FailedHeartbeatObservation"]++
+		} else if node.failing[request] {
+			node.expected["ResumedHeartbeatObservation"]++
+		}
+		node.failing[request] = err != nil
+	})
+	return err
+}
+
+// checkAddress checks the address of a heartbeat, unless the peer was removed in this term: its old
+// routine may then still run.
+func (node *life) checkAddress(id raft.ServerID, address raft.ServerAddress, term uint64) {
+	if !node.hasChanges || node.role != raft.Leader || term != node.term || node.waited() <= 0 {
+		return
+	}
+	for _, member := range node.members().Servers {
+		if member.ID == id && member.Address != address {
+			for e := node.tips[term]; e != nil && e.term == term; e = e.previous {
+				if statusOf(serverOf(id), e.members) == absent && statusOf(serverOf(id), e.previous.members) != absent {
+					return
+				}
+			}
+			node.breaks(updatesAddress, "heartbeat", "sends a heartbeat to %q instead of %q", address, member.Address)
+		}
+	}
 }
 
 func (t transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, request *raft.RequestVoteRequest, response *raft.RequestVoteResponse) error {
@@ -82,6 +137,11 @@ func (t transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, reques
 }
 
 func (t transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, request *raft.TimeoutNowRequest, response *raft.TimeoutNowResponse) error {
+	locked(func() {
+		if t.node.observe(); !t.node.isDown {
+			t.node.checkTarget(serverOf(id))
+		}
+	})
 	return t.node.call(id, request, nil, response)
 }
 
@@ -90,6 +150,8 @@ func (t transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, reque
 	if err != nil {
 		return err
 	}
+	locked(func() { t.node.snapshotsInFlight++ })
+	defer locked(func() { t.node.snapshotsInFlight-- })
 	return t.node.call(id, request, snapshot, response)
 }
 
@@ -123,7 +185,13 @@ func (node *life) travel(sent *exchange, deliver func(flight) any, done chan<- a
 
 // send records and checks a request. It returns nil if the connection fails before that.
 func (node *life) send(id raft.ServerID, request any, snapshot []byte) (sent *exchange) {
-	to, asked := serverOf(id), messageOf(request)
+	to := serverOf(id)
+	var asked message
+	locked(func() {
+		if asked = messageOf(request); asked.method == requestVote || asked.method == requestPreVote {
+			node.askedAt = time.Now()
+		}
+	})
 	if asked.method == requestVote && !node.awaitOwnVote(asked.term) {
 		return nil
 	}
@@ -131,11 +199,11 @@ func (node *life) send(id raft.ServerID, request any, snapshot []byte) (sent *ex
 	locked(func() {
 		if node.isFaultFree && asked.method != heartbeat {
 			if node.sent[to]++; node.sent[to] > congestedAfter {
-				delay = congestedDelay
+				delay = unit / 4
 			}
 		}
 	})
-	node.enter(delay, func() {
+	node.enter(asked.method, delay, func() {
 		showsLog := asked.method == appendEntries || asked.method == installSnapshot
 		if showsLog && node.raft != nil && node.raft.CurrentTerm() > asked.term {
 			if !node.hasDeposedSenders {
@@ -152,12 +220,44 @@ func (node *life) send(id raft.ServerID, request any, snapshot []byte) (sent *ex
 			isSnapshot: asked.method == installSnapshot,
 			hasEntries: asked.method == appendEntries && asked.last != asked.previous,
 		}
+		node.streamOf(to, asked.method).open++
 		node.checkSent(sent)
+		node.checkPromised(sent)
+		if sent.isVote {
+			node.recordStep(`"event":"send","sent":`+sent.asRequest(), node.shown)
+		}
 	})
 	if sent == nil {
 		time.Sleep(time.Millisecond)
 	}
 	return sent
+}
+
+// checkPromised checks a request against the sender's settings. It then takes the newer fields out
+// of the header of an old server.
+func (node *life) checkPromised(sent *exchange) {
+	fields, address := reflect.ValueOf(sent.request).Elem(), string(addressOf(node.server))
+	header, deprecated := fields.FieldByName("RPCHeader").Addr().Interface().(*raft.RPCHeader), address
+	switch request := sent.request.(type) {
+	case *raft.AppendEntriesRequest:
+		if deprecated = string(request.Leader); len(request.Entries) > node.config.MaxAppendEntries {
+			node.breaks(maxAppendEntries, "request", "sends %d entries at once; MaxAppendEntries is %d", len(request.Entries), node.config.MaxAppendEntries)
+		}
+	case *raft.InstallSnapshotRequest:
+		deprecated = string(request.Leader)
+	case *raft.RequestVoteRequest:
+		deprecated = string(request.Candidate)
+	case *raft.RequestPreVoteRequest:
+		if node.config.PreVoteDisabled {
+			node.breaks(preVoteDisabled, "", "asks for a pre-vote")
+		}
+	}
+	if header.ProtocolVersion != node.config.ProtocolVersion || raft.ServerID(header.ID) != node.config.LocalID || string(header.Addr) != address || deprecated != address {
+		node.breaks(namesSender, "", "sends %v with version %d, ID %q, and the addresses %q and %q", sent.method, header.ProtocolVersion, header.ID, header.Addr, deprecated)
+	}
+	if node.hasOldHeaders() {
+		header.ID, header.Addr = nil, nil
+	}
 }
 
 // awaitOwnVote delays a RequestVote while its sender may still be storing its own vote, and says
@@ -180,23 +280,33 @@ func (node *life) awaitOwnVote(term uint64) (isSent bool) {
 // or a timeout.
 func (node *life) receive(sent *exchange, done <-chan any, response any) error {
 	var answer any
-	timeout := time.NewTimer(node.rpcTimeout)
+	timeout := time.NewTimer(node.rpcTimeout * unit)
 	select {
 	case answer = <-done:
 		timeout.Stop()
 	case <-timeout.C:
 	}
 	err := errNoReply
-	node.enter(0, func() {
+	node.enter("reply to "+sent.method, 0, func() {
 		got, isAnswered := answer.(reply)
+		its := node.streamOf(sent.to, sent.method)
+		if !sent.isPipelined {
+			*its = stream{its.open - 1, time.Now(), got.isAccepted && sent.term == node.term}
+		} else if !got.isAccepted {
+			its.isAccepted = false
+		}
 		if !isAnswered {
 			return
 		}
 		record("return", `"call":%d`, got.call)
-		if err = got.Error; got.Response != nil {
-			reflect.ValueOf(response).Elem().Set(reflect.ValueOf(got.Response).Elem())
+		node.links[sent.to].heardAt = time.Now()
+		if node.recordReply(sent, got); sent.isVote && !got.isAccepted {
+			node.remember("refused"+sent.method, "is refused %v by server %d", sent.message, sent.to)
 		}
-		if got.isAccepted && !sent.isVote {
+		if err = got.sent.Error; got.sent.Response != nil {
+			reflect.ValueOf(response).Elem().Set(reflect.ValueOf(got.sent.Response).Elem())
+		}
+		if got.isAccepted && !sent.isVote && sent.term == node.term {
 			sent.returned = time.Now()
 			newest := *sent
 			newest.line = max(sent.line, node.answers[sent.to].line)
@@ -221,78 +331,4 @@ func (sent *exchange) deliverIn(c *cluster) func(flight) any {
 		}
 		return node.handle(sent)
 	}
-}
-
-// handle passes a request to the library, and records and checks the reply. It returns the reply,
-// or nil if the server crashes first.
-func (node *life) handle(sent *exchange) (answer any) {
-	responses := make(chan raft.RPCResponse, 1)
-	rpc := raft.RPC{Command: sent.request, RespChan: responses}
-	if sent.isSnapshot {
-		rpc.Reader = bytes.NewReader(sent.snapshot)
-	}
-	mu.Lock()
-	lastCall++
-	call, before := lastCall, node.observe()
-	record("deliver", `"id":%d,"call":%d,"life":%d`, sent.id, call, node.number)
-	switch request := sent.request.(type) {
-	case *raft.TimeoutNowRequest:
-		node.timeoutNows++
-	case *raft.AppendEntriesRequest:
-		for _, log := range request.Entries {
-			node.received[positionOf(log)] = true
-		}
-	}
-	isFast := sent.method == heartbeat && node.hasFastPath && node.onHeartbeat != nil
-	if !node.isFaultFree && node.raft.State() == raft.Leader && sent.term > node.raft.CurrentTerm() && chance(0.5) {
-		node.serve(1) // calls race with the end of its term
-	}
-	mu.Unlock()
-	if isFast {
-		node.handleConcurrently(sent, rpc)
-	} else {
-		select {
-		case node.requests <- rpc:
-		case <-node.gone:
-			return nil
-		}
-	}
-	select {
-	case response := <-responses:
-		locked(func() {
-			if node.isDown {
-				return
-			}
-			fields, isAccepted := replyOf(response)
-			record("handled", `"call":%d,"v":%s`, call, fields)
-			node.rememberReply(sent, isAccepted)
-			if isAccepted {
-				node.checkAccepted(sent, before)
-			}
-			answer = reply{call, response, isAccepted}
-			if sent.method != timeoutNow && sent.method != requestPreVote {
-				node.injectAfterReply(sent.flight, isAccepted)
-			}
-		})
-	case <-node.gone:
-	}
-	return answer
-}
-
-// handleConcurrently runs the library's heartbeat handler on this goroutine, beside the server's
-// main loop, and notes if the two may race.
-func (node *life) handleConcurrently(sent *exchange, rpc raft.RPC) {
-	raises := 0
-	locked(func() {
-		term, isFollower := node.raft.CurrentTerm(), node.raft.State() == raft.Follower
-		if sent.term >= term && !isFollower || sent.term > term && node.delayed > 0 {
-			noteCondition("concurrent heartbeat")
-		}
-		if sent.term > term {
-			raises, node.callsDuringRaise = 1, 0
-		}
-		node.termRaisers += raises
-	})
-	node.onHeartbeat(rpc)
-	locked(func() { node.termRaisers -= raises })
 }

@@ -40,6 +40,8 @@ var (
 	lines  int
 	// closed is set when the recording has ended early. The lines up to then can still be checked.
 	closed bool
+	// isMuted is set when a run goes on with steps to which the rules of Raft do not apply.
+	isMuted bool
 
 	isVirtual = number("VIRTUAL") != 0
 	began     = beginning()
@@ -116,7 +118,7 @@ func record(event string, format string, values ...interface{}) {
 	if lines >= maxLines {
 		endWire(fmt.Sprintf("it has reached the limit of %d lines", maxLines))
 	}
-	if !closed {
+	if !closed && !isMuted {
 		lines++
 		milliseconds := float64(time.Since(began)) / float64(time.Millisecond)
 		fields := fmt.Sprintf(format, values...)

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from model_check.findings.cost import CONSEQUENCES
+from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import PROGRESS
 from model_check.present.text.against import against_caveats, against_rows
@@ -76,7 +77,14 @@ def cause_texts(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[st
     for found, part in zip(outcome.causes, report.causes, strict=True):
         cause = _answer_cause(found, part, report)
         files = ("history", part.history or ""), ("output", part.output or "")
-        rows = as_rows([*cause.rows, *files, ("replay", shlex.join(part.replay))])
+        rows = as_rows(
+            [
+                *cause.rows,
+                ("run", settings_phrase(cause.settings)),
+                *files,
+                ("replay", shlex.join(part.replay)),
+            ]
+        )
         steps = (as_line(f"    {step}") for step in part.steps)
         yield "\n".join([as_line(f"{cause.severity}: {cause.summary}"), *rows, *steps])
 
@@ -137,4 +145,4 @@ def _answer_cause(found: FoundCause, part: ThreadedCause, report: ThreadedReport
         ("note", "" if is_repeated else "its seed did not repeat the run"),
     ]
     cause = replace(cause, rows=rows, summary=f"{part.name}: {cause.title}", briefer=[part.name])
-    return marked(cause, part.known)
+    return marked(replace(cause, settings=found.run.settings), part.known)

@@ -45,6 +45,8 @@ class FoundCause:
     """The conditions that all findings of the group have."""
     also: frozenset[str] = frozenset()
     """The rules that the group's other findings violate without a further unusual condition."""
+    common_settings: frozenset[str] = frozenset()
+    """The options of the settings that none of its runs has at the default."""
     exceeded: Signature | None = None
     """The baseline entry that matches these findings, but allows them in fewer runs."""
     known: tuple[KnownMatch, ...] = ()
@@ -83,12 +85,19 @@ class FoundCause:
 
     def merged(self, other: FoundCause) -> FoundCause:
         """Return the union of both groups, with the example of this group."""
-        return replace(self, runs=self.runs + other.runs, needs=self.needs & other.needs)
+        return replace(
+            self,
+            runs=self.runs + other.runs,
+            needs=self.needs & other.needs,
+            common_settings=self.common_settings & other.common_settings,
+        )
 
 
 def _example_order(cause: FoundCause) -> tuple[int, ...]:
-    """Return the sort key for examples of one kind: the worst, proved by a file, and earliest."""
-    return cause.severity, cause.finding.judge == "harness", cause.finding.line
+    """Return the sort key for examples of one kind: the worst, nearest to the default settings,
+    proved by a file, and earliest."""
+    finding = cause.finding
+    return cause.severity, len(cause.run.changed_options), finding.judge == "harness", finding.line
 
 
 def _merge_into(causes: dict[_KeyT, FoundCause], key: _KeyT, cause: FoundCause) -> None:
@@ -127,7 +136,13 @@ class FindingTally:
         earlier, known = self._examples(), dict[int, FoundCause]()
         for finding in run.findings:
             found = finding.signature
-            cause = FoundCause(run=run, finding=finding, runs=1, needs=found.needs)
+            cause = FoundCause(
+                run=run,
+                finding=finding,
+                runs=1,
+                needs=found.needs,
+                common_settings=run.changed_options,
+            )
             if indexes := [
                 index for index, entry in enumerate(self._baseline) if self._accepts(entry, found)
             ]:

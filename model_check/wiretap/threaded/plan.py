@@ -14,9 +14,9 @@ import tempfile
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor, Future
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
-from itertools import islice
+from itertools import chain, count, islice, repeat
 from pathlib import Path
 from typing import TypeVar
 
@@ -28,12 +28,15 @@ from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.wiretap.runner.series import RunProgress, keep_directory, results_in_order
 from model_check.wiretap.threaded.against import FrequencyComparison, ThreadedBase
 from model_check.wiretap.threaded.causes import FindingTally, FoundCause
+from model_check.wiretap.threaded.reduce import simpler_examples
 from model_check.wiretap.threaded.runs import HarnessRun, run_and_check
 
 _ResultT = TypeVar("_ResultT")
 
 RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
 """The number of runs, by the value of ``--depth``."""
+REDUCING_RUNS = 100, 50, 25, 6
+"""The most runs for reducing the settings of the first cause, the second, and so on."""
 _QUEUED_PER_WORKER = 4
 """The number of runs that are submitted ahead for each worker, so that no worker is idle."""
 
@@ -58,6 +61,8 @@ class ThreadedPlan:
     """The build whose findings do not count."""
     wanted: Baseline = ()
     """If not empty, only the findings that these entries accept count."""
+    known: Baseline = ()
+    """The signatures of the library's known bugs, whose settings are reduced last."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -127,10 +132,16 @@ def carry_out(
                         comparison.judge_all()
         except KeyboardInterrupt as interrupt:
             reasons.append(f"stopped by {deadline.interrupted(interrupt)}")
+        is_complete = not reasons
         if unjudged:
             reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
+        causes = _new_causes(tally, comparison)
+        if is_complete and progress.done > 1:  # a single run is a replay, and stays as it is
+            with suppress(KeyboardInterrupt):  # the causes are complete without it
+                on_progress("reducing the settings of the findings")
+                _reduce_settings(causes, plan, Path(name), deadline)
         with deadline.finishing():
-            causes = _with_kept_files(_new_causes(tally, comparison), plan.keep)
+            causes = _with_kept_files(causes, plan.keep)
             unrepeated = {
                 cause.run.seed for cause in causes if not _repeats(cause, plan, Path(name))
             }
@@ -175,6 +186,33 @@ def _new_causes(tally: FindingTally, comparison: FrequencyComparison | None) -> 
         replace(cause, why_new=comparison.why_new(cause.finding.signature))
         for cause in tally.causes()
     ]
+
+
+def _reduce_settings(
+    causes: list[FoundCause], plan: ThreadedPlan, directory: Path, deadline: Deadline
+) -> None:
+    """Give the ``causes`` examples with fewer non-default settings, the unknown ones first."""
+    numbers = count(1)
+
+    def make_run(seed: int, options: Mapping[str, str]) -> HarnessRun:
+        deadline.check()
+        prefix = f"reduced-{next(numbers)}"  # the example of another cause may have the same seed
+        (directory / prefix).mkdir()
+        run = run_and_check(plan.harness, seed, directory / prefix, plan.unusual, options)
+        files = {
+            source: path.rename(directory / f"{prefix}-{path.name}")
+            for source, path in run.files.items()
+        }
+        return replace(run, files=files)
+
+    def is_known(place: int) -> bool:
+        found = causes[place].finding.signature
+        return any(accepts(bug, found, plan.unusual) for bug in plan.known)
+
+    limits = chain(REDUCING_RUNS, repeat(REDUCING_RUNS[-1]))
+    for place in sorted(range(len(causes)), key=is_known):
+        for simpler in simpler_examples(causes[place], plan.options, make_run, next(limits)):
+            causes[place] = simpler
 
 
 @dataclass(frozen=True)

@@ -12,6 +12,8 @@ from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from model_check.findings.known import KnownMatch
+from model_check.findings.promises import LibraryPromise
+from model_check.findings.settings import SettingValue, changed_settings
 from model_check.libraries.catalogue import LibraryChoice
 from model_check.libraries.coverage.meter import CodeCoverage
 from model_check.present.json.against import AgainstPart, against_part
@@ -62,6 +64,10 @@ class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     """The path of what the run has printed, such as the stack of a panic."""
     replay: Sequence[str]
     """The command that shows the violation again."""
+    settings: Sequence[SettingValue] = ()
+    """The settings of the run that are not at their defaults."""
+    promise: LibraryPromise | None = None
+    """The library's own promise, if the finding is that it is broken."""
     known: Sequence[KnownMatch] = ()
     why_new: str | None = None
     """With `--against`, the runs of both builds by which it counts as new."""
@@ -136,7 +142,10 @@ def _cause_part(
         replay = ["linearizable", files["history"]]
     elif finding.judge == "harness" and seed not in outcome.unrepeated:
         replay = ["conform", *library.arguments, "--seed", str(seed), "--stop-at-first"]
+        replay += (f"--option={name}={value}" for name, value in cause.run.options.items())
     mark = finding.symptom or " and ".join(sorted(cause.signature.needs))
+    if finding.promise:
+        mark = ", ".join([finding.signature.key, *sorted(cause.needs & cause.run.unusual)])
     return ThreadedCause(
         name=f"{finding.rule} ({mark})" if mark else finding.rule,
         violates=finding.rule,
@@ -149,6 +158,8 @@ def _cause_part(
         summary=finding.cause.title,
         consequence=finding.harm[0] if finding.harm else None,
         seed=seed,
+        settings=changed_settings(cause.run.settings),
+        promise=finding.promise,
         known=cause.known,
         why_new=cause.why_new or None,
         judge=finding.judge,

@@ -6,7 +6,8 @@ property, from one of three sources:
 
 - the *wire*, the recording of all messages, whose line numbers serve as the run's clock;
 - the *history* of the clients' operations, which must be linearizable;
-- the harness itself, which sees the servers' disks and writes *notes*, or crashes.
+- the harness itself, which sees the servers' disks and writes *notes*, or crashes. Its notes have
+  its own findings, and the steps of each server for `model_check.wiretap.threaded.steps`.
 
 The harness also notes *conditions*: events such as a failed write, which help to tell bugs apart.
 The *unusual* conditions are rare, and identify races. Once a finding has corrupted the cluster,
@@ -17,8 +18,9 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import islice
 from pathlib import Path
 from threading import Event
 from typing import Any, Literal, TypeAlias
@@ -26,6 +28,8 @@ from typing import Any, Literal, TypeAlias
 import msgspec
 
 from model_check.findings.cost import CONSEQUENCES, rank, risks_no_data
+from model_check.findings.promises import LibraryPromise, is_promise
+from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.severity import severity_of
 from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS
@@ -36,7 +40,7 @@ from model_check.linearizability.files import HistoryFile, read_history
 from model_check.linearizability.history import Completed
 from model_check.linearizability.judging import JudgedHistory, judge_history, verdict_of
 from model_check.linearizability.stores.check import RefutedLines
-from model_check.present.text.answer import AnswerCause, KeyStep
+from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep
 from model_check.present.text.linearizable_answer import history_causes
 from model_check.present.text.severity import rule_row
 from model_check.wiretap.answer import wire_causes
@@ -50,6 +54,7 @@ from model_check.wiretap.runner.process import (
     run_once,
 )
 from model_check.wiretap.runner.series import event_counts
+from model_check.wiretap.threaded.steps import BrokenStep, broken_steps
 from raft_ref.files.text import abridged
 
 FindingSource: TypeAlias = Literal["wire", "history", "harness"]
@@ -67,8 +72,15 @@ _FRAME = re.compile(r"^(\S+)\(.*\)\n\t(?!runtime/|harness/)\S*/(\w+\.go):(\d+)",
 _MOST_FRAMES = 5
 _SETTINGS_BITS = 40
 """The number of low bits of a seed from which a harness draws its settings."""
-_GOAL = "After the faults have ended, each member catches up, and each voter can commit as leader."
+_GOAL = (
+    "After the faults have ended, any majority commits, each member catches up, each call ends, "
+    "and each voter can lead."
+)
 """The requirement that is shown with a finding of no progress."""
+
+
+class RefusedSettings(LibraryError):
+    """The harness does not take the options of a run."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -86,6 +98,7 @@ class RunFinding:
     """The worst consequence in the run from there on, with its line."""
     symptom: str = ""
     """The harness's name for a finding that is recognisable without any unusual condition."""
+    promise: LibraryPromise | None = None
 
     @property
     def rule(self) -> str:
@@ -110,6 +123,12 @@ class HarnessRun:
     """All unusual conditions of the library; see `model_check.findings.races`."""
     options: Mapping[str, str] = field(default_factory=dict)
     """The options with which its seed repeats it."""
+    settings: Sequence[SettingValue] = ()
+
+    @property
+    def changed_options(self) -> frozenset[str]:
+        """The options of the settings that are not at their defaults."""
+        return frozenset(setting.option for setting in changed_settings(self.settings))
 
     def discard(self) -> None:
         """Delete its files."""
@@ -122,16 +141,25 @@ class _NotedStep(msgspec.Struct):
     text: str
 
 
+class _NotedFrame(msgspec.Struct):
+    function: str
+    place: str
+
+
 class _NotedFinding(msgspec.Struct):
     """A finding as the harness writes it. ``format`` is the format string of its summary."""
 
-    rule: str
     key: str
     line: int
     summary: str
     format: str
     steps: list[_NotedStep]
-    symptom: str
+    rule: str = ""
+    promise: LibraryPromise | None = None
+    """The promise that is broken instead of a rule. `key` then tells its parts apart."""
+    symptom: str = ""
+    stack: list[_NotedFrame] = []
+    """Where a goroutine is blocked, the innermost call first."""
 
 
 def varied(seed: int, variation: int) -> int:
@@ -159,15 +187,18 @@ def run_and_check(
     program = ClusterProgram(binary=harness, root=work_directory, is_virtual=True)
     pinned = {"OPTIONS": msgspec.json.encode(options or {}).decode()}
     ended = run_once(program, RunSpec(seed=seed), pinned, work_directory, Event())
+    if refusals := ended.notes.get("refused"):
+        raise RefusedSettings(refusals[0])
     files: dict[FindingSource, Path] = {"wire": ended.wire, "harness": ended.printed}
     wire = check_wire_file(ended.wire)
     found = [
         *map(_wire_finding, wire.findings),
         *_harness_findings(ended),
+        *map(_step_finding, broken_steps(ended.notes.get("step", ()))),
         *_crash_findings(ended, wire.lines),
     ]
     has_requests = any(reading.method for reading in wire.reading)  # a sole member sends none
-    # Messages cannot always tell the members, but the harness checks all quorums by the disks.
+    # Messages cannot always tell the members, but the steps of the servers show all quorums.
     reasons = [
         reason for reason in wire.reasons if has_requests and reason not in wire.hidden_changes
     ]
@@ -196,12 +227,15 @@ def run_and_check(
         files=files,
         unusual=unusual,
         options=options or {},
+        settings=msgspec.json.decode(
+            ended.notes.get("settings", ["[]"])[0], type=list[SettingValue]
+        ),
     )
 
 
 def _corrupts(finding: RunFinding) -> bool:
     """Return whether correct code may break further rules after this finding."""
-    return not (risks_no_data(finding.rule) or finding.rule in _LATENT)
+    return not (risks_no_data(finding.rule) or is_promise(finding.rule) or finding.rule in _LATENT)
 
 
 def _time_order(finding: RunFinding) -> tuple[int, ...]:
@@ -220,7 +254,7 @@ def _may_be_harm(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) 
     unusual condition between the two, such as a torn write, may be the real cause.
     """
     further = later.signature.needs - of.signature.needs
-    is_seen = later.rule in CONSEQUENCES and later.judge != "wire"
+    is_seen = later.rule in CONSEQUENCES and later.judge != "wire" and not later.promise
     return is_seen and of.rule != PROGRESS and further.isdisjoint(unusual)
 
 
@@ -277,20 +311,47 @@ def _harness_findings(ended: EndedRun) -> Iterator[RunFinding]:
     for text in ended.notes.get("finding", ()):
         noted = msgspec.json.decode(text, type=_NotedFinding)
         steps = [KeyStep(f"line {step.line}", step.text, weight=step.line) for step in noted.steps]
-        if noted.rule != PROGRESS:
-            steps.append(KeyStep(f"line {noted.line}", noted.summary, f"breaks {noted.rule}"))
-        rule = ("goal", _GOAL) if noted.rule == PROGRESS else rule_row(noted.rule)
+        rule, key, symptom = noted.rule, _without_numbers(noted.key), noted.symptom
+        row = ("goal", _GOAL) if rule == PROGRESS else rule_row(rule)
+        if promise := noted.promise:
+            rule, row = promise.violates, ("promise", str(promise))
+            key = f"{promise.name}/{key}" if key else promise.name
+        if rule != PROGRESS:
+            broken = promise.name if promise else rule
+            steps.append(KeyStep(f"line {noted.line}", noted.summary, f"breaks {broken}"))
+        rows = [row, _stack_row((frame.function, frame.place) for frame in noted.stack)]
         yield RunFinding(
-            signature=Signature(
-                noted.rule, _without_numbers(noted.key), detail=_without_numbers(noted.format)
-            ),
+            signature=Signature(rule, key, detail=_without_numbers(noted.format)),
             judge="harness",
             line=noted.line,
-            symptom=noted.symptom,
+            symptom=symptom,
+            promise=promise,
             cause=AnswerCause(
-                severity=severity_of([noted.rule]), title=noted.summary, rows=[rule], steps=steps
+                severity=severity_of([rule]), title=noted.summary, rows=rows, steps=steps
             ),
         )
+
+
+def _stack_row(frames: Iterable[tuple[str, str]]) -> AnswerRow:
+    """Return a row with the innermost of these functions and their places."""
+    return "stack", ", ".join(f"{name} ({place})" for name, place in islice(frames, _MOST_FRAMES))
+
+
+def _step_finding(broken: BrokenStep) -> RunFinding:
+    *earlier, (line, last) = broken.steps
+    steps = [KeyStep(f"line {place}", text, weight=place) for place, text in earlier]
+    detail = _without_numbers(broken.mismatch.conjunct)
+    return RunFinding(
+        signature=Signature(broken.rule, broken.key, detail=detail),
+        judge="harness",
+        line=line,
+        cause=AnswerCause(
+            severity=severity_of([broken.rule]),
+            title=f"at server {broken.server}, {broken.mismatch}",
+            rows=[rule_row(broken.rule)],
+            steps=[*steps, KeyStep(f"line {line}", last, f"breaks {broken.rule}")],
+        ),
+    )
 
 
 def _crash_findings(ended: EndedRun, lines: int) -> Iterator[RunFinding]:

@@ -1,0 +1,219 @@
+// This file passes arriving requests to the library, and takes its replies. It is part of the
+// simulated network of the harness, the program that runs a cluster of hashicorp/raft under random
+// faults in virtual time. A life is one server from a start to its next crash.
+//
+// No goroutine waits on the channel of a reply. Instead, each observation of a server looks into
+// the channels, and so knows exactly which request the main loop is handling.
+
+package main
+
+import (
+	"bytes"
+	"io"
+	"runtime"
+	"testing/iotest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// maxQueued is the number of requests that may wait for a main loop. Further ones are lost.
+const maxQueued = 256
+
+// A delivery is a request that has arrived.
+type delivery struct {
+	*exchange
+	call      int64 // its number in the recording
+	responses chan raft.RPCResponse
+	answer    chan reply
+	data      *bytes.Reader // of a snapshot
+	stored    *snapshot     // the snapshot that the server has stored for it
+	arrived   time.Time
+	takenAt   time.Time
+	failures  int // of the server, at that time
+	// isOvertaken: a fast heartbeat and the main loop have worked at once, so the reply may be of an
+	// earlier state.
+	isOvertaken bool
+}
+
+// inbox holds the requests to a life.
+type inbox struct {
+	requests    chan raft.RPC
+	queued      []*delivery // those that were last seen in requests
+	handling    *delivery   // the one that the main loop has taken
+	onHeartbeat func(raft.RPC)
+	// termRaisers counts the running heartbeat handlers that raise the server's term.
+	// callsDuringRaise counts its calls to the harness since the latest of them began.
+	termRaisers, callsDuringRaise int
+}
+
+// An unknownCommand is a RequestPreVote as it looks to a release without pre-votes.
+type unknownCommand struct{ raft.WithRPCHeader }
+
+// handle passes a request to the library. It returns the reply, or nil if the server stops first.
+func (node *life) handle(sent *exchange) any {
+	mu.Lock()
+	if node.observe(); len(node.queued) >= maxQueued {
+		mu.Unlock()
+		return nil
+	}
+	request, rpc := node.arrive(sent)
+	isFast := sent.method == heartbeat && node.hasFastPath && node.onHeartbeat != nil
+	if !isFast {
+		node.queued = append(node.queued, request)
+		node.requests <- rpc
+	}
+	mu.Unlock()
+	if isFast {
+		node.handleConcurrently(request, rpc)
+	} else {
+		runtime.Gosched() // mostly enough for the reply, and much cheaper than a timer
+		locked(func() {
+			node.observe()
+			node.observeSoon()
+		})
+	}
+	select {
+	case answer := <-request.answer:
+		if sent.method != timeoutNow && sent.method != requestPreVote {
+			locked(func() { node.injectAfterReply(sent.flight, answer.isAccepted) })
+		}
+		return answer
+	case <-node.gone:
+		return nil
+	}
+}
+
+// arrive records the arrival of a request, and returns it in the harness's form and the library's.
+func (node *life) arrive(sent *exchange) (*delivery, raft.RPC) {
+	lastCall++
+	request := &delivery{
+		exchange: sent, call: lastCall, arrived: time.Now(), takenAt: time.Now(),
+		responses: make(chan raft.RPCResponse, 1), answer: make(chan reply, 1),
+	}
+	rpc := raft.RPC{Command: sent.request, RespChan: request.responses}
+	record("deliver", `"id":%d,"call":%d,"life":%d`, sent.id, request.call, node.number)
+	switch command := sent.request.(type) {
+	case *raft.TimeoutNowRequest:
+		node.timeoutNows++
+	case *raft.AppendEntriesRequest:
+		for _, log := range command.Entries {
+			node.received[positionOf(log)] = true
+		}
+	case *raft.RequestPreVoteRequest:
+		if node.isOld() {
+			rpc.Command = unknownCommand{command}
+		}
+	case *raft.InstallSnapshotRequest:
+		request.data = bytes.NewReader(sent.snapshot)
+		if rpc.Reader = request.data; chance(node.loss) { // the connection breaks halfway
+			if request.data.Reset(sent.snapshot[:len(sent.snapshot)/2]); chance(0.5) {
+				rpc.Reader = io.MultiReader(request.data, iotest.ErrReader(errNoReply))
+			}
+		}
+	}
+	if !node.isFaultFree && node.role == raft.Leader && sent.term > node.term && chance(0.5) {
+		node.serve(1) // calls race with the end of its term
+	}
+	return request, rpc
+}
+
+// observeSoon looks for replies again once all goroutines are blocked.
+func (node *life) observeSoon() {
+	if node.handling != nil || len(node.queued) > 0 {
+		time.AfterFunc(time.Nanosecond, func() { locked(node.observe) })
+	}
+}
+
+// followRequests notes which requests the main loop has answered and taken.
+func (node *life) followRequests() {
+	for {
+		if request := node.handling; request != nil {
+			commit := node.raft.CommitIndex()
+			if request.method == appendEntries && node.role != raft.Leader && max(node.commitIndex, request.last.index) < commit && commit <= node.disk.end().index {
+				noteCondition("commit beyond a request")
+			}
+			if len(request.responses) == 0 {
+				return
+			}
+			node.finish(request)
+			node.handling = nil
+		}
+		if len(node.requests) == len(node.queued) {
+			node.recordChange()
+			return
+		}
+		request := node.queued[0]
+		if request.method == timeoutNow {
+			node.timeoutNow = request.asRequest()
+		} else if len(request.responses) == 0 {
+			node.recordChange()
+		}
+		node.handling, node.queued = request, node.queued[1:]
+		request.takenAt, request.failures = time.Now(), node.failures
+		node.noteLeader(request)
+	}
+}
+
+func (node *life) noteLeader(request *delivery) {
+	if !request.isVote && request.method != timeoutNow {
+		node.leaderOf[request.term] = request.from
+	}
+}
+
+// finish records and checks the library's reply, and passes it on to the network.
+func (node *life) finish(request *delivery) {
+	response := <-request.responses
+	answer := reply{call: request.call, RPCResponse: response, sent: response}
+	if request.method == requestPreVote && node.isOld() {
+		// The library counts this error as a grant, so that a cluster of mixed releases works.
+		answer.RPCResponse = raft.RPCResponse{Response: &raft.RequestPreVoteResponse{Term: request.term, Granted: true}}
+		answer.isAccepted = true
+		record("handled", `"call":%d,"uncertain":true,"v":%s`, request.call, request.replyFields(answer.RPCResponse))
+		request.answer <- answer
+		return
+	}
+	_, answer.isAccepted = outcomeOf(response)
+	record("handled", `"call":%d,"v":%s`, request.call, request.replyFields(response))
+	node.rememberReply(request.exchange, answer.isAccepted)
+	if request.isSnapshot && answer.isAccepted {
+		node.disk.use(request.stored, true)
+		node.checkInstalled(request.last)
+	}
+	if request.isSnapshot && request.data.Len() > 0 {
+		node.breaks(drainsSnapshot, "", "answers InstallSnapshot with %d bytes unread", request.data.Len())
+	}
+	if request.method == requestVote {
+		node.expected["RequestVoteRequest"]++
+	}
+	node.noteContact(request, answer.isAccepted)
+	if node.handling == request || node.handling == nil && !request.isOvertaken {
+		node.recordAnswer(request, response)
+	}
+	request.answer <- answer
+}
+
+// handleConcurrently runs the library's heartbeat handler on this goroutine, beside the server's
+// main loop, and notes if the two may race.
+func (node *life) handleConcurrently(request *delivery, rpc raft.RPC) {
+	raises := 0
+	locked(func() {
+		if request.term >= node.term && node.role != raft.Follower || request.term > node.term && node.delayed > 0 {
+			noteCondition("concurrent heartbeat")
+			// The main loop notices its new role only when its next timer fires.
+			node.disturb(2 * node.highest.ElectionTimeout)
+		}
+		if node.noteLeader(request); request.term > node.term {
+			raises, node.callsDuringRaise, node.termSources[request.term] = 1, 0, request.asRequest()
+		}
+		node.termRaisers += raises
+	})
+	node.onHeartbeat(rpc)
+	locked(func() {
+		node.termRaisers -= raises
+		if node.observe(); len(request.responses) > 0 && !node.isDown {
+			request.isOvertaken = time.Since(request.arrived) > 0
+			node.finish(request)
+		}
+	})
+}

@@ -1,0 +1,67 @@
+// This file finds out where the goroutines of a stuck server are blocked. It is part of the harness,
+// the program that runs a cluster of hashicorp/raft under random faults in virtual time. A life is
+// one server from a start to its next crash.
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"reflect"
+	"runtime/pprof"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/raft"
+)
+
+var libraryPath = reflect.TypeFor[raft.Config]().PkgPath()
+
+// A frame is a call within the library.
+type frame struct {
+	Function string `json:"function"`
+	Place    string `json:"place"`
+}
+
+// labelled runs do with a profiler label of the life, which the goroutines that it starts inherit.
+func (node *life) labelled(do func()) {
+	pprof.Do(context.Background(), pprof.Labels("life", fmt.Sprint(node.number)), func(context.Context) { do() })
+}
+
+// blockedIn returns the innermost function of the life's deepest routine, and keeps that stack for
+// the next finding. Only a routine within the function named within counts, or if that is empty, any
+// that the library has started.
+func (node *life) blockedIn(within string) string {
+	var profile strings.Builder
+	if err := pprof.Lookup("goroutine").WriteTo(&profile, 1); err != nil {
+		giveUp(err)
+	}
+	node.stack = nil
+	for _, routine := range strings.Split(profile.String(), "\n\n") {
+		if !strings.Contains(routine, fmt.Sprintf(`"life":"%d"`, node.number)) {
+			continue
+		}
+		var stack []frame
+		isLibrary := false
+		for _, line := range strings.Split(strings.TrimSpace(routine), "\n") {
+			words := strings.Fields(line) // #, address, function+offset, file:line
+			if isLibrary = len(words) >= 4 && strings.HasPrefix(words[2], libraryPath+"."); isLibrary {
+				name, _, _ := strings.Cut(words[2], "+")
+				name, _, _ = strings.Cut(name, ".func")
+				if !strings.Contains(name, "deferError") { // the caller of a future says more
+					stack = append(stack, frame{name[strings.LastIndex(name, ".")+1:], path.Base(words[len(words)-1])})
+				}
+			}
+		}
+		counts := within == "" && isLibrary || slices.ContainsFunc(stack, func(f frame) bool { return f.Function == within })
+		// A heartbeat only waits for the replication that has started it.
+		if counts && len(stack) > len(node.stack) && (stack[0].Function != "heartbeat" || node.stack == nil) {
+			node.stack = stack
+		}
+	}
+	if node.stack == nil {
+		return "an unknown function"
+	}
+	return node.stack[0].Function
+}

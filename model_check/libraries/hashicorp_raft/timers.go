@@ -1,0 +1,190 @@
+// This file checks that a server acts neither before nor long after its timeouts. It is part of the
+// harness, the program that runs a cluster of hashicorp/raft under random faults in virtual time. A
+// life is one server from a start to its next crash.
+//
+// Computing takes no virtual time, so the bounds are exact. A server is late only by the time in
+// which the harness has not delayed it.
+
+package main
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// clocks holds the times from which the timeouts of a life count.
+type clocks struct {
+	calmSince time.Time // the end of its last delay, or its last store error, change of members or reload
+	roleSince time.Time
+	ledAt     time.Time // when it has last become leader
+	// contactAt and votedAt are the last times at which it has certainly had contact with a leader,
+	// and given a vote. heardAt is the last time at which it may have done either.
+	contactAt, votedAt, heardAt time.Time
+	stoodAt, askedAt            time.Time // its last new term as a candidate, and its last request for a vote
+	// lowest and highest bound the values that the reloadable settings have had.
+	lowest, highest raft.ReloadableConfig
+	isReloaded      bool
+}
+
+// A stream is the requests of one kind to one peer.
+type stream struct {
+	open       int
+	endedAt    time.Time // when the last has returned or failed
+	isAccepted bool      // whether that one was accepted
+}
+
+// A link is what a server has exchanged with one peer.
+type link struct {
+	heartbeats, appends stream
+	heardAt             time.Time
+}
+
+// streamOf returns the stream to which a request belongs, or a dummy.
+func (node *life) streamOf(to int, method string) *stream {
+	switch method {
+	case heartbeat:
+		return &node.links[to].heartbeats
+	case appendEntries, installSnapshot:
+		return &node.links[to].appends
+	}
+	return &stream{}
+}
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
+
+// disturb notes that the server has a reason to be late, from now on for this long.
+func (node *life) disturb(duration time.Duration) {
+	node.calmSince = latest(node.calmSince, time.Now().Add(duration))
+}
+
+// waited returns for how long the server has been undisturbed in its role since these times.
+func (node *life) waited(since ...time.Time) time.Duration {
+	return time.Since(latest(append(since, node.calmSince, node.roleSince)...)).Truncate(time.Millisecond)
+}
+
+// noteContact notes the effect of an answered request on the election timer.
+func (node *life) noteContact(request *delivery, isAccepted bool) {
+	switch {
+	case request.method == requestPreVote || request.term < node.term && !isAccepted:
+	case request.isVote:
+		if isAccepted {
+			if node.heardAt = time.Now(); node.shown.term != request.term || node.shown.vote != request.from {
+				node.votedAt = request.takenAt
+			}
+		}
+	default:
+		// A paused main loop may have timed out before a fast heartbeat.
+		if node.heardAt = time.Now(); isAccepted && (node.handling == request || node.delayed == 0) {
+			node.contactAt, node.contactTerm = latest(node.contactAt, request.takenAt), request.term
+		}
+	}
+}
+
+// checkTimedOut checks a follower that becomes a candidate by itself.
+func (node *life) checkTimedOut() {
+	check := func(part, what string, since time.Time) {
+		if waited, least := time.Since(since), node.lowest.HeartbeatTimeout; waited < least {
+			node.breaks(heartbeatTimeout, part, "becomes a candidate %v after "+what+"; HeartbeatTimeout is %v", waited.Truncate(time.Millisecond), least)
+		}
+	}
+	check("early-after-contact", "it has accepted a leader's request", node.contactAt)
+	check("early-after-vote", "its vote", node.votedAt)
+	if !node.isReloaded { // a reload makes it look at its last contact at once
+		check("early", "it has become a follower", node.roleSince)
+	}
+}
+
+// checkStands checks a candidate that stores a new term.
+func (node *life) checkStands() {
+	waited, least := time.Since(node.stoodAt), node.lowest.ElectionTimeout
+	if !node.stoodAt.Before(node.roleSince) && node.stoodAt.After(node.calmSince) && node.timeoutNow == "" && waited < least {
+		node.breaks(electionTimeout, "early", "starts another election after %v; ElectionTimeout is %v", waited.Truncate(time.Millisecond), least)
+	}
+	node.stoodAt = time.Now()
+}
+
+// checkTimers checks that an idle server with these members has missed no timeout. A timer runs for
+// up to twice its setting, and a follower's may first fire just too early.
+func (node *life) checkTimers(members raft.Configuration) {
+	isVoter := statusOf(node.server, members) == voter
+	switch node.role {
+	case raft.Follower:
+		if waited, timeout := node.waited(node.heardAt), node.config.HeartbeatTimeout; isVoter && waited > 3*timeout {
+			node.breaks(heartbeatTimeout, "late", "is still a follower after %v without a leader; HeartbeatTimeout is %v", waited, timeout)
+		}
+	case raft.Candidate:
+		if waited, timeout := node.waited(node.askedAt), node.highest.ElectionTimeout; isVoter && waited > 2*timeout {
+			node.breaks(electionTimeout, "late", "has asked for no vote for %v; ElectionTimeout is %v", waited, timeout)
+		}
+	case raft.Leader:
+		node.checkLease(members)
+		for _, member := range members.Servers {
+			if peer := serverOf(member.ID); peer != node.server {
+				node.checkLink(peer)
+			}
+		}
+	}
+}
+
+// checkLease checks that a leader has heard from a majority since its last two quorum checks.
+func (node *life) checkLease(members raft.Configuration) {
+	most := 2 * node.config.LeaderLeaseTimeout
+	isHeard := func(server int) bool { return server == node.server || node.waited(node.links[server].heardAt) <= most }
+	if !isMajority(members, isHeard) {
+		node.report("QUORUM-CHECK", "isolated-leader-stays", "still leads, although no majority has answered it for %v", most)
+	}
+}
+
+// checkLink checks that a leader keeps sending to a peer. After a failure, entries may back off.
+func (node *life) checkLink(peer int) {
+	beats, appends := node.links[peer].heartbeats, node.links[peer].appends
+	if waited, timeout := node.waited(beats.endedAt), node.highest.HeartbeatTimeout; beats.open == 0 && waited > timeout {
+		node.breaks(sendsHeartbeats, "", "has sent no heartbeat to server %d for %v; HeartbeatTimeout is %v", peer, waited, timeout)
+	}
+	if waited, timeout := node.waited(appends.endedAt), node.config.CommitTimeout; appends.open == 0 && appends.isAccepted && waited > 2*timeout {
+		node.breaks(commitTimeout, "", "has sent no AppendEntries to server %d for %v; CommitTimeout is %v", peer, waited, timeout)
+	}
+}
+
+// reload calls ReloadConfig with random values, some of them invalid.
+func (node *life) reload() {
+	before, wanted := reloadableOf(node.config), reloadableOf(node.template)
+	if chance(0.3) {
+		wanted.HeartbeatTimeout, wanted.ElectionTimeout = 2*unit, slowness*unit
+	}
+	if chance(0.5) {
+		wanted.TrailingLogs, wanted.SnapshotThreshold = wanted.TrailingLogs+2, wanted.SnapshotThreshold+3
+		wanted.SnapshotInterval *= 2
+	}
+	expected, isValid := wanted, chance(0.8)
+	if !isValid {
+		expected, wanted.ElectionTimeout = before, wanted.HeartbeatTimeout/2
+	}
+	err := node.raft.ReloadConfig(wanted)
+	if found := node.raft.ReloadableConfig(); isValid != (err == nil) || found != expected {
+		node.breaks(reloadsConfig, "", "answers ReloadConfig(%v) with %v, and then has %v", wanted, err, found)
+	}
+	noteCondition("reload")
+	node.remember("reload", "is asked to reload its settings as %+v", wanted)
+	c, low, high := &node.config, &node.lowest, &node.highest
+	adopt(expected.HeartbeatTimeout, &c.HeartbeatTimeout, &low.HeartbeatTimeout, &high.HeartbeatTimeout)
+	adopt(expected.ElectionTimeout, &c.ElectionTimeout, &low.ElectionTimeout, &high.ElectionTimeout)
+	adopt(expected.SnapshotInterval, &c.SnapshotInterval, &low.SnapshotInterval, &high.SnapshotInterval)
+	adopt(expected.SnapshotThreshold, &c.SnapshotThreshold, &low.SnapshotThreshold, &high.SnapshotThreshold)
+	adopt(expected.TrailingLogs, &c.TrailingLogs, &low.TrailingLogs, &high.TrailingLogs)
+	node.isReloaded = true
+	node.disturb(0)
+}
+
+func adopt[T uint64 | time.Duration](value T, current, lowest, highest *T) {
+	*current, *lowest, *highest = value, min(*lowest, value), max(*highest, value)
+}
+
+func reloadableOf(c raft.Config) raft.ReloadableConfig {
+	return raft.ReloadableConfig{
+		TrailingLogs: c.TrailingLogs, SnapshotInterval: c.SnapshotInterval, SnapshotThreshold: c.SnapshotThreshold,
+		HeartbeatTimeout: c.HeartbeatTimeout, ElectionTimeout: c.ElectionTimeout,
+	}
+}
