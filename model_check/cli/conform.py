@@ -25,6 +25,7 @@ from model_check.cli.ladder import (
     ladder_exit_code,
     run_ladder,
 )
+from model_check.cli.locations import located
 from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.budget import (
     BudgetOptions,
@@ -316,6 +317,7 @@ def conform_command(options: _ConformOptions, /) -> int:
         text = replace(
             text, setup=replace(text.setup, adapter=unmeasured), code_coverage=coverage.write()
         )
+    text = located(text, base.command if base else None)
     sinks.show(partial(foreign_ladder_report, result, text), text)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)

@@ -31,6 +31,7 @@ from model_check.ladder.text import CORE_VERDICTS, milestone_names, notes_on_lad
 from model_check.ladder.verdict import PlanResult
 from model_check.libraries.catalogue import choice_of
 from model_check.libraries.coverage.meter import CodeCoverage
+from model_check.libraries.locating.location import CauseLocation
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.campaign import Campaign
 from model_check.oracle.play.plan import ScheduleKind
@@ -237,6 +238,7 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     played: PlayedPart
     baseline: Sequence[KnownPart] = ()
     against: AgainstPart | None = None
+    locations: Sequence[CauseLocation] = ()
     code_coverage: CodeCoverage | None = None
 
 

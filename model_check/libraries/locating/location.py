@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from pathlib import Path
 
-from msgspec import Struct
+from msgspec import Struct, structs
 
 
 class CodePlace(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -21,6 +22,13 @@ class CodePlace(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     def __str__(self) -> str:
         return f"{self.name} ({self.file}:{self.line}{', changed' if self.changed else ''})"
 
+    @property
+    def brief(self) -> str:
+        """The place without the file's folders, except for one that a Rust module is named by."""
+        parts = self.file.split("/")
+        file = "/".join(parts[-2:] if parts[-1] == "mod.rs" else parts[-1:])
+        return str(structs.replace(self, file=file))
+
 
 class CauseLocation(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The places to look at for one cause."""
@@ -33,3 +41,11 @@ class CauseLocation(Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
     """The library's frames at a crash, the innermost first."""
     diverges_at: int | None = None
     """The first action on which the base of `--against` visibly does something else."""
+
+    def below(self, folder: Path) -> CauseLocation:
+        """Return the location with ``folder`` before each path."""
+        functions, stack = (
+            [structs.replace(place, file=(folder / place.file).as_posix()) for place in places]
+            for places in (self.functions, self.stack)
+        )
+        return structs.replace(self, functions=functions, stack=stack)

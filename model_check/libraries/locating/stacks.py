@@ -16,7 +16,7 @@ _OTHER_CRATES = re.compile(r"^/rustc/|/rustlib/|/registry/src/|/git/checkouts/|/
 
 
 def library_file(table: ProbeTable, path: str) -> str:
-    """Return the library's file that rustc calls ``path``, or ``""``. Any crate has a ``lib.rs``."""
+    """Return the library's file that rustc calls ``path``, or ``""``. Crates share file names."""
     return "" if _OTHER_CRATES.search(path) else table.file_named(path)
 
 

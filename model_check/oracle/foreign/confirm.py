@@ -61,7 +61,7 @@ def confirm(
                 continue
             node, event = happened
             outcome = servers.step(node, moment.before, event)
-            if change := _change(moment.outcome, outcome, is_exact=is_learnt):
+            if change := outcome_change(moment.outcome, outcome, is_exact=is_learnt):
                 if histories is None:
                     where = f"action {number} ({describe_action(moment.action)})"
                     raise AdapterFailed(_not_deterministic(run, f"{where}: {change}"))
@@ -70,7 +70,7 @@ def confirm(
             done.append(happened)
 
 
-def _change(before: ForeignOutcome, now: ForeignOutcome, *, is_exact: bool) -> str:
+def outcome_change(before: ForeignOutcome, now: ForeignOutcome, *, is_exact: bool) -> str:
     """How two outcomes of an event differ; empty if they do not."""
     if now.failure is not None:
         is_same = before.failure is not None and (

@@ -10,6 +10,7 @@ rule.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from model_check.findings.cost import Cost, rank
 from model_check.kernel.actions import Deliver
@@ -22,6 +23,7 @@ from model_check.present.text.answer import Caveat, ShortAnswer
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.known import known_caveat, marked
+from model_check.present.text.locations import location_rows
 from model_check.present.text.notes import note_rows
 from model_check.present.text.verdict_text import VerdictText, verdict_on_finding
 from model_check.present.text.wording import plain, unjudged_rows
@@ -50,10 +52,14 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
     name = f"{choice_of(setup.adapter) or text.name}{options and f' ({options})'}"
     advice = text.advice if is_pass else text.advice_if_undecided
     known = [run.cost.known if run.cost else () for run in explained]
+    causes = [marked(run.cause(), names) for run, names in zip(explained, known, strict=True)]
+    if worst:
+        places = location_rows(text.located.get(worst[0]), is_brief=True)
+        causes[0] = replace(causes[0], rows=[*causes[0].rows, *places])
     return ShortAnswer(
         headline=headline,
         is_pass=is_pass,
-        causes=[marked(run.cause(), names) for run, names in zip(explained, known, strict=True)],
+        causes=causes,
         checked=f"{name}: {text.scope}",
         caveats=[known_caveat(known), *_caveats(text), *map(_commit_by_vote_hint, explained)],
         effort=text.effort,

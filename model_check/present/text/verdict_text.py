@@ -23,6 +23,7 @@ from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.libraries.catalogue import arguments_of, choice_of
 from model_check.libraries.coverage.meter import CodeCoverage
+from model_check.libraries.locating.location import CauseLocation
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
@@ -36,6 +37,7 @@ from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.answer import Caveat
 from model_check.present.text.crashes import harm_of_failure
 from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.locations import location_annotations, location_rows
 from model_check.present.text.notes import Note
 from model_check.present.text.rows import as_line
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
@@ -84,6 +86,8 @@ class VerdictText:
     """The indexes of the entries of the baseline (the user's accepted findings) that were seen."""
     code_coverage: CodeCoverage | None = None
     against: AgainstPart | None = None
+    located: Mapping[int, CauseLocation] = field(default_factory=dict)
+    """The places in a library's source, by the index of each cause's worst finding."""
     scope: str = ""
     """The work that was done, in a few words. Only the default output uses this and the following
     fields."""
@@ -95,6 +99,11 @@ class VerdictText:
     """The next step after a pass."""
     advice_if_undecided: str = CHECK_ADAPTER
     """The next step if the check has neither passed nor found anything."""
+
+    @property
+    def locations(self) -> list[CauseLocation]:
+        """The values of `located`, for the JSON report."""
+        return [*self.located.values()]
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -166,6 +175,8 @@ def show_findings(text: VerdictText, rendering: Rendering) -> None:
         is_first = number == 0
         if not is_first:
             click.echo(f"\n{describe_finding(finding, cost)}", err=rendering != "table")
+        for line in as_rows(location_rows(text.located.get(number))):
+            click.echo(line, err=rendering != "table")
         if rendering == "table":
             if is_first:
                 click.echo()
@@ -233,6 +244,10 @@ def annotate(text: VerdictText, *, err: bool) -> None:
     for finding, cost in text.costed:
         title, details = verdict_on_finding(finding), _finding_details(finding, cost)
         click.echo(annotation(title, details, is_error=cost is None or cost.fails), err=err)
+    if (choice := choice_of(text.setup.adapter)) and choice.source:  # a release has no files there
+        for index, location in text.located.items():
+            for line in location_annotations(location, _finding_details(*text.costed[index])):
+                click.echo(line, err=err)
     if text.findings or text.verdict == "conforms":
         return
     if text.verdict == "violates":  # with known findings only

@@ -67,7 +67,9 @@ _FALSE_REQUESTS = "APPEND-TRUTHFUL", "APPEND-COMMIT"
 """The rules that a request breaks if it misstates its sender's log or commit index. From such a
 request on, the wire suggests harm that may not exist."""
 _HISTORY_BUDGET = SearchBudget(max_states=200_000)
-_FRAME = re.compile(r"^(\S+)\(.*\)\n\t(?!runtime/|harness/)\S*/(\w+\.go):(\d+)", re.MULTILINE)
+_FRAME = re.compile(
+    r"^(\S+)\(.*\)\n\t(?!runtime/|harness/|\S*/raftrefprobes/)\S*/(\w+\.go):(\d+)", re.MULTILINE
+)
 """Matches a frame of the library in a Go traceback. The groups are function, file and line."""
 _MOST_FRAMES = 5
 _SETTINGS_BITS = 40

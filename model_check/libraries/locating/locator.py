@@ -1,0 +1,116 @@
+"""Locates findings in the source of a library, with the probes of its build and of any base."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import closing, suppress
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+from model_check.drive.configurations import voters_at_start
+from model_check.libraries.build import TOOLCHAINS
+from model_check.libraries.catalogue import Library, LibraryError
+from model_check.libraries.locating.changes import changed_lines
+from model_check.libraries.locating.location import CauseLocation, CodePlace
+from model_check.libraries.locating.ranking import SuspectFunction, ranked_functions, step_weights
+from model_check.libraries.locating.recording import StepSpectrum, passing_spectra, run_spectra
+from model_check.libraries.locating.stacks import library_stack
+from model_check.libraries.probes.table import ProbeTable, read_probe_table
+from model_check.libraries.source_code import SourceFunction
+from model_check.oracle.adapter.observed import ForeignReplay
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.schedule import local_event
+from model_check.oracle.foreign.confirm import outcome_change
+from model_check.oracle.foreign.live_servers import LiveServers
+from model_check.oracle.foreign.reader import StepReader
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.age import age_of
+
+MOST_FUNCTIONS = 5
+
+
+def probe_table_of(library: Library, command: Sequence[str]) -> ProbeTable | None:
+    """Return the table of the build that ``command`` starts; None if it has no probes."""
+    return read_probe_table(TOOLCHAINS[library.language].build_of(command))
+
+
+@dataclass(frozen=True)
+class FindingLocator:
+    """Locates the findings of one check. Its paths are those in the library's package."""
+
+    library: Library
+    setup: ForeignSetup
+    base: tuple[str, ...] | None = None
+    """The command of the adapter for the library as it was before the user's change."""
+
+    def locate(self, cause: int, run: ForeignReplay, decisive: int) -> CauseLocation:
+        """Return the location of a finding, given the number of the action to blame in its run.
+
+        Raises:
+            LibraryError: if the build has no probes.
+            AdapterFailed: if the adapter fails.
+        """
+        table, setup = self._table, self._setup_of(run)
+        steps, printed = run_spectra(setup, table, run)
+        outcome = run.moments[-1].outcome
+        has_failed = outcome is not None and outcome.failure is not None
+        stack = library_stack(printed, table, self.library) if has_failed else []
+        suspects = ranked_functions(table, steps, step_weights(run, decisive), self._passing)
+        diverges_at = self._divergence(setup, run)
+        probes = (table.probes[block] for block in steps[diverges_at].blocks) if diverges_at else ()
+        diverging = {table.function_at(probe.file, probe.line) for probe in probes}
+        changed = self._changed.keys()
+        first = changed & diverging
+        suspects.sort(key=lambda it: (it.function not in first, it.function not in changed))
+        places = [
+            place
+            for place in map(self._place_of, suspects)
+            if place.changed or self.library.protocol_code.has(place.file, place.name)
+        ]
+        return CauseLocation(
+            cause=cause, functions=places[:MOST_FUNCTIONS], stack=stack, diverges_at=diverges_at
+        )
+
+    def _place_of(self, suspect: SuspectFunction) -> CodePlace:
+        """Return the suspicious line, or in a changed function the change that is nearest to it."""
+        function, changes = suspect.function, self._changed.get(suspect.function, [])
+        line = min(changes, key=lambda line: abs(line - suspect.line), default=suspect.line)
+        return CodePlace(name=function.name, file=function.file, line=line, changed=bool(changes))
+
+    @cached_property
+    def _table(self) -> ProbeTable:
+        table = probe_table_of(self.library, self.setup.adapter.command)
+        if table is None or not table.probes:
+            raise LibraryError("the library does not compile with raft-ref's probes")
+        return table
+
+    @cached_property
+    def _passing(self) -> list[StepSpectrum]:
+        return passing_spectra(self.setup, self._table)
+
+    @cached_property
+    def _changed(self) -> dict[SourceFunction, list[int]]:
+        base = probe_table_of(self.library, self.base) if self.base else None
+        return changed_lines(self._table.sources, base.sources) if base else {}
+
+    def _setup_of(self, run: ForeignReplay) -> ForeignSetup:
+        """Return the setup in which the servers start as in ``run``."""
+        setup, servers = self.setup.configured_like(run.initial), len(run.initial)
+        bounds = replace(setup.space.bounds, servers=servers, voters=voters_at_start(run.initial))
+        space = replace(setup.space, bounds=bounds, age=setup.space.age or age_of(run.initial))
+        return replace(setup, adapter=replace(setup.adapter, servers=servers), space=space)
+
+    def _divergence(self, setup: ForeignSetup, run: ForeignReplay) -> int | None:
+        """Return the number of the first action that has another outcome on the base, if any."""
+        if self.base is None:
+            return None
+        adapter = replace(setup.adapter, command=self.base)
+        # The base may lack a setting or an event of the run.
+        with suppress(AdapterFailed), closing(adapter.start()) as cluster:
+            servers = LiveServers(cluster, StepReader.of(adapter, cluster))
+            for number, moment in enumerate(run.moments, start=1):
+                if (happened := local_event(moment.action)) and moment.before and moment.outcome:
+                    outcome = servers.step(happened[0], moment.before, happened[1])
+                    if outcome_change(moment.outcome, outcome, is_exact=False):
+                        return number
+        return None

@@ -1,0 +1,121 @@
+"""Takes runs on a library's adapter, and records the blocks of code that each step executes.
+
+A block is known by the number of its probe; see `model_check.libraries.probes`.
+"""
+
+from __future__ import annotations
+
+import mmap
+import re
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+from typing import NamedTuple
+
+from model_check.drive.guided.search import GuidedSearch
+from model_check.drive.servers import Stepped
+from model_check.libraries.probes.table import VARIABLE, ProbeTable
+from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, ObservedState
+from model_check.oracle.adapter.schedule import local_event
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.wire.messages import ForeignMessage
+from raft_ref import NodeId, Receive
+
+PASSING_STEPS = 2500
+"""The number of random steps with which findings are compared."""
+_WITH_STACKS = 'export RAFT_REF_STACKS=1; exec "$@" 2>>"$0"'
+
+
+class StepSpectrum(NamedTuple):
+    """The blocks that one step has executed."""
+
+    blocks: frozenset[int]
+    kind: tuple[str, ...] = ()
+    """The role of the server and the class of the event or message. Similar steps share it."""
+
+
+class RunSpectra(NamedTuple):
+    """The record of a finding's run."""
+
+    steps: list[StepSpectrum]
+    """The start of the servers, and then each action, so that an action's number is its index."""
+    printed: str
+    """The adapter's standard error during the last step, with the stack of a crash."""
+
+
+class _ProbedServers(AdapterServers):
+    """Servers that append the spectrum of each step to `spectra`, which their variants share."""
+
+    def __init__(self, setup: ForeignSetup, hits: mmap.mmap) -> None:
+        super().__init__(setup)
+        self._hits = hits
+        self.spectra = [StepSpectrum(self._blocks())]
+
+    def _blocks(self) -> frozenset[int]:
+        return frozenset(hit.start() for hit in re.finditer(b"\1", self._hits[:]))
+
+    def _step(
+        self, node: NodeId, state: ObservedState, event: ForeignEvent
+    ) -> Stepped[ForeignMessage]:
+        self._hits[:] = bytes(len(self._hits))
+        stepped = super()._step(node, state, event)
+        seen = stepped.step.event
+        parts = state.role, seen.message if isinstance(seen, Receive) else seen
+        self.spectra.append(StepSpectrum(self._blocks(), (*(type(it).__name__ for it in parts),)))
+        return stepped
+
+    def repeat(self, run: ForeignReplay, errors: Path) -> None:
+        """Take the actions of ``run``, and empty the file ``errors`` before the last."""
+        for number, moment in enumerate(run.moments, start=1):
+            if number == len(run.moments):
+                errors.write_bytes(b"")
+            if (happened := local_event(moment.action)) and moment.before is not None:
+                self._step(happened[0], moment.before, happened[1])
+            else:
+                self.spectra.append(StepSpectrum(frozenset()))
+
+
+class _PassingSearch(GuidedSearch[ForeignMessage]):
+    """Random runs whose violating steps leave no spectrum."""
+
+    def __init__(self, servers: _ProbedServers) -> None:
+        super().__init__(servers, "passing steps")
+        self._probed = servers
+
+    def take_runs(self) -> None:
+        """Take `PASSING_STEPS` steps, or fewer if failing servers waste as much time."""
+        for run in self._runs(PASSING_STEPS):
+            if run.violated is not None:
+                self._probed.spectra.pop()
+            if self._probed.waste > PASSING_STEPS:
+                return
+
+
+@contextmanager
+def _probed(setup: ForeignSetup, table: ProbeTable) -> Iterator[_ProbedServers]:
+    with NamedTemporaryFile() as file:
+        file.truncate(len(table.probes))
+        command = "env", f"{VARIABLE}={file.name}", *setup.adapter.command
+        setup = replace(setup, adapter=replace(setup.adapter, command=command))
+        with mmap.mmap(file.fileno(), 0) as hits, closing(_ProbedServers(setup, hits)) as servers:
+            yield servers
+
+
+def run_spectra(setup: ForeignSetup, table: ProbeTable, run: ForeignReplay) -> RunSpectra:
+    """Repeat ``run`` on a new process of its own ``setup``, and return what it executes."""
+    with NamedTemporaryFile() as file:
+        errors, command = Path(file.name), ("sh", "-c", _WITH_STACKS, file.name)
+        adapter = replace(setup.adapter, command=(*command, *setup.adapter.command))
+        with _probed(replace(setup, adapter=adapter), table) as servers:
+            servers.repeat(run, errors)
+        return RunSpectra(servers.spectra, file.read(1 << 20).decode(errors="replace"))
+
+
+def passing_spectra(setup: ForeignSetup, table: ProbeTable) -> list[StepSpectrum]:
+    """Return the spectra of random steps that violate nothing. They are the same on each call."""
+    with _probed(setup, table) as servers:
+        _PassingSearch(servers).take_runs()
+        return servers.spectra

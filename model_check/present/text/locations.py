@@ -1,0 +1,43 @@
+"""The places of a finding in a library's source, as rows of text and as GitHub annotations."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from model_check.libraries.locating.location import CauseLocation
+from model_check.present.text.answer import AnswerRow
+from raft_ref.entry.github import annotation
+
+BRIEF_FRAMES = 4
+"""The frames of a stack in the default answer."""
+
+
+def location_rows(location: CauseLocation | None, *, is_brief: bool = False) -> list[AnswerRow]:
+    """Return the rows with the stack of a crash, and with the suspicious functions."""
+    if location is None:
+        return []
+    frames = [place.brief if is_brief else str(place) for place in location.stack]
+    if is_brief and len(frames) > BRIEF_FRAMES:
+        frames[BRIEF_FRAMES:] = ["..."]
+    functions = (place.brief if is_brief else str(place) for place in location.functions)
+    action = location.diverges_at
+    return [
+        ("stack", " < ".join(frames)),
+        ("look at", ", ".join(functions)),
+        ("base", f"first acts differently at action {action}" if action else ""),
+    ]
+
+
+def location_annotations(location: CauseLocation, summary: str) -> Iterator[str]:
+    """Yield a warning at the line of a crash, and at each suspicious line.
+
+    GitHub shows only ten warnings of a step. So if some of the functions were changed, the others
+    are left out, as are all but the first for the causes after the worst.
+    """
+    suspects = [place for place in location.functions if place.changed] or location.functions
+    remarks = [(place, "fails here") for place in location.stack[:1]]
+    for rank, place in enumerate(suspects if location.cause == 1 else suspects[:1], start=1):
+        remarks.append((place, f"is suspect {rank} of {len(suspects)}"))
+    for place, remark in remarks:
+        title, text = f"cause {location.cause}", f"{place.name} {remark}: {summary}"
+        yield annotation(title, text, is_error=False, place=(place.file, place.line))
