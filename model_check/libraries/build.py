@@ -70,11 +70,14 @@ def adapter_variants(library: Library) -> list[Files]:
 
     A variant has the files at the top of the library's folder, and those in one ``api/VERSION/``.
     Shared code is added: the protocol file, or for a library with its own threads, the code that
-    injects faults. Other subfolders, such as ``findings/``, are no part of a build.
+    injects faults. So is ``patches/``, with replacements for dependencies. Other subfolders, such
+    as ``findings/``, are no part of a build.
     """
     protocol_file = TOOLCHAINS[library.language].protocol_file
     common = {
-        name: content for name, content in read_files(library.directory).items() if "/" not in name
+        name: content
+        for name, content in read_files(library.directory).items()
+        if "/" not in name or name.startswith("patches/")
     }
     if library.has_threads:
         for name, text in read_files(go_runtime.STEERING).items():

@@ -6,21 +6,40 @@
 //! its new state. There is no real clock, network or disk. The module `protocol`, which the build
 //! adds, implements this exchange.
 
+#[macro_use]
+mod promises;
+
+mod api;
+mod calls;
+mod check_elections;
+mod check_ready;
+mod check_replication;
+mod check_requests;
+mod events;
+mod faults;
 mod fingerprint;
 mod members;
 mod messages;
+mod model_log;
+mod model_members;
+mod model_node;
+mod models;
 mod protocol;
 mod reads;
 mod ready;
 mod settings;
 mod storage;
+mod timers;
 
+use calls::Call;
+use protobuf::Message as _;
 use protocol::*;
 use raft::eraftpb::{self, MessageType::*};
-use raft::{Progress, RawNode, SnapshotStatus, StateRole, INVALID_ID};
+use raft::{Config, Progress, RawNode, StateRole, INVALID_ID};
 use reads::PendingReads;
-use settings::{Settings, CAMPAIGN_TICKS, ELECTION_TICKS, HEARTBEAT_TICKS};
-use std::collections::{BTreeSet, VecDeque};
+use settings::{Settings, ELECTION_TICKS};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::rc::Rc;
 use storage::{Image, LogView, Store};
 
 fn main() -> std::io::Result<()> {
@@ -30,7 +49,7 @@ fn main() -> std::io::Result<()> {
 /// One server: a `RawNode`, and the application around it.
 struct Peer {
     node: RawNode<Store>,
-    settings: Settings,
+    settings: Rc<Settings>,
     /// The content of the disk, which survives a crash.
     durable: Image,
     /// The writes that wait for the disk, the oldest first.
@@ -50,35 +69,43 @@ struct Peer {
     checked_round: u64,
     /// The messages of the next `Ready`, each with its description from when it was made.
     unsent: Vec<(eraftpb::Message, Message)>,
+    /// The size of all windows, if the application has adjusted it.
+    window: Option<usize>,
+    /// Each server with its commit group, while group commit is on.
+    groups: Option<Vec<(Id, u64)>>,
+    handed: check_ready::Handed,
+    /// For each follower, the last index of each append that it has not acknowledged.
+    in_flight: BTreeMap<Id, VecDeque<u64>>,
+    /// The bytes of this leader's own entries that no `Ready` has handed out as committed.
+    uncommitted_bytes: usize,
     /// The outputs of the current event.
     effects: Effects,
 }
 
 impl Server for Peer {
-    type Settings = Settings;
+    type Settings = Rc<Settings>;
 
-    fn configure(init: &mut Init) -> Result<(About, Settings), String> {
-        Settings::read(init).map(|settings| (settings.about(), settings))
+    fn configure(init: &mut Init) -> Result<(About, Rc<Settings>), String> {
+        Settings::read(init).map(|settings| (settings.about(), settings.into()))
     }
 
-    fn new(id: Id, settings: &Settings, snapshot: Position) -> Self {
+    fn new(id: Id, settings: &Rc<Settings>, snapshot: Position) -> Self {
         let members = Members { voters: settings.voters.clone(), ..Members::default() };
-        let base = if snapshot.index > 0 { snapshot } else { Position::default() };
-        let log_view = LogView::after(base, members).into();
-        let mut disk = Image { log_view, ..Image::default() };
-        (disk.hard_state.term, disk.hard_state.commit) = (snapshot.term, snapshot.index);
-        Self::start(id, settings, disk, snapshot.index)
+        Self::start(id, settings, Image::initial(snapshot, members), snapshot.index)
     }
 
     fn handle(&mut self, event: Event) -> Effects {
+        promises::take_broken(); // left by an event that has panicked
         let (term, leads) = (self.node.raft.term, self.leads());
         match event {
-            Event::ElectionTimeout if !leads => self.tick_at(CAMPAIGN_TICKS),
+            Event::ElectionTimeout if !leads => self.election_timeout(),
             Event::ContactLost if !leads => self.node.raft.election_elapsed = ELECTION_TICKS,
             Event::HeartbeatTimeout if leads => self.heartbeat(),
             Event::QuorumCheck | Event::TransferTimeout if leads => self.leader_timeout(),
             Event::LeaseExpired { round } if leads => self.expire_lease(round),
-            Event::Transfer { target } => self.node.transfer_leader(target),
+            Event::Transfer { target } => {
+                self.call(Call::Transfer(target), |node| node.transfer_leader(target))
+            }
             Event::Change { members } if leads => self.change(&members),
             Event::Propose { command } => self.propose(command),
             Event::Read { read } => self.read(read),
@@ -88,12 +115,16 @@ impl Server for Peer {
             Event::Persist => self.complete_write(),
             Event::ApplyTurn => self.apply_next(),
             Event::Restart => self.restart(),
+            Event::Custom { name, argument, .. } => self.handle_custom(&name, argument),
             _ => {}
         }
         if self.node.raft.term != term {
             (self.round, self.expired_round, self.checked_round) = (0, 0, 0);
         }
         self.process_readies();
+        self.check_indexes();
+        self.check_status();
+        self.effects.broken = promises::take_broken();
         self.effects.read_ready = self.reads.answer(self.node.store().applied, &self.node.raft);
         std::mem::take(&mut self.effects)
     }
@@ -132,9 +163,11 @@ impl Server for Peer {
                 round: self.round,
                 expired: self.expired_round,
             },
-            members: Members::of(&raft.prs().conf().to_conf_state()),
+            members: self.members(),
             backlog: self.backlog.len(),
             skips_pre_vote: self.settings.has("pre_vote") && !raft.pre_vote,
+            due: self.due_events(),
+            offered: self.offered_events(),
             ..State::default()
         }
     }
@@ -144,15 +177,40 @@ impl Server for Peer {
     }
 }
 
-// An error of `propose_conf_change` or `step` is a refusal, which Raft always allows.
 impl Peer {
     /// Starts a server from the content of a disk, with its state machine at the index `applied`.
-    fn start(id: Id, settings: &Settings, durable: Image, applied: u64) -> Self {
-        let logger = slog::Logger::root(slog::Discard, slog::o!());
+    fn start(id: Id, settings: &Rc<Settings>, durable: Image, applied: u64) -> Self {
+        let (application, wanted) = (&settings.application, settings.config(id));
+        let mut config = wanted.clone();
+        if application.state_machine != "volatile" {
+            config.applied = applied;
+        }
+        if application.setters {
+            Config {
+                priority: config.priority,
+                batch_append: config.batch_append,
+                skip_bcast_commit: config.skip_bcast_commit,
+                max_committed_size_per_ready: config.max_committed_size_per_ready,
+                ..
+            } = Config::default();
+            config.check_quorum = settings.has("lease_reads");
+        }
         let node = Store::load(durable.clone(), applied, settings.has("auto_leave"))
-            .and_then(|store| RawNode::new(&settings.config(id, applied), store, &logger));
+            .and_then(|store| new_node(&config, store));
+        let mut node = node.expect("a server that starts from its disk");
+        if application.setters {
+            node.set_priority(wanted.priority);
+            node.set_batch_append(wanted.batch_append);
+            node.skip_bcast_commit(wanted.skip_bcast_commit);
+            node.raft.set_max_committed_size_per_ready(wanted.max_committed_size_per_ready);
+            node.raft.set_check_quorum(wanted.check_quorum);
+        }
+        let faults = node.mut_store().faults.get_mut();
+        faults.fetches_later = application.async_fetch.at(id);
+        faults.snapshot_source = application.snapshot_source;
         Self {
-            node: node.expect("a server that starts from its disk"),
+            handed: check_ready::Handed::at_start(&node),
+            node,
             settings: settings.clone(),
             durable,
             writes: VecDeque::new(),
@@ -163,16 +221,32 @@ impl Peer {
             expired_round: 0,
             checked_round: 0,
             unsent: Vec::new(),
+            window: None,
+            groups: None,
+            in_flight: BTreeMap::new(),
+            uncommitted_bytes: 0,
             effects: Effects::default(),
         }
     }
 
-    /// Crashes the server, and starts it from its disk. The state machine is durable, but never
-    /// ahead of the durable commit index, as the library demands.
+    /// Crashes the server, and starts it from its disk. The state machine is never ahead of the
+    /// durable commit index, as the library demands.
     fn restart(&mut self) {
-        let applied = self.node.store().applied.min(self.durable.hard_state.commit);
+        let applied = match self.settings.application.state_machine {
+            "volatile" => self.durable.log_view.base.index,
+            _ => self.node.store().applied.min(self.durable.hard_state.commit),
+        };
         let started = Self::start(self.node.raft.id, &self.settings, self.durable.clone(), applied);
         *self = Self { reads: self.reads.after_restart(), ..started };
+    }
+
+    fn config(&self) -> &Config {
+        self.settings.config(self.node.raft.id)
+    }
+
+    /// Returns the members that the node uses.
+    fn members(&self) -> Members {
+        Members::of(&self.node.raft.prs().conf().to_conf_state())
     }
 
     fn leads(&self) -> bool {
@@ -191,47 +265,6 @@ impl Peer {
         log
     }
 
-    /// Sets the election timer to `elapsed` ticks, and ticks once.
-    fn tick_at(&mut self, elapsed: usize) {
-        self.node.raft.election_elapsed = elapsed;
-        self.node.tick();
-    }
-
-    /// Fires the heartbeat timer, after ending the leader's wait for unanswered snapshots.
-    fn heartbeat(&mut self) {
-        self.round += u64::from(self.settings.has("lease_reads"));
-        // A snapshot that was sent in full may still be lost, so either report is true.
-        let is_sent = self.settings.uses_alternative_api(self.node.raft.id);
-        let status = if is_sent { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
-        for peer in self.followers(|_| true) {
-            self.node.report_snapshot(peer, status);
-        }
-        for _ in self.node.raft.heartbeat_elapsed()..HEARTBEAT_TICKS {
-            self.tick_at(0);
-        }
-    }
-
-    /// Fires a leader's election timer, which checks the quorum and ends a transfer. Silent
-    /// followers are first reported as unreachable, as a transport would have done by then.
-    fn leader_timeout(&mut self) {
-        for peer in self.followers(|progress| !progress.recent_active) {
-            self.node.report_unreachable(peer);
-        }
-        if self.settings.has("lease_reads") {
-            self.checked_round = self.round;
-        }
-        self.tick_at(ELECTION_TICKS);
-    }
-
-    /// Lets the read lease from `round` run out. The library has no timer for a lease, but one
-    /// quorum check falls into that time.
-    fn expire_lease(&mut self, round: u64) {
-        self.expired_round = round;
-        if self.checked_round < round {
-            self.leader_timeout();
-        }
-    }
-
     /// Returns the other servers whose replication progress matches.
     fn followers(&self, matches: fn(&Progress) -> bool) -> BTreeSet<Id> {
         let raft = &self.node.raft;
@@ -244,7 +277,8 @@ impl Peer {
     /// has grown.
     fn propose(&mut self, command: String) {
         let (index, term) = (self.node.raft.raft_log.last_index() + 1, self.node.raft.term);
-        let result = self.node.propose(Vec::new(), command.clone().into());
+        let data = command.as_bytes();
+        let result = self.submit(data.len(), &mut |node| node.propose(Vec::new(), data.into()));
         if result == Err(raft::Error::ProposalDropped) {
             self.effects.answers.push(Answer::Refused { command });
         } else if result.is_ok() && self.node.raft.raft_log.last_index() >= index {
@@ -259,16 +293,23 @@ impl Peer {
         let Some(mut change) = latest.change_to(new, self.settings.has("auto_leave")) else {
             return;
         };
-        if self.settings.uses_alternative_api(self.node.raft.id) {
-            if let Some(single) = members::as_v1(&change) {
-                let _ = self.node.propose_conf_change(new.context(), single);
-                return;
-            }
-            if change.changes.len() > 1 && self.settings.has("auto_leave") {
-                change.transition = eraftpb::ConfChangeTransition::Auto;
-            }
+        let is_v1 = self.settings.application.conf_change_v1.at(self.node.raft.id);
+        let single = members::as_v1(&change).filter(|_| is_v1);
+        if is_v1 && change.changes.len() > 1 && self.settings.has("auto_leave") {
+            change.transition = eraftpb::ConfChangeTransition::Auto;
         }
-        let _ = self.node.propose_conf_change(new.context(), change);
+        let size = single.as_ref().map_or(change.compute_size(), |single| single.compute_size());
+        let fits = !self.node.raft.has_pending_conf()
+            && self.members().outgoing.is_empty() != change.changes.is_empty();
+        let result = self.submit(size as usize, &mut |node| match &single {
+            Some(single) => node.propose_conf_change(new.context(), single.clone()),
+            None => node.propose_conf_change(new.context(), change.clone()),
+        });
+        if let (Ok(()), Some(entry)) = (result, self.node.raft.raft_log.unstable_entries().last()) {
+            let (index, is_change) = (entry.index, storage::is_change(entry));
+            require!(ONE_CHANGE, is_change || !fits, "change {index} becomes an empty entry");
+            require!(ONE_CHANGE, !is_change || fits, "change {index} is appended");
+        }
     }
 
     /// Begins a linearizable read, which raft-ref knows by `number`.
@@ -277,7 +318,7 @@ impl Peer {
         if leads || self.settings.has("follower_reads") {
             self.round += u64::from(leads);
             let context = self.reads.begin(raft.id, number, !leads && raft.leader_id != INVALID_ID);
-            self.node.read_index(context);
+            self.call(Call::Read, |node| node.read_index(context));
         }
     }
 
@@ -292,8 +333,17 @@ impl Peer {
             }
             _ => {}
         }
-        let _ = self.node.step(message);
+        let is_snapshot = message.msg_type == MsgSnapshot;
+        self.step(message);
+        if is_snapshot {
+            self.configure_members();
+        }
     }
+}
+
+/// Returns a node that logs nothing.
+fn new_node(config: &Config, store: Store) -> raft::Result<RawNode<Store>> {
+    RawNode::new(config, store, &slog::Logger::root(slog::Discard, slog::o!()))
 }
 
 /// Returns `id`, or `None` for the library's placeholder for no server.

@@ -27,7 +27,11 @@ impl Peer {
         [log.persisted, log.applied, log.unstable.offset, raft.store().applied].hash(hasher);
         [self.durable.hard_state.commit, raft.pending_conf_index, raft.leader_id].hash(hasher);
         [raft.heartbeat_elapsed(), raft.msgs.len(), raft.uncommitted_size()].hash(hasher);
-        raft.promotable().hash(hasher);
+        (raft.promotable(), raft.pending_request_snapshot, self.window, &self.groups).hash(hasher);
+        raft.store().faults.borrow().hash(hasher);
+        for (id, appends) in self.in_flight.iter().filter(|(_, appends)| !appends.is_empty()) {
+            (id, appends.len(), appends.front()).hash(hasher);
+        }
         hasher.finish()
     }
 

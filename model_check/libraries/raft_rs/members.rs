@@ -52,8 +52,7 @@ impl Members {
         for node_id in &(&self.voters | &self.learners) | &(&new.voters | &new.learners) {
             let change_type = new.change_type_for(node_id);
             if change_type != self.change_type_for(node_id) {
-                let single = ConfChangeSingle { node_id, change_type, ..Default::default() };
-                change.changes.push(single);
+                change.changes.push(single_change(node_id, change_type));
             }
         }
         if new.outgoing.is_empty() {
@@ -75,6 +74,10 @@ impl Members {
             _ => ConfChangeType::RemoveNode,
         }
     }
+}
+
+pub fn single_change(node_id: Id, change_type: ConfChangeType) -> ConfChangeSingle {
+    ConfChangeSingle { node_id, change_type, ..Default::default() }
 }
 
 /// Returns a change in the library's older format, if it affects one server and is not joint.

@@ -81,6 +81,11 @@ impl PendingReads {
     }
 }
 
+/// Returns the server at which a read began, or `None` if no server has made this context.
+pub fn origin_of(context: &[u8]) -> Option<Id> {
+    serde_json::from_slice::<(Id, u64)>(context).ok().map(|(server, _)| server)
+}
+
 /// Returns the id in the context of a read.
 pub fn id_in(context: &[u8]) -> u64 {
     serde_json::from_slice::<(Id, u64)>(context).expect("the context of a read").1

@@ -5,10 +5,12 @@
 //! raft-ref decides when the simulated disk completes a write, and when the simulated apply thread
 //! takes a turn, so a crash can come before either. An asynchronous server takes each `Ready` at
 //! once, and queues its write. A synchronous server leaves the work in the node until the disk's
-//! turn, and then handles it as one `Ready`.
+//! turn, and then handles it as one `Ready`. So does an asynchronous one during a write, with the
+//! setting `busy_disk=wait`.
 
-use crate::protocol::{self, Applied, Position};
-use crate::storage::{describe_entry, is_change, position_of, Image};
+use crate::calls::Call;
+use crate::protocol::{self, Applied, Members, Position};
+use crate::storage::{describe_entry, is_change, position_of, Image, LogView};
 use crate::Peer;
 use protobuf::Message as _;
 use raft::{prelude::*, INVALID_ID};
@@ -30,54 +32,76 @@ impl Peer {
     /// Does all work that need not wait for the disk or the apply thread.
     pub fn process_readies(&mut self) {
         if self.node.snap().is_some() {
-            self.backlog.clear(); // the snapshot replaces these entries
+            if self.settings.application.drop_replaced_entries {
+                self.backlog.clear();
+            }
+            self.apply_backlog(); // the state machine takes entries and snapshots in order
         }
-        while self.node.has_ready() && !self.is_batching() {
+        while self.has_ready() && !self.is_batching() {
             self.process_ready();
         }
         self.note_unsent();
     }
 
-    /// Returns whether a synchronous server has changes that wait for the disk. It goes on taking
-    /// events, and later writes all their changes in one `Ready`.
+    /// Returns whether the node has changes that wait for the disk. It goes on taking events, and
+    /// later hands out all their changes in one `Ready`.
     pub fn is_batching(&self) -> bool {
-        let (raft, durable) = (&self.node.raft, &self.durable.hard_state);
-        let needs_write = (raft.term, raft.vote) != (durable.term, durable.vote)
-            || !raft.raft_log.unstable_entries().is_empty()
-            || raft.snap().is_some();
-        needs_write && self.settings.has("disk") && !self.is_asynchronous()
+        let waits = match self.is_asynchronous() {
+            true => self.settings.application.busy_disk == "wait" && !self.writes.is_empty(),
+            false => self.settings.has("disk"),
+        };
+        waits && self.handed.needs_sync(&self.node.raft)
     }
 
     /// Takes the node's next `Ready`, and does or queues its work.
     pub fn process_ready(&mut self) {
-        let mut ready = self.node.ready();
-        self.node.mut_store().save(&ready).expect("a Ready that can be stored");
+        let mut ready = self.take_ready();
+        self.node.mut_store().save(&mut ready).expect("a Ready that can be stored");
         self.send(ready.take_messages());
         self.backlog.extend(ready.take_committed_entries());
-        ready.read_states().iter().for_each(|state| self.reads.confirm(state));
+        ready.take_read_states().iter().for_each(|state| self.reads.confirm(state));
         if self.is_asynchronous() {
             self.write_later(ready);
         } else {
             self.write_now(ready);
         }
-        while !self.settings.has("lag") && !self.backlog.is_empty() {
-            self.apply_next();
+        if !self.settings.has("lag") {
+            self.apply_backlog();
         }
     }
 
     /// Makes a `Ready` durable at once, and sends the messages that depend on it.
     fn write_now(&mut self, mut ready: Ready) {
         let snapshot = position_of(ready.snapshot());
+        if ready.must_sync() {
+            self.durable = self.node.store().image();
+        }
         self.send(ready.take_persisted_messages());
         self.unsent.clear();
-        let mut light = self.node.advance_append(ready);
+        // The library's guide applies the entries of a `Ready` before it hands the `Ready` back.
+        let as_guide = !self.settings.has("lag") && !self.settings.application.advance_append;
+        if as_guide {
+            self.apply_entries(usize::MAX);
+        }
+        let before = self.begin_call();
+        let mut light =
+            if as_guide { self.node.advance(ready) } else { self.node.advance_append(ready) };
+        self.end_call(Call::Other, before, light.messages());
+        self.check_light_ready(&light);
         if let Some(commit) = light.commit_index() {
             self.node.store().memory.wl().mut_hard_state().commit = commit;
         }
-        self.durable = self.node.store().image();
+        if !self.settings.application.lazy_commit_index {
+            self.durable = self.node.store().image();
+        }
         self.send(light.take_messages());
         self.backlog.extend(light.take_committed_entries());
         self.restore(snapshot);
+        if as_guide {
+            self.check_indexes();
+            self.apply_entries(usize::MAX);
+            self.call(Call::Other, |node| node.advance_apply());
+        }
     }
 
     /// Queues a `Ready` for the disk. If it needs no sync, it joins the last queued write, or is
@@ -90,10 +114,12 @@ impl Peer {
             let unchanged = || Write { image: self.durable.clone(), ..Write::default() };
             self.writes.pop_back().unwrap_or_else(unchanged)
         };
-        if let Some(hard_state) = ready.hs() {
+        let is_lazy = self.settings.application.lazy_commit_index;
+        if let Some(hard_state) = ready.hs().filter(|_| !is_lazy) {
             write.image.hard_state.commit = hard_state.commit;
         }
         write.messages.extend(self.describe(ready.take_persisted_messages()));
+        self.unsent.clear();
         write.snapshot = position_of(ready.snapshot()).or(write.snapshot);
         write.ready = Some(ready.number());
         self.writes.push_back(write);
@@ -106,7 +132,9 @@ impl Peer {
     /// Returns the write to add a `Ready` to. That is a new write, unless the disk is far behind:
     /// then the last write is taken off the queue, so that one sync serves both (a group commit).
     fn write_for(&mut self, ready: &Ready) -> Write {
-        let joins = self.writes.len() >= self.settings.max_writes() && ready.snapshot().is_empty();
+        let may_join =
+            ready.snapshot().is_empty() || self.settings.application.busy_disk == "merge";
+        let joins = may_join && self.writes.len() >= self.settings.max_writes();
         joins.then(|| self.writes.pop_back()).flatten().unwrap_or_default()
     }
 
@@ -114,9 +142,10 @@ impl Peer {
     pub fn complete_write(&mut self) {
         let Some(write) = self.writes.pop_front() else { return };
         self.durable = write.image;
+        self.store_commit_index();
         self.effects.messages.extend(write.messages);
         if let Some(number) = write.ready {
-            self.node.on_persist_ready(number);
+            self.call(Call::Other, |node| node.on_persist_ready(number));
         }
         self.restore(write.snapshot);
     }
@@ -124,7 +153,7 @@ impl Peer {
     /// Discards the log up to `index`, and writes the result to the disk.
     pub fn compact(&mut self, index: u64) {
         if self.is_batching() {
-            return; // a synchronous server compacts between one `Ready` and the next batch
+            return; // a server compacts between one `Ready` and the next batch
         }
         if self.node.mut_store().compact(index).expect("a compaction of applied entries") {
             self.writes.push_back(Write { image: self.node.store().image(), ..Write::default() });
@@ -136,32 +165,57 @@ impl Peer {
 
     /// Applies the next batch of committed entries, as one turn of the apply thread.
     pub fn apply_next(&mut self) {
-        let count = self.backlog.len().min(self.settings.apply_batch());
-        let batch = Vec::from_iter(self.backlog.drain(..count));
+        if let Some(index) = self.apply_entries(self.settings.apply_batch()) {
+            self.call(Call::Other, |node| node.advance_apply_to(index));
+        }
+    }
+
+    fn apply_backlog(&mut self) {
+        while !self.backlog.is_empty() {
+            self.apply_next();
+        }
+    }
+
+    /// Applies up to `count` committed entries, and returns the index of the last.
+    fn apply_entries(&mut self, count: usize) -> Option<u64> {
+        let batch = Vec::from_iter(self.backlog.drain(..count.min(self.backlog.len())));
         batch.iter().for_each(|entry| self.apply(entry));
-        if let Some(last) = batch.last() {
-            self.node.advance_apply_to(last.index);
+        self.store_commit_index();
+        batch.last().map(|entry| entry.index)
+    }
+
+    /// Stores the commit index together with a durable state machine, as the library's guide asks.
+    fn store_commit_index(&mut self) {
+        let (store, disk) = (self.node.store(), &mut self.durable);
+        if self.settings.application.state_machine == "durable" {
+            let index = store.applied.min(disk.last_index()); // master may apply unwritten entries
+            disk.hard_state.commit = disk.hard_state.commit.max(index);
         }
     }
 
     fn apply(&mut self, entry: &Entry) {
-        self.node.mut_store().applied = entry.index;
+        let index = entry.index;
+        self.node.mut_store().applied = index;
         if is_change(entry) {
-            self.apply_change(entry).expect("a valid change");
-            if self.settings.has("step_down") && self.leads() && !self.node.raft.promotable() {
+            let result = self.apply_change(entry).map(|state| Members::of(&state));
+            require_eq!(CHANGES, result, Ok(self.members()), "the result of change {index}");
+            if self.settings.application.step_down && self.leads() && !self.node.raft.promotable() {
                 let term = self.node.raft.term;
-                self.node.raft.become_follower(term, INVALID_ID);
+                self.call(Call::Other, |node| node.raft.become_follower(term, INVALID_ID));
             }
+            self.configure_members();
         }
-        let described = describe_entry(entry, || self.in_memory());
-        self.effects.applied.push(Applied { index: entry.index, entry: described });
+        let entry = describe_entry(entry, || LogView::clone(&self.node.store().log_view));
+        self.effects.applied.push(Applied { index, entry });
     }
 
     fn apply_change(&mut self, entry: &Entry) -> raft::Result<ConfState> {
         if entry.entry_type == EntryType::EntryConfChange {
-            self.node.apply_conf_change(&ConfChange::parse_from_bytes(&entry.data)?)
+            let change = ConfChange::parse_from_bytes(&entry.data)?;
+            self.call(Call::ApplyChange, |node| node.apply_conf_change(&change))
         } else {
-            self.node.apply_conf_change(&ConfChangeV2::parse_from_bytes(&entry.data)?)
+            let change = ConfChangeV2::parse_from_bytes(&entry.data)?;
+            self.call(Call::ApplyChange, |node| node.apply_conf_change(&change))
         }
     }
 
@@ -169,7 +223,7 @@ impl Peer {
     fn restore(&mut self, snapshot: Option<Position>) {
         let Some(last) = snapshot else { return };
         self.node.mut_store().applied = last.index;
-        self.node.advance_apply_to(last.index);
+        self.call(Call::Other, |node| node.advance_apply_to(last.index));
         self.effects.restored = snapshot;
     }
 

@@ -1,21 +1,23 @@
 //! Reads the options of the adapter, the program through which the checker raft-ref drives raft-rs
 //! one event at a time.
 //!
-//! The options turn named switches on and off, as in `without=pre_vote,lag`; library.toml describes
-//! them. From the switches follow each server's `Config`, and the capabilities that the adapter
-//! declares. With the switch `mixed`, settings differ by server, so that one cluster tests several
-//! configurations.
+//! A *switch* limits what runs do, as in `without=reads`; library.toml lists the switches. A
+//! *setting* is a field of the library's `Config` or a choice of the application, and raft-ref
+//! draws it for each run. Runs that draw none, such as older saved runs, have the `fixed` values.
 
+use crate::api::LaterSettings;
 use crate::messages::{FORWARDED_COMMAND, FORWARDED_TRANSFER};
-use crate::protocol::{About, Id, Init};
+use crate::protocol::{About, Id, Init, PerServer, Setting};
+use crate::{events, promises};
 use raft::{Config, ReadOnlyOption, NO_LIMIT};
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fmt, str::FromStr};
 
 pub const HEARTBEAT_TICKS: usize = 2;
 /// The ticks after which a follower may vote against its leader, and a leader checks its quorum.
 pub const ELECTION_TICKS: usize = 10;
 /// The only value that the randomized election timeout can take.
 pub const CAMPAIGN_TICKS: usize = 2 * ELECTION_TICKS;
+const TIKV: &str = "tikv";
 
 /// The switches that are on by default. Each has a name, the extensions of Raft that it turns on
 /// (`features`), and the optional events and fields that it adds (`reports`).
@@ -33,38 +35,86 @@ const SWITCHES: [(&str, &str, &str); 12] = [
     ("lag", "", "apply_turn"),
     ("mixed", "", ""),
 ];
-/// The switches that are off by default. Leases replace ReadIndex, and the others work around known
-/// bugs of the library.
+/// The switches that are off by default.
 const EXTRAS: [&str; 3] = ["lease_reads", "step_down", "strip"];
+/// Each switch that decides a setting when it is on (`true`) or off, and that setting's value.
+const IMPLIED: [(&str, bool, &str, &str); 8] = [
+    ("pre_vote", false, "pre_vote", "false"),
+    ("check_quorum", false, "check_quorum", "false"),
+    ("auto_leave", false, "auto_leave", "false"),
+    ("batch", false, "batch_append", "false"),
+    ("disk", false, "slow_disk", "false"),
+    ("lag", false, "apply_thread", "false"),
+    ("lease_reads", true, "read_only_option", "LeaseBased"),
+    ("step_down", true, "step_down", "true"),
+];
 
 type Switches = BTreeSet<&'static str>;
 
-/// The settings of a cluster: its initial voters, and the switches that are on.
-#[derive(Clone)]
+/// The settings of a cluster.
 pub struct Settings {
     pub voters: BTreeSet<Id>,
+    /// The switches that are on, without those whose setting is off in this run.
     switches: Vec<&'static str>,
     has_wide_limits: bool,
+    configs: Vec<Config>,
+    pub application: Application,
+    pub later: LaterSettings,
+}
+
+/// The choices that the library leaves to an application. `Reader::application` describes them.
+pub struct Application {
+    async_ready: PerServer<bool>,
+    pub busy_disk: &'static str,
+    pub state_machine: &'static str,
+    pub lazy_commit_index: bool,
+    pub advance_append: bool,
+    pub async_fetch: PerServer<bool>,
+    pub snapshot_source: &'static str,
+    pub snapshot_finish: PerServer<bool>,
+    pub conf_change_v1: PerServer<bool>,
+    pub setters: bool,
+    pub step_down: bool,
+    pub drop_replaced_entries: bool,
 }
 
 impl Settings {
-    /// Parses the options in raft-ref's first request.
+    /// Parses the options in raft-ref's request `init`.
     pub fn read(init: &mut Init) -> Result<Self, String> {
-        let only = listed(init, "only")?.unwrap_or(SWITCHES.map(|(name, ..)| name).into());
-        let asked = &only | &listed(init, "with")?.unwrap_or_default();
-        let mut switches = &asked - &listed(init, "without")?.unwrap_or_default();
-        for (switch, needed) in [("follower_reads", "reads"), ("auto_leave", "members")] {
-            if !switches.contains(needed) {
-                switches.remove(switch);
+        let mut switches = switches(init)?;
+        for (switch, is_on, option, value) in IMPLIED {
+            if switches.contains(switch) == is_on {
+                init.set_option(option, value);
             }
         }
-        if switches.contains("lease_reads")
-            && !switches.is_superset(&["check_quorum", "reads"].into())
-        {
-            return Err("the switch lease_reads needs check_quorum and reads".into());
-        }
         let has_wide_limits = init.option("wide_limits")?.unwrap_or(false);
-        Ok(Self { voters: init.voters(), switches: Vec::from_iter(switches), has_wide_limits })
+        let later = LaterSettings::read(init)?;
+        let mut reader = Reader { init, is_mixed: switches.contains("mixed"), has_wide_limits };
+        let configs = Vec::from_iter(reader.configs()?.into_iter().map(|it| later.added_to(it)));
+        let application = reader.application()?;
+        let mut usually = |option, about, in_tikv: bool| {
+            let setting = choice(option, about).draw([true, true, true, false]);
+            reader.common(setting.fixed([true]).preset(TIKV, in_tikv))
+        };
+        let in_this_run = [
+            ("disk", usually("slow_disk", "events arrive before a Ready is written", true)?),
+            ("lag", usually("apply_thread", "committed entries are applied later", true)?),
+            ("auto_leave", usually("auto_leave", "the library ends a joint change", false)?),
+            ("pre_vote", configs.iter().any(|config| config.pre_vote)),
+            ("check_quorum", configs[0].check_quorum),
+        ];
+        switches.retain(|&switch| !in_this_run.contains(&(switch, false)));
+        if configs[0].read_only_option == ReadOnlyOption::LeaseBased {
+            if !switches.is_superset(&["check_quorum", "reads"].into()) {
+                return Err("the switch lease_reads needs check_quorum and reads".into());
+            }
+            switches.insert("lease_reads");
+        }
+        for config in &configs {
+            config.validate().map_err(|error| format!("server {}: {error}", config.id))?;
+        }
+        let (voters, switches) = (init.voters(), Vec::from_iter(switches));
+        Ok(Self { voters, switches, has_wide_limits, configs, application, later })
     }
 
     pub fn has(&self, switch: &str) -> bool {
@@ -85,25 +135,37 @@ impl Settings {
             features.push("lease_reads");
             reports.push("lease_expired");
         }
-        let harmless_kinds = vec![FORWARDED_COMMAND, FORWARDED_TRANSFER];
-        About { name: "raft-rs", features, reports, harmless_kinds, ..About::default() }
+        About {
+            name: "raft-rs",
+            features,
+            reports,
+            harmless_kinds: vec![FORWARDED_COMMAND, FORWARDED_TRANSFER],
+            events: events::declared(self.has("snapshots")),
+            promises: promises::ALL.into(),
+            ..About::default()
+        }
     }
 
-    /// Returns whether a server takes further `Ready`s while its disk writes. A mixed cluster has
-    /// one server that does not.
+    pub fn config(&self, id: Id) -> &Config {
+        &self.configs[id as usize - 1]
+    }
+
+    /// Returns the ids of all servers, whether they are members or not.
+    pub fn servers(&self) -> impl Iterator<Item = Id> {
+        1..=self.configs.len() as Id
+    }
+
+    /// Returns whether a server goes on while its disk writes a `Ready`.
     pub fn is_asynchronous(&self, id: Id) -> bool {
-        // The synchronous server's messages wait for the disk, so it is a server with a small
-        // window.
-        let synchronous = if self.has_wide_limits { 2 } else { 3 };
-        self.has("disk") && !(self.has("mixed") && id == synchronous)
+        self.has("disk") && self.application.async_ready.at(id)
     }
 
     /// Returns the number of outstanding writes at which further writes are merged into the last.
     pub fn max_writes(&self) -> usize {
-        if self.has_wide_limits {
-            3
-        } else {
-            16
+        match (self.application.busy_disk, self.has_wide_limits) {
+            ("merge", _) => 1,
+            (_, true) => 3,
+            _ => 16,
         }
     }
 
@@ -115,70 +177,189 @@ impl Settings {
             1
         }
     }
+}
 
-    /// Returns whether a server takes the second way where the API offers two, such as `ConfChange`
-    /// in place of `ConfChangeV2`. In a mixed cluster, the servers with even ids do.
-    pub fn uses_alternative_api(&self, id: Id) -> bool {
-        self.has("mixed") && id & 1 == 0
-    }
+/// Returns the setting for a field of the library's `Config`.
+pub fn field(name: &'static str, default: impl ToString) -> Setting {
+    Setting::new(name, default).name(name)
+}
 
-    /// Returns the library's configuration for a server that starts with `applied` applied.
-    pub fn config(&self, id: Id, applied: u64) -> Config {
-        let config = Config {
-            applied,
+/// Returns the setting for something that the application in the library's guide does not do.
+fn choice(option: &'static str, about: &'static str) -> Setting {
+    Setting::new(option, false).about(about).draw([false, true])
+}
+
+/// Declares the settings, and reads their values.
+struct Reader<'a> {
+    init: &'a mut Init,
+    is_mixed: bool,
+    /// Whether limits suit bursts of thousands of commands, or are reached by short runs.
+    has_wide_limits: bool,
+}
+
+impl Reader<'_> {
+    /// Returns the library's configuration for each server.
+    fn configs(&mut self) -> Result<Vec<Config>, String> {
+        const ALL: u64 = NO_LIMIT;
+        let (default, wide) = (Config::default(), self.has_wide_limits);
+        // Each limit has the values to draw, the fixed values, and the fixed value without `mixed`.
+        let limits: [(&[u64], &[u64], u64); 4] = match wide {
+            true => [
+                (&[ALL, ALL, 4096], &[ALL, ALL, 4096], ALL),
+                (&[8192, 8192, 300, 2], &[8192, 2, 300], 8192),
+                (&[ALL, ALL, 4096], &[ALL, ALL, 4096], ALL),
+                (&[ALL, ALL, ALL, 1 << 20], &[ALL, ALL, 1 << 20], ALL),
+            ],
+            false => [
+                (&[0, 0, 20, ALL], &[ALL, 0, 20, 0], 0),
+                (&[1, 2, 4, 256], &[4, 2, 4, 4], 4),
+                (&[ALL, ALL, 1, 20], &[ALL, 1, ALL, ALL], ALL),
+                (&[ALL, ALL, ALL, 4, 24], &[ALL, ALL, ALL, 6], ALL),
+            ],
+        };
+        let mut limit = |row: usize, name, default, in_tikv| {
+            let (drawn, fixed, unmixed) = limits[row];
+            let typed = |values: &[u64]| Vec::from_iter(values.iter().copied().map(Limit));
+            let setting = field(name, Limit(default)).draw(typed(drawn));
+            self.by_server(setting.preset(TIKV, Limit(in_tikv)), &typed(fixed), Limit(unmixed))
+        };
+        let size = limit(0, "max_size_per_msg", default.max_size_per_msg, 1 << 20)?;
+        let window = limit(1, "max_inflight_msgs", default.max_inflight_msgs as u64, 256)?;
+        let per_ready = default.max_committed_size_per_ready;
+        let per_ready = limit(2, "max_committed_size_per_ready", per_ready, 16 << 20)?;
+        let uncommitted = limit(3, "max_uncommitted_size", default.max_uncommitted_size, ALL)?;
+        // With narrow limits, every fourth server has the unusual value.
+        let mut flag = |name, default: bool, usual: bool, in_tikv: bool| {
+            let setting = field(name, default).draw([usual, usual, !usual]).preset(TIKV, in_tikv);
+            self.by_server(setting, &[usual, usual, usual, usual == wide], usual)
+        };
+        let pre_vote = flag("pre_vote", default.pre_vote, true, true)?;
+        let batch_append = flag("batch_append", default.batch_append, true, false)?;
+        let skip_commit = flag("skip_bcast_commit", default.skip_bcast_commit, false, true)?;
+        let priority = field("priority", default.priority).draw([0, 0, 0, 0, 0, 0, 1, -1]);
+        let priority = self.by_server(priority, &[0], 0)?;
+        let reads = self.one_of(field("read_only_option", "Safe"), &["Safe", "LeaseBased"])?;
+        let has_lease = reads == "LeaseBased";
+        let check_quorum = field("check_quorum", default.check_quorum || has_lease);
+        let check_quorum = check_quorum.draw([true, true, has_lease]).preset(TIKV, true);
+        let check_quorum = self.common(check_quorum.fixed([true]))?;
+        let config = |&id: &Id| Config {
             heartbeat_tick: HEARTBEAT_TICKS,
             election_tick: ELECTION_TICKS,
             min_election_tick: CAMPAIGN_TICKS,
             max_election_tick: CAMPAIGN_TICKS + 1,
-            max_inflight_msgs: 4,
-            pre_vote: self.has("pre_vote"),
-            check_quorum: self.has("check_quorum"),
-            read_only_option: match self.has("lease_reads") {
+            max_size_per_msg: size.at(id).0,
+            max_inflight_msgs: window.at(id).0 as usize,
+            max_committed_size_per_ready: per_ready.at(id).0,
+            max_uncommitted_size: uncommitted.at(id).0,
+            pre_vote: pre_vote.at(id),
+            batch_append: batch_append.at(id),
+            skip_bcast_commit: skip_commit.at(id),
+            priority: priority.at(id),
+            check_quorum,
+            read_only_option: match has_lease {
                 true => ReadOnlyOption::LeaseBased,
                 false => ReadOnlyOption::Safe,
             },
-            batch_append: self.has("batch"),
-            ..Config::new(id) // one entry in a message
+            ..Config::new(id)
         };
-        if self.has_wide_limits {
-            self.wide(config)
-        } else {
-            self.narrow(config)
-        }
+        Ok(self.init.nodes.iter().map(config).collect())
     }
 
-    /// Adds limits that suit bursts of thousands of commands. Sizes are in bytes.
-    fn wide(&self, config: Config) -> Config {
-        let (size, max_inflight_msgs, max_uncommitted_size) = match config.id % 3 {
-            2 if self.has("mixed") => (NO_LIMIT, 2, NO_LIMIT),
-            0 if self.has("mixed") => (4096, 300, 1 << 20),
-            _ => (NO_LIMIT, 8192, NO_LIMIT),
+    fn application(&mut self) -> Result<Application, String> {
+        // The synchronous server's messages wait for the disk, so it is one with a small window.
+        let synchronous = if self.has_wide_limits { 2 } else { 3 };
+        let others = Vec::from_iter(self.init.nodes.iter().map(|&id| id != synchronous));
+        let as_tikv = |option, about| choice(option, about).preset(TIKV, true);
+        let named = |option, values: [&str; 3], about| {
+            Setting::new(option, values[0]).about(about).draw(values)
         };
-        Config {
-            max_size_per_msg: size,
-            max_committed_size_per_ready: size,
-            max_inflight_msgs,
-            max_uncommitted_size,
-            ..config
-        }
+        let (disks, machines) = (["queue", "merge", "wait"], ["durable", "volatile", "rolls_back"]);
+        let sources = ["current", "stored", "slow"];
+        let async_ready = as_tikv("async_ready", "uses advance_append_async and on_persist_ready");
+        let busy_disk = named("busy_disk", disks, "what an asynchronous Ready does during a write");
+        let machine = named("state_machine", machines, "what a restart does to applied entries");
+        let lazy = choice("lazy_commit_index", "a crash loses a write without must_sync");
+        let append = as_tikv("advance_append", "uses advance_append in place of advance");
+        let fetch = as_tikv("async_fetch", "the storage returns LogTemporarilyUnavailable");
+        let source = named("snapshot_source", sources, "the snapshot that the storage returns");
+        let finish = choice("snapshot_finish", "an unanswered snapshot is reported as finished");
+        let v1 = choice("conf_change_v1", "proposes ConfChange, or else the transition Auto");
+        let setters = choice("setters", "configures a node after its start, where it can");
+        let step_down = as_tikv("step_down", "workaround: deposes a leader without a vote");
+        let drop = as_tikv("drop_replaced_entries", "workaround: a snapshot ends older applies");
+        Ok(Application {
+            async_ready: self.by_server(async_ready.draw([true, true, false]), &others, true)?,
+            busy_disk: self.one_of(busy_disk, &disks)?,
+            state_machine: self.one_of(machine.fixed(["rolls_back"]), &machines)?,
+            lazy_commit_index: self.common(lazy)?,
+            advance_append: self.common(append.fixed([true]))?,
+            async_fetch: self.by_server(fetch.draw([false, false, true]), &[false], false)?,
+            snapshot_source: self.one_of(source.preset(TIKV, "slow"), &sources)?,
+            snapshot_finish: self.by_server(finish, &[false, true], false)?,
+            conf_change_v1: self.by_server(v1, &[false, true], false)?,
+            setters: self.common(setters)?,
+            step_down: self.common(step_down)?,
+            drop_replaced_entries: self.common(drop.fixed([true]))?,
+        })
     }
 
-    /// Adds limits that are small enough for a short run to reach them.
-    fn narrow(&self, config: Config) -> Config {
-        match config.id % 4 {
-            _ if !self.has("mixed") => config,
-            1 => Config { max_size_per_msg: NO_LIMIT, ..config },
-            2 => Config { max_inflight_msgs: 2, max_committed_size_per_ready: 1, ..config },
-            3 => Config { max_size_per_msg: 20, ..config },
-            _ => Config {
-                pre_vote: false,
-                skip_bcast_commit: true,
-                max_uncommitted_size: 6,
-                batch_append: false,
-                ..config
-            },
+    /// Reads a setting in which servers may differ, unless the switch `mixed` is off.
+    fn by_server<T>(&mut self, it: Setting, fixed: &[T], unmixed: T) -> Result<PerServer<T>, String>
+    where
+        T: FromStr + fmt::Display,
+        T::Err: fmt::Display,
+    {
+        let it = if self.is_mixed { it.per_server().fixed(fixed) } else { it.fixed([unmixed]) };
+        self.init.setting(it)
+    }
+
+    /// Reads a flag that all servers share.
+    fn common(&mut self, setting: Setting) -> Result<bool, String> {
+        Ok(self.init.setting(setting)?.at(1))
+    }
+
+    /// Reads a word that all servers share.
+    fn one_of(&mut self, setting: Setting, words: &[&'static str]) -> Result<&'static str, String> {
+        let given = self.init.setting::<String>(setting)?.at(1);
+        let error = || format!("no value {given} for its option; use {}", words.join(", "));
+        words.iter().copied().find(|&word| word == given).ok_or_else(error)
+    }
+}
+
+/// A number of bytes or messages, which is written as `NO_LIMIT` if it is that constant.
+#[derive(Clone, Copy)]
+struct Limit(u64);
+
+impl fmt::Display for Limit {
+    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
+        match self.0 {
+            NO_LIMIT => out.write_str("NO_LIMIT"),
+            number => number.fmt(out),
         }
     }
+}
+
+impl FromStr for Limit {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let number = if text == "NO_LIMIT" { Ok(NO_LIMIT) } else { text.parse() };
+        number.map(Self).map_err(|_| "give a number, or NO_LIMIT")
+    }
+}
+
+/// Returns the switches that the options leave on.
+fn switches(init: &mut Init) -> Result<Switches, String> {
+    let only = listed(init, "only")?.unwrap_or(SWITCHES.map(|(name, ..)| name).into());
+    let asked = &only | &listed(init, "with")?.unwrap_or_default();
+    let mut switches = &asked - &listed(init, "without")?.unwrap_or_default();
+    for (switch, needed) in [("follower_reads", "reads"), ("auto_leave", "members")] {
+        if !switches.contains(needed) {
+            switches.remove(switch);
+        }
+    }
+    Ok(switches)
 }
 
 /// Returns the switches that an option lists, or `None` if the option is not given.

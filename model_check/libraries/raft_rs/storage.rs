@@ -5,9 +5,10 @@
 //! its content that stands for the disk, and a restart loads it. A `LogView` is the log in the form
 //! that is reported to raft-ref.
 
+use crate::faults::Faults;
 use crate::protocol::{self, Log, Members, Position, Stored};
 use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError};
-use std::rc::Rc;
+use std::{cell::RefCell, rc::Rc};
 
 /// A log in raft-ref's form. It is updated with each write, since converting a long log is slow.
 #[derive(Clone, Default)]
@@ -84,6 +85,26 @@ pub struct Image {
     pub entries: Rc<Vec<Rc<Entry>>>,
 }
 
+impl Image {
+    /// Returns a disk that has only a snapshot and its term. At index 0, it has only the term.
+    pub fn initial(snapshot: Position, members: Members) -> Self {
+        let base = if snapshot.index > 0 { snapshot } else { Position::default() };
+        let mut disk = Self { log_view: LogView::after(base, members).into(), ..Self::default() };
+        (disk.hard_state.term, disk.hard_state.commit) = (snapshot.term, snapshot.index);
+        disk
+    }
+
+    pub fn last_index(&self) -> u64 {
+        self.log_view.base.index + self.entries.len() as u64
+    }
+
+    /// Returns whether the log has this entry, or the snapshot covers its index.
+    pub fn has(&self, index: u64, term: u64) -> bool {
+        let Some(slot) = index.checked_sub(self.log_view.base.index + 1) else { return true };
+        self.entries.get(slot as usize).is_some_and(|entry| entry.term == term)
+    }
+}
+
 /// The `Storage` of a node. It wraps the library's incomplete `MemStorage`, and adds the term of
 /// the last discarded entry, and snapshots of the state machine.
 pub struct Store {
@@ -94,6 +115,7 @@ pub struct Store {
     pub log_view: Rc<LogView>,
     entries: Rc<Vec<Rc<Entry>>>,
     auto_leave: bool,
+    pub faults: RefCell<Faults>,
 }
 
 impl Store {
@@ -107,22 +129,30 @@ impl Store {
         }
         memory.wl().append(&Vec::from_iter(entries.iter().map(|entry| Entry::clone(entry))))?;
         memory.wl().set_hardstate(hard_state);
-        let mut store = Self { memory, applied, log_view, entries, auto_leave };
+        let mut store =
+            Self { memory, applied, log_view, entries, auto_leave, faults: RefCell::default() };
         store.read_back(base.index + 1)?;
         Ok(store)
     }
 
     /// Stores the snapshot, the hard state and the entries of a `Ready`.
-    pub fn save(&mut self, ready: &Ready) -> Result<()> {
+    pub fn save(&mut self, ready: &mut Ready) -> Result<()> {
         if let Some(log_view) = LogView::of(ready.snapshot()) {
+            if log_view.base.index == self.log_view.base.index {
+                // A follower may request the snapshot that it has, which `MemStorage` would refuse.
+                let hard_state = self.image().hard_state;
+                self.memory = MemStorage::new();
+                self.memory.wl().set_hardstate(hard_state);
+            }
             self.memory.wl().apply_snapshot(ready.snapshot().clone())?;
             self.rebase(log_view)?;
         }
         if let Some(hard_state) = ready.hs() {
             self.memory.wl().set_hardstate(hard_state.clone());
         }
-        self.memory.wl().append(ready.entries())?;
-        ready.entries().first().map_or(Ok(()), |first| self.read_back(first.index))
+        let entries = ready.take_entries();
+        self.memory.wl().append(&entries)?;
+        entries.first().map_or(Ok(()), |first| self.read_back(first.index))
     }
 
     /// Discards the entries up to `index`, and returns whether any were discarded. It refuses an
@@ -131,7 +161,7 @@ impl Store {
         if index <= self.log_view.base.index || index > self.applied {
             return Ok(false);
         }
-        let base = Position { index, term: self.term(index)? };
+        let base = Position { index, term: self.memory.term(index)? };
         self.memory.wl().compact(index)?; // keeps the entry at `index`, and so its term
         self.rebase(LogView::after(base, self.log_view.members_at(index)))?;
         Ok(true)
@@ -140,16 +170,17 @@ impl Store {
     /// Rebuilds the view of the log on a new base, after a snapshot or a compaction.
     fn rebase(&mut self, log_view: LogView) -> Result<()> {
         self.log_view = log_view.into();
-        self.read_back(self.first_index()?)
+        self.read_back(0)
     }
 
     /// Copies the entries from the index `from` on out of `memory`, so that raft-ref sees the log
     /// that the library has really stored.
     fn read_back(&mut self, from: u64) -> Result<()> {
-        let (first, high) = (self.first_index()?, self.last_index()? + 1);
+        let (first, high) = (self.log_view.base.index + 1, self.last_index()? + 1);
         let low = from.min(high).max(first);
         let context = GetEntriesContext::empty(false);
-        let read = if low < high { self.entries(low, high, None, context)? } else { Vec::new() };
+        let read =
+            if low < high { self.memory.entries(low, high, None, context)? } else { Vec::new() };
         Rc::make_mut(&mut self.log_view).write(low, &read);
         let entries = Rc::make_mut(&mut self.entries);
         entries.truncate((low - first) as usize);
@@ -179,29 +210,38 @@ impl Storage for Store {
         max_size: impl Into<Option<u64>>,
         context: GetEntriesContext,
     ) -> Result<Vec<Entry>> {
-        if low <= self.log_view.base.index {
+        if low < self.first_index()? {
             return Err(StorageError::Compacted.into());
         }
+        let context = self.faults.borrow_mut().before_fetch(low, self.applied, context)?;
         self.memory.entries(low, high, max_size, context)
     }
 
     fn term(&self, index: u64) -> Result<u64> {
+        if index + 1 < self.first_index()? {
+            return Err(StorageError::Compacted.into());
+        }
         self.memory.term(index)
     }
 
     fn first_index(&self) -> Result<u64> {
-        Ok(self.log_view.base.index + 1)
+        Ok(self.log_view.base.index.max(self.faults.borrow().compacted) + 1)
     }
 
     fn last_index(&self) -> Result<u64> {
         self.memory.last_index()
     }
 
-    /// Returns a snapshot of the current state machine. It is made on demand, since a new member
-    /// refuses an older snapshot, which does not name it.
-    fn snapshot(&self, request_index: u64, _to: u64) -> Result<Snapshot> {
-        let index = self.applied;
-        if index < request_index.max(self.log_view.base.index) {
+    /// Returns a snapshot of the current state machine, or that of the last compaction. The older
+    /// one must name the receiver, which would refuse it otherwise.
+    fn snapshot(&self, request_index: u64, to: u64) -> Result<Snapshot> {
+        let (index, needed) = (self.applied, request_index.max(self.first_index()? - 1));
+        let LogView { base, base_members, .. } = &*self.log_view;
+        let is_stored = self.faults.borrow().snapshot_source == "stored";
+        if is_stored && base.index >= needed.max(1) && base_members.all().contains(&to) {
+            return Ok(snapshot(*base, base_members.conf_state(self.auto_leave)));
+        }
+        if index < needed || self.faults.borrow_mut().delays_snapshot(to) {
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }
         Ok(snapshot(Position { index, term: self.term(index)? }, self.conf_state()))
@@ -214,7 +254,7 @@ pub fn position_of(snapshot: &Snapshot) -> Option<Position> {
     (index > 0).then_some(Position { index, term })
 }
 
-fn snapshot(last: Position, members: ConfState) -> Snapshot {
+pub fn snapshot(last: Position, members: ConfState) -> Snapshot {
     let mut snapshot = Snapshot::default();
     let metadata = snapshot.mut_metadata();
     (metadata.index, metadata.term) = (last.index, last.term);

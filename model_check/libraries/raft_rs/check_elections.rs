@@ -1,0 +1,176 @@
+//! Checks what raft-rs promises about elections: who campaigns and votes, the election timer, the
+//! leader that a server names, and transfers of leadership.
+
+use crate::calls::{Call, Completed};
+use crate::settings::{CAMPAIGN_TICKS, ELECTION_TICKS};
+use crate::{storage::is_change, Peer};
+use raft::eraftpb::MessageType::{self, *};
+use raft::{StateRole::*, CAMPAIGN_TRANSFER, INVALID_ID};
+
+const FROM_LEADER: &[MessageType] = &[MsgAppend, MsgHeartbeat, MsgSnapshot];
+
+impl Peer {
+    pub fn check_elections(&self, done: &Completed) {
+        self.check_leader_id(done);
+        self.check_timer(done);
+        self.check_campaign(done);
+        self.check_vote(done);
+        self.check_result(done);
+        self.check_transfer(done);
+    }
+
+    fn check_leader_id(&self, done: &Completed) {
+        let (raft, before) = (&self.node.raft, &done.before);
+        let expected = match (raft.state, done.received(FROM_LEADER)) {
+            (Leader, _) => raft.id,
+            (Follower, Some(message)) => message.from,
+            (Follower, _) if (before.role, before.term) == (Follower, raft.term) => before.leader,
+            _ => INVALID_ID,
+        };
+        require_eq!(LEADER_ID, raft.leader_id, expected, "leader_id of the {:?}", raft.state);
+    }
+
+    fn check_timer(&self, done: &Completed) {
+        let (raft, before) = (&self.node.raft, &done.before);
+        let has_restarted = raft.election_elapsed < before.elapsed;
+        let starts_transfer = raft.lead_transferee.is_some_and(|id| before.transferee != Some(id));
+        let must_restart = done.received(FROM_LEADER).is_some() && !self.leads()
+            || raft.vote != before.vote && raft.vote != INVALID_ID
+            || raft.state != before.role && self.leads()
+            || starts_transfer;
+        let may_restart = (raft.term, raft.state) != (before.term, before.role)
+            || matches!(done.call, Call::Tick | Call::Campaign)
+            || matches!(done.call, Call::Step(message) if message.from == raft.leader_id)
+            || done.sent(MsgRequestVoteResponse).is_some_and(|answer| !answer.reject);
+        require!(TIMER_RESET, has_restarted || !must_restart, "the timer keeps running");
+        require!(TIMER_RESET, !has_restarted || must_restart || may_restart, "the timer restarts");
+    }
+
+    fn check_campaign(&self, done: &Completed) {
+        let (raft, log, before) = (&self.node.raft, &self.node.raft.raft_log, &done.before);
+        let is_voter = raft.prs().conf().voters().contains(raft.id);
+        require_eq!(PROMOTABLE, raft.promotable(), is_voter, "promotable()");
+        let is_told = matches!(done.call, Call::Step(message)
+            if message.msg_type == MsgTimeoutNow
+                && message.term == before.term
+                && before.role == Follower);
+        if !is_told && !matches!(done.call, Call::Tick | Call::Campaign) {
+            return;
+        }
+        let campaigns = raft.term > before.term || done.sent(MsgRequestPreVote).is_some();
+        let (is_tick, ticks) = (done.call == Call::Tick, before.elapsed + 1);
+        if before.role == Leader {
+            require!(CAMPAIGN, !campaigns, "the leader campaigns");
+        } else if is_tick && ticks < CAMPAIGN_TICKS {
+            require!(
+                ELECTION_TIMER,
+                !campaigns,
+                "it campaigns after {ticks} of {CAMPAIGN_TICKS} ticks"
+            );
+        } else if !is_voter {
+            require!(
+                PROMOTABLE,
+                !campaigns || done.call == Call::Campaign,
+                "a non-voter campaigns"
+            );
+        } else if let Some(index) = self.unapplied_change() {
+            require!(CAMPAIGN, !campaigns, "it campaigns before it applies change {index}");
+        } else if before.persisted == before.last_index && log.applied + 1 >= log.first_index() {
+            // It may wait while it writes entries or a snapshot.
+            require!(ELECTION_TIMER, campaigns || !is_tick, "it waits after {ticks} ticks");
+            require!(CAMPAIGN, campaigns || is_tick, "it does not campaign");
+        }
+    }
+
+    /// Returns the index of a committed change of members that is not applied.
+    fn unapplied_change(&self) -> Option<u64> {
+        let log = &self.node.raft.raft_log;
+        let unapplied = (log.applied + 1).max(log.first_index())..=log.committed;
+        let image = log.store.image();
+        let stored =
+            image.entries.iter().map(|it| &**it).filter(|it| it.index < log.unstable.offset);
+        let mut entries = stored.chain(log.unstable_entries());
+        entries.find(|it| is_change(it) && unapplied.contains(&it.index)).map(|it| it.index)
+    }
+
+    fn check_vote(&self, done: &Completed) {
+        let (log, before) = (&self.node.raft.raft_log, &done.before);
+        let Call::Step(request) = done.call else { return };
+        let answer = match request.msg_type {
+            MsgRequestVote => done.sent(MsgRequestVoteResponse),
+            MsgRequestPreVote => done.sent(MsgRequestPreVoteResponse),
+            _ => return,
+        };
+        let (from, grants) = (request.from, answer.is_some_and(|answer| !answer.reject));
+        let has_leader = before.leader != INVALID_ID;
+        let is_free = if request.term > before.term {
+            let is_loyal = self.config().check_quorum && before.elapsed < ELECTION_TICKS;
+            !(is_loyal && has_leader) || request.context == CAMPAIGN_TRANSFER
+        } else {
+            request.term == before.term && !has_leader && [INVALID_ID, from].contains(&before.vote)
+        };
+        let (own, other) = ((log.last_term(), log.last_index()), (request.log_term, request.index));
+        let outranks = self.config().priority > self.settings.config(from).priority;
+        if outranks && other == own && self.node.raft.promotable() {
+            let may_grant = request.context == CAMPAIGN_TRANSFER;
+            require!(
+                PRIORITY,
+                !grants || may_grant,
+                "server {from} of lower priority gets the vote"
+            );
+        } else if is_free && other >= own && (!outranks || request.index > log.last_index()) {
+            require!(VOTES, grants, "server {from} gets no vote for term {}", request.term);
+        }
+    }
+
+    /// Checks that a candidate counts an answer, and goes on only while the result is open.
+    fn check_result(&self, done: &Completed) {
+        let raft = &self.node.raft;
+        let Call::Step(answer) = done.call else { return };
+        let term = match (raft.state, answer.msg_type) {
+            (Candidate, MsgRequestVoteResponse) => raft.term,
+            (PreCandidate, MsgRequestPreVoteResponse) => raft.term + u64::from(!answer.reject),
+            _ => return,
+        };
+        if answer.term == term && raft.prs().conf().voters().contains(answer.from) {
+            let received = |id| (id == answer.from).then_some(!answer.reject);
+            let vote = |id| raft.prs().votes().get(&id).copied().or(received(id));
+            let result = self.members().election_result(&vote);
+            require!(ELECTION_RESULT, result != Some(true), "it has won, but goes on");
+            require!(ELECTION_RESULT, result != Some(false), "it has lost, but goes on");
+        }
+    }
+
+    fn check_transfer(&self, done: &Completed) {
+        let (raft, before) = (&self.node.raft, &done.before);
+        let asked = match done.call {
+            Call::Transfer(target) => Some(target),
+            _ => done.received(&[MsgTransferLeader]).map(|request| request.from),
+        };
+        if !self.leads() {
+            let is_due = asked.is_some() && raft.leader_id != INVALID_ID;
+            let is_forwarded = done.sent(MsgTransferLeader).map(|request| request.from) == asked;
+            require!(
+                TRANSFER,
+                !is_due || is_forwarded,
+                "the follower does not pass the request on"
+            );
+            return require!(TRANSFER, raft.lead_transferee.is_none(), "a non-leader transfers");
+        }
+        if !raft.promotable() {
+            return; // the library does not say what a leader without a vote does
+        }
+        let is_voter = |id: &u64| raft.prs().conf().voters().contains(*id);
+        let is_over = done.call == Call::Tick && before.elapsed + 1 >= ELECTION_TICKS;
+        let target = asked.filter(is_voter).or(before.transferee);
+        let target = target.filter(|id| is_voter(id) && *id != raft.id && !is_over);
+        require_eq!(TRANSFER, raft.lead_transferee, target, "the transferee");
+        if let Some((id, now)) = target.and_then(|id| Some((id, raft.prs().get(id)?))) {
+            let is_news = target != before.transferee
+                || done.earlier(id).is_some_and(|old| old.matched < now.matched);
+            let is_due = is_news && now.matched == raft.raft_log.last_index();
+            let is_told = done.sent(MsgTimeoutNow).is_some();
+            require!(TRANSFER, !is_due || is_told, "server {id} gets no MsgTimeoutNow");
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! Checks single nodes of raft-rs in the uses that the checker's runs lack: any settings, valid or
+//! not, timers that run tick by tick, and proposals of several entries.
+
+use crate::members::single_change;
+use crate::models::{flush, message, node, proposal, try_node, Random};
+use crate::storage::{is_change, Store};
+use protobuf::Message as _;
+use raft::eraftpb::MessageType::*;
+use raft::{prelude::*, StateRole, NO_LIMIT};
+use std::ops::Range;
+
+pub fn compare(random: &mut Random) {
+    for _ in 0..400 {
+        let config = random_config(random);
+        let is_valid = config.id != 0
+            && (1..config.election_tick).contains(&config.heartbeat_tick)
+            && (config.election_tick..timeouts(&config).end).contains(&timeouts(&config).start)
+            && config.max_inflight_msgs > 0
+            && (config.check_quorum || config.read_only_option == ReadOnlyOption::Safe)
+            && config.max_uncommitted_size >= config.max_size_per_msg;
+        let is_accepted = config.validate().is_ok();
+        require_eq!(VALIDATION, is_accepted, is_valid, "is_ok() for {}", describe(&config));
+        if config.id == 0 || is_accepted != is_valid {
+            continue; // `RawNode::new` would panic
+        }
+        let node = try_node(&config, random.pick(&[3, 9]));
+        require_eq!(VALIDATION, node.is_ok(), is_valid, "is_ok() for {}", describe(&config));
+        if let Some(mut node) = node.ok().filter(|_| is_valid) {
+            check_election_timer(&mut node, &config);
+            check_leader_timers(&mut node, &config);
+            check_batch(random);
+        }
+    }
+    check_uninitialized();
+    check_older_peers();
+    for count in 1..5 {
+        let (later, at_once) = (catch_up(count, true), catch_up(count, false));
+        require_eq!(FETCH, later, at_once, "the last entry that is sent");
+    }
+}
+
+fn random_config(random: &mut Random) -> Config {
+    Config {
+        heartbeat_tick: random.pick(&[0, 1, 1, 2, 2, 3]),
+        election_tick: random.pick(&[3, 4, 5]),
+        min_election_tick: random.pick(&[0, 0, 4, 6]),
+        max_election_tick: random.pick(&[0, 0, 5, 7]),
+        max_inflight_msgs: random.pick(&[0, 1, 2, 3, 256]),
+        max_size_per_msg: random.pick(&[0, 8, 9]),
+        max_uncommitted_size: random.pick(&[8, NO_LIMIT]),
+        check_quorum: random.pick(&[false, true]),
+        pre_vote: random.pick(&[false, true]),
+        read_only_option: random.pick(&[ReadOnlyOption::default(), ReadOnlyOption::LeaseBased]),
+        ..Config::new(random.between(0, 9).min(1))
+    }
+}
+
+fn describe(it: &Config) -> String {
+    let ticks = [it.heartbeat_tick, it.election_tick, it.min_election_tick, it.max_election_tick];
+    let limits = [it.max_inflight_msgs as u64, it.max_size_per_msg, it.max_uncommitted_size];
+    let Config { id, read_only_option, check_quorum, .. } = it;
+    format!("id {id}, ticks {ticks:?}, limits {limits:?}, {read_only_option:?}, {check_quorum}")
+}
+
+/// Returns the documented range of election timeouts.
+fn timeouts(config: &Config) -> Range<usize> {
+    let or = |ticks, default| if ticks == 0 { default } else { ticks };
+    or(config.min_election_tick, config.election_tick)
+        ..or(config.max_election_tick, 2 * config.election_tick)
+}
+
+/// Returns the number of ticks until a condition holds, or `None` after a hundred.
+fn ticks_until(node: &mut RawNode<Store>, holds: fn(&Raft<Store>) -> bool) -> Option<usize> {
+    node.raft.msgs.clear();
+    (1..=100).find(|_| {
+        node.tick();
+        holds(&node.raft)
+    })
+}
+
+fn check_election_timer(node: &mut RawNode<Store>, config: &Config) {
+    // The library draws at random. Of at most five values, 250 draws miss one once in 10^23 times.
+    let (mut lowest, mut highest) = (usize::MAX, 0);
+    for _ in 0..250 {
+        node.raft.reset_randomized_election_timeout();
+        let timeout = node.raft.randomized_election_timeout();
+        (lowest, highest) = (lowest.min(timeout), highest.max(timeout));
+    }
+    let range = timeouts(config);
+    let is_within = range.contains(&lowest) && range.contains(&highest);
+    require!(ELECTION_TIMER, is_within, "a timeout is outside {range:?}");
+    require!(ELECTION_TIMER, lowest < highest || range.len() == 1, "timeouts are not random");
+    for timeout in [lowest, highest].into_iter().filter(|_| is_within) {
+        node.raft.set_randomized_election_timeout(timeout);
+        let ticks = ticks_until(node, |raft| !raft.msgs.is_empty());
+        require_eq!(ELECTION_TIMER, ticks, Some(timeout), "the number of ticks to an election");
+    }
+}
+
+fn make_leader(node: &mut RawNode<Store>) {
+    node.raft.become_follower(node.raft.term, raft::INVALID_ID);
+    node.raft.become_candidate();
+    node.raft.become_leader();
+    flush(node);
+}
+
+fn check_leader_timers(node: &mut RawNode<Store>, config: &Config) {
+    let (heartbeat, election) = (config.heartbeat_tick, config.election_tick);
+    let shown = (node.raft.heartbeat_timeout(), node.raft.election_timeout());
+    require_eq!(STATUS, shown, (heartbeat, election), "(heartbeat_timeout, election_timeout)");
+    make_leader(node);
+    let ticks = ticks_until(node, |raft| raft.state != StateRole::Leader);
+    let expected = config.check_quorum.then_some(election);
+    require_eq!(LEADER_TIMER, ticks, expected, "the number of ticks until a lone leader yields");
+    make_leader(node);
+    node.raft.set_check_quorum(false);
+    for _ in 0..4 {
+        let ticks = ticks_until(node, |raft| !raft.msgs.is_empty());
+        require_eq!(HEARTBEAT, ticks, Some(heartbeat), "the number of ticks between heartbeats");
+    }
+    node.transfer_leader(2);
+    let ticks = ticks_until(node, |raft| raft.lead_transferee.is_none());
+    require_eq!(LEADER_TIMER, ticks, Some(election), "the number of ticks of a transfer");
+}
+
+/// Passes a proposal of several commands and changes from a follower to a leader.
+fn check_batch(random: &mut Random) {
+    let mut change = ConfChangeV2::default();
+    change.changes.push(single_change(4, ConfChangeType::AddNode));
+    let data = change.write_to_bytes().expect("an encoded change");
+    let entries = [(); 3].map(|()| {
+        let entry_type = random.pick(&[EntryType::EntryNormal, EntryType::EntryConfChangeV2]);
+        Entry { entry_type, data: data.clone().into(), ..Entry::default() }
+    });
+    let (mut follower, mut leader) = (node(3), node(3));
+    follower.raft.become_follower(1, 2);
+    make_leader(&mut leader);
+    let result = follower.step(proposal(entries.to_vec()));
+    let result = result.and(flush(&mut follower).into_iter().try_for_each(|it| leader.step(it)));
+    let appended = leader.raft.raft_log.unstable_entries();
+    require!(PROPOSAL, result.is_ok() && appended.len() == 3, "a batch is not appended");
+    let changes = Vec::from_iter(appended.iter().filter(|it| is_change(it)).map(|it| it.index));
+    let first = entries.iter().position(is_change).map(|slot| slot as u64 + 2);
+    require_eq!(ONE_CHANGE, changes, Vec::from_iter(first), "the list of a batch's changes");
+    let is_noted = Some(leader.raft.pending_conf_index) >= first;
+    require!(ONE_CHANGE, is_noted, "the change in a batch is not pending");
+}
+
+/// Checks a node that knows no members: it never campaigns, but votes and answers its leader.
+fn check_uninitialized() {
+    let mut node = node(0);
+    let ticks = ticks_until(&mut node, |raft| raft.state != StateRole::Follower);
+    require!(PROMOTABLE, ticks.is_none(), "a node without members campaigns");
+    for msg_type in [MsgRequestPreVote, MsgRequestVote] {
+        let result = node.step(message(msg_type, 2, 1));
+        let grants = result.is_ok() && flush(&mut node).iter().any(|answer| !answer.reject);
+        require!(VOTES, grants, "a node without members refuses {msg_type:?}");
+    }
+}
+
+/// Checks the field of a vote request in which older versions have their priority.
+fn check_older_peers() {
+    for priority in [1, 2, 3, u64::MAX] {
+        let mut node = node(3);
+        node.set_priority(2);
+        let request = Message { deprecated_priority: priority, ..message(MsgRequestVote, 2, 1) };
+        let grants = node.step(request).is_ok() && node.raft.vote == 2;
+        require_eq!(PRIORITY, grants, priority >= 2, "the vote for deprecated_priority {priority}");
+        let sent = node.campaign().ok().and(node.raft.msgs.pop()).map(|it| it.deprecated_priority);
+        require_eq!(PRIORITY, sent, Some(2), "deprecated_priority of a request");
+    }
+}
+
+/// Returns the last entry that a follower is sent once it turns out to lack `count` entries.
+fn catch_up(count: usize, fetches_later: bool) -> Option<u64> {
+    let mut node = node(3);
+    make_leader(&mut node);
+    node.step(proposal(vec![Entry::default(); count])).ok()?;
+    flush(&mut node);
+    node.store().faults.borrow_mut().fetches_later = fetches_later;
+    node.step(Message { index: 1, ..message(MsgAppendResponse, 2, 1) }).ok()?;
+    for fetch in node.store().faults.take().fetches {
+        fetch.complete(&mut node);
+    }
+    let sent = node.raft.msgs.iter().filter(|message| message.to == 2);
+    sent.filter_map(|message| message.entries.last()).map(|entry| entry.index).max()
+}
