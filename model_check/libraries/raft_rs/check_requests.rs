@@ -127,7 +127,7 @@ impl Peer {
                 )
             };
             let is_confirmed = self.members().election_result(&confirms) == Some(true);
-            require!(READ_STATE, !is_confirmed, "a read stays pending, although it has a quorum");
+            require!(READ_QUORUM, !is_confirmed, "a read stays pending, although it has a quorum");
         }
     }
 

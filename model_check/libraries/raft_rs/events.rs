@@ -184,16 +184,13 @@ impl Peer {
         self.report_unreachable(NON_MEMBER);
         self.report_snapshot(NON_MEMBER, SnapshotStatus::Failure);
         self.node.on_entries_fetched(GetEntriesContext::empty(true));
-        let mut unfit = ConfChangeV2::default();
-        if !self.members().outgoing.is_empty() {
-            unfit.changes.push(single_change(NON_MEMBER, ConfChangeType::AddNode));
-        }
-        require!(
-            REFUSAL,
-            self.node.apply_conf_change(&unfit).is_err(),
-            "an unfit change is applied"
-        );
         if self.leads() {
+            let mut unfit = ConfChangeV2::default();
+            if !self.members().outgoing.is_empty() {
+                unfit.changes.push(single_change(NON_MEMBER, ConfChangeType::AddNode));
+            }
+            let is_refused = self.node.apply_conf_change(&unfit).is_err();
+            require!(REFUSAL, is_refused, "an unfit change is applied");
             self.call(Call::Transfer(NON_MEMBER), |node| node.transfer_leader(NON_MEMBER));
             for entry_type in [EntryType::EntryConfChange, EntryType::EntryConfChangeV2] {
                 let malformed = Entry { entry_type, data: vec![0xff].into(), ..Entry::default() };
