@@ -6,6 +6,7 @@ use crate::storage::{position_of, Store};
 use crate::Peer;
 use protobuf::Message as _;
 use raft::{prelude::*, util::entry_approximate_size, LightReady, SoftState, NO_LIMIT};
+use std::hash::{Hash, Hasher};
 
 /// What the application knows from the `Ready`s so far.
 pub struct Handed {
@@ -27,6 +28,13 @@ impl Handed {
         (raft.term, raft.vote) != (self.hard_state.term, self.hard_state.vote)
             || !raft.raft_log.unstable_entries().is_empty()
             || raft.snap().is_some()
+    }
+}
+
+impl Hash for Handed {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        let SoftState { leader_id, raft_state } = self.soft_state;
+        [self.hard_state.commit, leader_id, raft_state as u64, self.index].hash(hasher);
     }
 }
 

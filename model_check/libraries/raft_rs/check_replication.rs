@@ -130,18 +130,18 @@ impl Peer {
         let Some(answer) = done.made.first() else { return };
         let (log, requested) = (&self.node.raft.raft_log, done.before.requested_snapshot);
         if answer.request_snapshot != 0 {
-            require_eq!(
-                SNAPSHOT_REQUEST,
-                answer.request_snapshot,
-                requested,
-                "the requested index"
-            );
-            return;
+            let (index, expected) =
+                (answer.request_snapshot, (requested > 0).then(|| log.last_index()));
+            return require_eq!(SNAPSHOT_REQUEST, Some(index), expected, "the requested index");
         }
+        // The request may wait until this leader can serve it.
+        let can_be_served = done.before.committed == done.before.last_index
+            && log.match_term(done.before.committed, request.term);
+        let waits = !can_be_served && self.node.raft.pending_request_snapshot != 0;
         require!(
             SNAPSHOT_REQUEST,
-            requested == 0,
-            "the request for index {requested} is forgotten"
+            requested == 0 || waits,
+            "index {requested} is not asked for again"
         );
         require_eq!(FOLLOWER_COMMIT, answer.commit, log.committed, "the answer's commit index");
         if answer.reject {
@@ -162,7 +162,8 @@ impl Peer {
         if members.all().contains(&raft.id) && index >= requested.max(done.before.committed) {
             require_eq!(RESTORE, raft.raft_log.committed, index, "the commit index");
             let is_met = raft.snap().is_some() && raft.pending_request_snapshot == 0;
-            require!(SNAPSHOT_REQUEST, requested == 0 || is_met, "snapshot {index} is not taken");
+            let is_due = requested > 0 && index >= done.before.last_index;
+            require!(SNAPSHOT_REQUEST, !is_due || is_met, "snapshot {index} is not taken");
         }
     }
 }

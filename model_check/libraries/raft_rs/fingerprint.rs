@@ -28,6 +28,7 @@ impl Peer {
         [self.durable.hard_state.commit, raft.pending_conf_index, raft.leader_id].hash(hasher);
         [raft.heartbeat_elapsed(), raft.msgs.len(), raft.uncommitted_size()].hash(hasher);
         (raft.promotable(), raft.pending_request_snapshot, self.window, &self.groups).hash(hasher);
+        self.handed.hash(hasher);
         raft.store().faults.borrow().hash(hasher);
         for (id, appends) in self.in_flight.iter().filter(|(_, appends)| !appends.is_empty()) {
             (id, appends.len(), appends.front()).hash(hasher);

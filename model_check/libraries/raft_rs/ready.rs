@@ -50,7 +50,8 @@ impl Peer {
             true => self.settings.application.busy_disk == "wait" && !self.writes.is_empty(),
             false => self.settings.has("disk"),
         };
-        waits && self.handed.needs_sync(&self.node.raft)
+        let has_any = self.settings.application.late_ready && self.node.has_ready();
+        waits && (has_any || self.handed.needs_sync(&self.node.raft))
     }
 
     /// Takes the node's next `Ready`, and does or queues its work.

@@ -68,6 +68,7 @@ pub struct Application {
     pub busy_disk: &'static str,
     pub state_machine: &'static str,
     pub lazy_commit_index: bool,
+    pub late_ready: bool,
     pub advance_append: bool,
     pub async_fetch: PerServer<bool>,
     pub snapshot_source: &'static str,
@@ -280,6 +281,7 @@ impl Reader<'_> {
         let busy_disk = named("busy_disk", disks, "what an asynchronous Ready does during a write");
         let machine = named("state_machine", machines, "what a restart does to applied entries");
         let lazy = choice("lazy_commit_index", "a crash loses a write without must_sync");
+        let late = as_tikv("late_ready", "several events may share a Ready that has no write");
         let append = as_tikv("advance_append", "uses advance_append in place of advance");
         let fetch = as_tikv("async_fetch", "the storage returns LogTemporarilyUnavailable");
         let source = named("snapshot_source", sources, "the snapshot that the storage returns");
@@ -293,6 +295,7 @@ impl Reader<'_> {
             busy_disk: self.one_of(busy_disk, &disks)?,
             state_machine: self.one_of(machine.fixed(["rolls_back"]), &machines)?,
             lazy_commit_index: self.common(lazy)?,
+            late_ready: self.common(late.draw([false, false, true]))?,
             advance_append: self.common(append.fixed([true]))?,
             async_fetch: self.by_server(fetch.draw([false, false, true]), &[false], false)?,
             snapshot_source: self.one_of(source.preset(TIKV, "slow"), &sources)?,
