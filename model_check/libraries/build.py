@@ -50,6 +50,8 @@ def built(
     """
     tools, cache = TOOLCHAINS[choice.library.language], BuildCache(choice.name)
     variants, checkout = adapter_variants(choice.library), _read_checkout(choice, tools)
+    if checkout and (unreleased := choice.library.directory / "api" / "unreleased").is_dir():
+        variants.insert(0, {**variants[0], **read_files(unreleased)})
     key = _cache_key(choice, variants, checkout, instrumentation)
     try:
         while (build := cache.use(key, tools.program)) is None:
@@ -86,7 +88,7 @@ def adapter_variants(library: Library) -> list[Files]:
         common[protocol_file] = skeleton_files(library.language)[protocol_file].encode()
     del common[MANIFEST]
     apis = sorted(
-        library.directory.glob("api/*/"),
+        library.directory.glob("api/[0-9]*/"),
         key=lambda api: ([*map(int, re.findall(r"\d+", api.name))], api.name),
         reverse=True,
     )

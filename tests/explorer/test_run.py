@@ -57,8 +57,11 @@ UNRECORDED = {
     "hashicorp-raft",
     "microraft-waits-for-a-snapshot-that-nobody-sends",
     "openraft-removed-leader-restarts",
+    "raft-rs-priority-blocks-elections",
+    "raft-rs-read-in-a-joint-of-one",
+    "raft-rs-requested-snapshot-never-comes",
 }
-"""The pages without a run in the explorer: a library with threads, and two stalls."""
+"""The pages without a run in the explorer: a library with threads, and some stalls."""
 
 
 @pytest.mark.parametrize("name", sorted({page.stem for page in FINDINGS.glob("*.md")} - UNRECORDED))

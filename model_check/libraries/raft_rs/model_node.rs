@@ -158,14 +158,15 @@ fn check_uninitialized() {
     }
 }
 
-/// Checks the field of a vote request in which older versions have their priority.
+/// Checks positive priorities, which older versions have in another field of a vote request.
 fn check_older_peers() {
-    for priority in [1, 2, 3, u64::MAX] {
+    for (priority, old) in [(0, 1), (0, 2), (0, u64::MAX), (1, 1), (3, 3), (-1, 0)] {
         let mut node = node(3);
         node.set_priority(2);
-        let request = Message { deprecated_priority: priority, ..message(MsgRequestVote, 2, 1) };
+        let request =
+            Message { priority, deprecated_priority: old, ..message(MsgRequestVote, 2, 1) };
         let grants = node.step(request).is_ok() && node.raft.vote == 2;
-        require_eq!(PRIORITY, grants, priority >= 2, "the vote for deprecated_priority {priority}");
+        require_eq!(PRIORITY, grants, old >= 2, "the vote for priority {priority}, formerly {old}");
         let sent = node.campaign().ok().and(node.raft.msgs.pop()).map(|it| it.deprecated_priority);
         require_eq!(PRIORITY, sent, Some(2), "deprecated_priority of a request");
     }

@@ -34,6 +34,12 @@ def test_an_unknown_switch_is_named() -> None:
     ("name", "finding"),
     [
         ("reads-at-a-removed-leader", "violates: LinearizableReads"),
+        ("reads-at-a-demoted-leader", "violates: LinearizableReads"),
+        ("old-snapshot-meets-a-request", "violates: LeaderCompleteness"),
+        ("batch-after-an-empty-append", "violates: LeaderCompleteness"),
+        ("change-after-snapshot", "violates: MEMBERS-APPLIED"),
+        ("priority-in-term-0", "term should be set when sending"),
+        ("non-voter-campaigns", "violates: CAMPAIGN-MEMBER"),
         ("repeated-read", "violates: LinearizableReads"),
         ("repeated-read-of-a-follower", "violates: READ-REPLY"),
         ("lease-read", "violates: LinearizableReads"),
@@ -55,6 +61,23 @@ def test_deposing_a_removed_leader_avoids_its_bugs(name: str) -> None:
     assert replayed(name, "--option=with=step_down")[0] == 0
 
 
+def test_dropping_replaced_entries_is_a_workaround_that_can_be_turned_on() -> None:
+    assert replayed("change-after-snapshot", "--option=drop_replaced_entries=true")[0] == 0
+
+
+@pytest.mark.parametrize(
+    ("option", "remedy"),
+    [
+        ("busy_disk=never", "use queue, merge, wait"),
+        ("max_size_per_msg=big", "give a number, or NO_LIMIT"),
+        ("max_inflight_msgs=0", "must be greater than 0"),
+    ],
+)
+def test_a_wrong_setting_is_refused(option: str, remedy: str) -> None:
+    code, text = replayed("repeated-read", f"--option={option}")
+    assert (code > 1, remedy in text) == (True, True), text
+
+
 def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
     schedule = FILES / "commits-by-pre-vote.txt"
     assert replayed(schedule)[0] == 0
@@ -63,7 +86,7 @@ def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
 
 def test_the_bugs_show_without_raft_ref() -> None:
     with project("raft-rs", {"tests/bugs.rs": FILES / "bugs.rs"}) as cargo:
-        assert "5 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
+        assert "8 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
 
 
 def test_the_self_test_notices_a_repeat_that_skips_its_events() -> None:

@@ -37,6 +37,9 @@ impl Cluster {
         let node = &mut self.nodes[id as usize - 1];
         while node.has_ready() {
             let mut ready = node.ready();
+            if !ready.snapshot().is_empty() {
+                node.store().wl().apply_snapshot(ready.snapshot().clone()).unwrap();
+            }
             node.store().wl().append(ready.entries()).unwrap();
             if let Some(hard_state) = ready.hs() {
                 node.store().wl().set_hardstate(hard_state.clone());
@@ -72,13 +75,20 @@ impl Cluster {
         }
     }
 
+    /// Delivers the messages of one server, but not the answers.
+    fn deliver_from(&mut self, id: u64) {
+        self.process_readies(id);
+        for message in std::mem::take(&mut self.in_flight) {
+            self.node(message.to).step(message).unwrap();
+        }
+    }
+
     fn elect(&mut self, id: u64, reachable: &[u64]) {
         self.node(id).campaign().unwrap();
         self.settle(reachable);
     }
 
-    fn remove_leader(&mut self, node_id: u64) {
-        let change_type = ConfChangeType::RemoveNode;
+    fn change_leader(&mut self, node_id: u64, change_type: ConfChangeType) {
         let change = ConfChange { node_id, change_type, ..Default::default() };
         self.node(node_id).propose_conf_change(vec![], change).unwrap();
     }
@@ -98,6 +108,14 @@ impl Cluster {
         self.in_flight.iter().rfind(|m| m.from == id).unwrap().clone()
     }
 
+    /// Elects server 3 without server 1, and returns whether the two commit different entries.
+    fn loses_entry(&mut self, index: u64) -> bool {
+        self.elect(3, &[2, 3]);
+        self.write(3, &[2, 3]);
+        let [old, new] = [0, 2].map(|slot| &self.nodes[slot].raft.raft_log);
+        old.committed.min(new.committed) >= index && old.term(index) != new.term(index)
+    }
+
     fn index_of_read(&mut self, id: u64, context: &[u8]) -> u64 {
         self.process_readies(id);
         self.reads.iter().find(|read| read.request_ctx == context).unwrap().index
@@ -105,10 +123,10 @@ impl Cluster {
 }
 
 #[test]
-fn a_removed_leader_answers_a_stale_read() {
+fn a_demoted_leader_answers_a_stale_read() {
     let mut cluster = Cluster::new(&[1, 2], &[]);
     cluster.elect(1, &[1, 2]);
-    cluster.remove_leader(1);
+    cluster.change_leader(1, ConfChangeType::AddLearnerNode);
     cluster.settle(&[1, 2]);
     cluster.elect(2, &[2]);
     let written = cluster.write(2, &[2]);
@@ -121,7 +139,7 @@ fn a_removed_leader_answers_a_stale_read() {
 fn a_removed_leader_panics_when_it_commits() {
     let mut cluster = Cluster::new(&[1, 2, 3], &[]);
     cluster.elect(1, &[1, 2, 3]);
-    cluster.remove_leader(1);
+    cluster.change_leader(1, ConfChangeType::RemoveNode);
     cluster.write(1, &[1, 2, 3]);
 }
 
@@ -185,4 +203,69 @@ fn a_lease_outlasts_the_next_election() {
     let written = cluster.write(2, &[2, 3]);
     cluster.node(1).read_index(b"read".to_vec());
     assert!(cluster.index_of_read(1, b"read") < written);
+}
+
+#[test]
+fn an_old_snapshot_discards_a_committed_entry() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    cluster.elect(1, &[1, 2, 3]);
+    cluster.node(2).request_snapshot().unwrap();
+    let request = cluster.last_from(2);
+    cluster.node(1).step(request).unwrap();
+    let old_snapshot = cluster.last_from(1);
+
+    // Server 2 forgets its request in a restart. The snapshot is late, and reported as failed.
+    cluster.in_flight.clear();
+    *cluster.node(2) = start(2, cluster.node(2).store().clone());
+    cluster.node(1).report_snapshot(2, SnapshotStatus::Failure);
+    cluster.node(1).ping();
+    cluster.node(1).skip_bcast_commit(true);
+    let written = cluster.write(1, &[1, 2]);
+    cluster.node(2).request_snapshot().unwrap();
+    cluster.node(2).step(old_snapshot).unwrap();
+    assert!(cluster.loses_entry(written));
+}
+
+#[test]
+fn a_batch_commits_an_entry_that_only_the_leader_has() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    cluster.node(1).set_batch_append(true);
+    cluster.elect(1, &[1, 2, 3]);
+    cluster.node(1).propose(vec![], b"kept".to_vec()).unwrap();
+    cluster.node(1).ping();
+    cluster.deliver_from(1);
+    cluster.process_readies(3);
+    let heartbeat_answer = cluster.last_from(2);
+    cluster.in_flight.clear();
+
+    // These three calls share one Ready.
+    cluster.node(1).step(heartbeat_answer).unwrap();
+    cluster.node(1).report_unreachable(2);
+    cluster.node(1).propose(vec![], b"lost".to_vec()).unwrap();
+    cluster.settle(&[1, 2]);
+    assert!(cluster.loses_entry(3));
+}
+
+#[test]
+fn an_old_change_alters_the_members_of_a_snapshot() {
+    let mut node = start(2, MemStorage::new_with_conf_state(([1, 2], [])));
+    let change_type = ConfChangeType::AddLearnerNode;
+    let change = ConfChange { node_id: 3, change_type, ..Default::default() };
+    let (entry_type, data) = (EntryType::EntryConfChange, change.write_to_bytes().unwrap().into());
+    let from_leader =
+        |msg_type| Message { msg_type, from: 1, to: 2, term: 1, ..Default::default() };
+    let entries = vec![Entry { index: 1, term: 1, entry_type, data, ..Default::default() }].into();
+    node.step(Message { entries, commit: 1, ..from_leader(MessageType::MsgAppend) }).unwrap();
+    let ready = node.ready();
+    node.store().wl().append(ready.entries()).unwrap();
+    assert_eq!(node.advance_append(ready).committed_entries().len(), 1);
+
+    // Before the apply thread has its turn, a snapshot arrives in which server 3 is a voter.
+    let mut message = from_leader(MessageType::MsgSnapshot);
+    let snapshot = message.mut_snapshot().mut_metadata();
+    (snapshot.index, snapshot.term) = (2, 1);
+    snapshot.set_conf_state(([1, 2, 3], []).into());
+    node.step(message).unwrap();
+    assert!(node.raft.prs().conf().voters().contains(3));
+    assert_eq!(node.apply_conf_change(&change).unwrap().learners, [3]);
 }
