@@ -89,9 +89,8 @@ def test_a_bug_shows_behind_a_minor_promise_and_the_same_run_passes_without_it(b
 
 @pytest.mark.parametrize("line", ["settle", "heal"])
 def test_due_events_wait_in_a_schedule_until_it_settles_or_heals(line):
-    result = play(
-        "none", f"{FETCHING}deliver all 1 -> 2\nexpect last 2 = 0\n{line}\nexpect last 2 > 0"
-    )
+    waiting = f"{FETCHING}deliver all 1 -> 2\nexpect last 2 = 0"
+    result = play("none", f"{waiting}\n{line}\nexpect commit 1 > 0\nexpect term 1 = 1")
     assert result.verdict == "played"
 
 
