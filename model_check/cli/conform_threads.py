@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -18,6 +19,7 @@ from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.exit_codes import exit_code
 from model_check.cli.known_bugs import BugNames
 from model_check.cli.ladder import MOST_WORKERS, LadderOptions
+from model_check.cli.locations import package_folder
 from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.budget import deadline_of
 from model_check.cli.options.library import library_command
@@ -30,10 +32,16 @@ from model_check.findings.known import unknown_first
 from model_check.findings.races import accepts
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.machine import cores
+from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.junit import causes_as_junit
 from model_check.libraries.catalogue import LibraryChoice, LibraryError
 from model_check.libraries.known_bugs import known_bugs_of
+from model_check.libraries.locating.location import CauseLocation
+from model_check.libraries.locating.locator import probe_table_of
+from model_check.libraries.locating.stacks import library_stack
 from model_check.oracle.play.plan import Plan
+from model_check.present.text.locations import location_annotations
+from model_check.wiretap.runner.process import printed_text
 from model_check.wiretap.threaded.against import ThreadedBase
 from model_check.wiretap.threaded.answer import cause_texts, threaded_answer, threaded_lines
 from model_check.wiretap.threaded.causes import FoundCause
@@ -44,7 +52,7 @@ from model_check.wiretap.threaded.plan import (
     carry_out,
     findings_of_seed,
 )
-from model_check.wiretap.threaded.report import threaded_report
+from model_check.wiretap.threaded.report import ThreadedReport, threaded_report
 from raft_ref.entry.github import annotation
 
 _APPLICABLE = frozenset(
@@ -95,8 +103,9 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
         with usable(Path(keep)):
             Path(keep).mkdir(parents=True, exist_ok=True)
     base = options.base.built(library)
+    harness = library_command(library)
     runs = ThreadedPlan(
-        harness=Path((coverage.command if coverage else library_command(library))[0]),
+        harness=Path((coverage.command if coverage else harness)[0]),
         unusual=frozenset(library.library.unusual_conditions),
         runs=RUNS[ladder.depth],
         seed=plan.seed,
@@ -117,17 +126,36 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
     report = threaded_report(outcome, library)
     if coverage:
         report = structs.replace(report, code_coverage=coverage.write())
+    report = structs.replace(report, locations=[*_crash_locations(report, harness)])
     has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]
     inconclusive_reason = report.reason if report.verdict == "inconclusive" else None
     ladder.write_junit(causes_as_junit(texts, inconclusive_reason, report.against))
     if has_stdout:
         show_lines(partial(threaded_answer, report, outcome), threaded_lines(report, outcome))
     if options.github and report.verdict != "conforms":
-        for text in texts or [f"{report.verdict}: {report.reason}"]:
-            title, _, details = text.partition(": ")
-            is_error = bool(texts or inconclusive_reason)
-            click.echo(annotation(title, details, is_error=is_error), err=not has_stdout)
+        _annotate(report, texts, err=not has_stdout)
     return exit_code(is_wrong=bool(texts), is_unfinished=inconclusive_reason is not None)
+
+
+def _crash_locations(report: ThreadedReport, harness: Sequence[str]) -> Iterator[CauseLocation]:
+    """Yield the library's stack for each cause that is a crash."""
+    library = report.library.library
+    table = probe_table_of(library, harness)
+    for number, cause in enumerate(report.causes, start=1):
+        if table and cause.violates == TOTALITY and cause.output:
+            stack = library_stack(printed_text(Path(cause.output)), table, library)
+            yield CauseLocation(cause=number, stack=stack).below(package_folder(report.library))
+
+
+def _annotate(report: ThreadedReport, texts: Sequence[str], *, err: bool) -> None:
+    """Print GitHub annotations for the ``texts`` of the causes, and at the lines of crashes."""
+    for text in texts or [f"{report.verdict}: {report.reason}"]:
+        title, _, details = text.partition(": ")
+        is_error = bool(texts) or report.verdict == "inconclusive"
+        click.echo(annotation(title, details, is_error=is_error), err=err)
+    for location in report.locations if report.library.source else ():
+        for line in location_annotations(location, report.causes[location.cause - 1].summary):
+            click.echo(line, err=err)
 
 
 def replay_threads(library: LibraryChoice, name: str, sinks: Sinks) -> int:

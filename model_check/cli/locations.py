@@ -30,8 +30,8 @@ def located(text: VerdictText, base: tuple[str, ...] | None = None) -> VerdictTe
             for cause, index in enumerate(worst_findings(text), start=1):
                 run = text.findings[index].run
                 breach = explained_finding(text, *text.costed[index]).breach
-                if decisive := breach.action if breach else len(run.moments):
-                    location = locator.locate(cause, run, decisive).below(folder)
+                if run.moments:
+                    location = locator.locate(cause, run, breach).below(folder)
                     text = replace(text, located={**text.located, index: location})
     except (LibraryError, AdapterFailed, OSError, KeyboardInterrupt) as error:
         note = Note(f"not all causes were located in the source: {str(error) or 'interrupted'}")

@@ -16,6 +16,7 @@ from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform import JudgeOptions, adapter_failed
 from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.locations import located
 from model_check.cli.options.groups import (
     pass_options,
 )
@@ -171,20 +172,23 @@ def _play(
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks)
     report = partial(played_schedule_report, played)
-    sinks.show(*_with_known(report, text_of_schedule(played), known), partial(_show_played, played))
+    sinks.show(*_completed(report, text_of_schedule(played), known), partial(_show_played, played))
     return EXIT_CODES[played.verdict]
 
 
-def _with_known(
+def _completed(
     report: Callable[[], Report], text: VerdictText, known: ReplayBaseline
 ) -> tuple[Callable[[], Report], VerdictText]:
-    """Return the report and the text of a replay, with what the baseline has accepted."""
+    """Return the report and the text of a replay, with locations and the accepted findings."""
+    text = located(text)
     if not known.entries:
-        return report, text
+        return lambda: structs.replace(report(), locations=text.locations), text
     text = with_baseline(text, known.seen, known.entries, is_complete=None)
     verdict = {"verdict": text.verdict} if text.verdict == "violates" else {}
     entries = known_parts(known.entries, known.seen)
-    return lambda: structs.replace(report(), baseline=entries, **verdict), text
+    return lambda: structs.replace(
+        report(), baseline=entries, locations=text.locations, **verdict
+    ), text
 
 
 def _show_played(played: PlayedSchedule, text: VerdictText, rendering: Rendering) -> None:
@@ -202,7 +206,7 @@ def _show_replay(
     if redone.verdict is None and (left := schedule.actions[len(redone.run.moments) :]):
         redone = replace(redone, run=replace(redone.run, not_enabled=left[0]))  # a known crash
     report = partial(conform_replay_report, redone)
-    sinks.show(*_with_known(report, text_of_replay(redone), known), show_replay)
+    sinks.show(*_completed(report, text_of_replay(redone), known), show_replay)
     return 0 if redone.verdict is None else EXIT_CODES[redone.verdict]
 
 

@@ -8,12 +8,13 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from model_check.drive.configurations import voters_at_start
+from model_check.kernel.monitor import TOTALITY
 from model_check.libraries.build import TOOLCHAINS
 from model_check.libraries.catalogue import Library, LibraryError
 from model_check.libraries.locating.changes import changed_lines
 from model_check.libraries.locating.location import CauseLocation, CodePlace
-from model_check.libraries.locating.ranking import SuspectFunction, ranked_functions, step_weights
-from model_check.libraries.locating.recording import StepSpectrum, passing_spectra, run_spectra
+from model_check.libraries.locating.ranking import FunctionRanking, SuspectFunction, step_weights
+from model_check.libraries.locating.recording import passing_spectra, run_spectra
 from model_check.libraries.locating.stacks import library_stack
 from model_check.libraries.probes.table import ProbeTable, read_probe_table
 from model_check.libraries.source_code import SourceFunction
@@ -25,6 +26,7 @@ from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.age import age_of
+from spec.monitor.run import RuleViolation
 
 MOST_FUNCTIONS = 5
 
@@ -43,8 +45,8 @@ class FindingLocator:
     base: tuple[str, ...] | None = None
     """The command of the adapter for the library as it was before the user's change."""
 
-    def locate(self, cause: int, run: ForeignReplay, decisive: int) -> CauseLocation:
-        """Return the location of a finding, given the number of the action to blame in its run.
+    def locate(self, cause: int, run: ForeignReplay, breach: RuleViolation | None) -> CauseLocation:
+        """Return the location of a finding, given the broken rule to blame in its run, if any.
 
         Raises:
             LibraryError: if the build has no probes.
@@ -52,12 +54,15 @@ class FindingLocator:
         """
         table, setup = self._table, self._setup_of(run)
         steps, printed = run_spectra(setup, table, run)
-        outcome = run.moments[-1].outcome
-        has_failed = outcome is not None and outcome.failure is not None
-        stack = library_stack(printed, table, self.library) if has_failed else []
-        suspects = ranked_functions(table, steps, step_weights(run, decisive), self._passing)
+        assert run.violation is not None
+        violated, explanation = run.violation.property, run.violation.explanation
+        crash = f"{explanation}\n{printed}" if violated == TOTALITY else ""
+        stack = library_stack(crash, table, self.library)
+        weights = step_weights(run, breach.action if breach else len(run.moments))
+        words = f"{breach.rule.id} {breach.mismatch}" if breach else explanation
+        suspects = self._ranking.suspects(steps, weights, words)
         diverges_at = self._divergence(setup, run)
-        probes = (table.probes[block] for block in steps[diverges_at].blocks) if diverges_at else ()
+        probes = (table.probes[block] for block in steps[diverges_at]) if diverges_at else ()
         diverging = {table.function_at(probe.file, probe.line) for probe in probes}
         changed = self._changed.keys()
         first = changed & diverging
@@ -72,7 +77,7 @@ class FindingLocator:
         )
 
     def _place_of(self, suspect: SuspectFunction) -> CodePlace:
-        """Return the suspicious line, or in a changed function the change that is nearest to it."""
+        """Return the suspicious line, or in a changed function the nearest change."""
         function, changes = suspect.function, self._changed.get(suspect.function, [])
         line = min(changes, key=lambda line: abs(line - suspect.line), default=suspect.line)
         return CodePlace(name=function.name, file=function.file, line=line, changed=bool(changes))
@@ -85,8 +90,8 @@ class FindingLocator:
         return table
 
     @cached_property
-    def _passing(self) -> list[StepSpectrum]:
-        return passing_spectra(self.setup, self._table)
+    def _ranking(self) -> FunctionRanking:
+        return FunctionRanking(self._table, passing_spectra(self.setup, self._table))
 
     @cached_property
     def _changed(self) -> dict[SourceFunction, list[int]]:

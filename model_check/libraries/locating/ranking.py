@@ -4,23 +4,32 @@ A block of code is suspicious if few passing steps execute it, and a step near t
 Classic formulas such as Ochiai's consider only the failing step. But a Raft bug often spoils hidden
 state some steps earlier, and a shortened run needs all its steps, so each has a weight. A missing
 line has no block, so a function collects the suspicion of all the blocks that it has executed.
+
+The text of a block counts too, as in localisation by information retrieval: long blocks, those that
+assign to a field, and those that share words with the finding are likelier. The constants were
+chosen on planted bugs; see ``docs/reference/locations.md``.
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
+from math import sqrt
 from typing import NamedTuple
 
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
-from model_check.libraries.locating.recording import StepSpectrum
+from model_check.kernel.monitor import TOTALITY
 from model_check.libraries.probes.table import ProbeTable
-from model_check.libraries.source_code import SourceFunction
+from model_check.libraries.source_code import SourceFunction, code_lines
 from model_check.oracle.adapter.observed import ForeignReplay
 
-SAME_SERVER, OTHER_SERVER = 0.4, 0.1
+SAME_SERVER, OTHER_SERVER = 0.3, 0.05
 """The weights of the steps before the decisive step, whose own weight is 1."""
+LEAST_SHARE, RARITY_EXPONENT = 0.002, 0.6
+"""A block's score is divided by a power of the share of the passing steps that execute it."""
+_ASSIGNS_FIELD = re.compile(r"[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
 
 
 class SuspectFunction(NamedTuple):
@@ -33,9 +42,9 @@ class SuspectFunction(NamedTuple):
 
 
 def step_weights(run: ForeignReplay, decisive: int) -> list[float]:
-    """Return the weight of the servers' start, and of each action up to the ``decisive`` one.
+    """Return the weight of the servers' start, and of each action, given the ``decisive`` one.
 
-    In a stall, all steps that repeat are decisive.
+    In a stall, all steps that repeat are decisive. So is a crash, also after a broken rule.
     """
     if isinstance(stall := run.violation, Stall):
         first = stall.begins if stall.cycle is None else stall.cycle
@@ -46,28 +55,68 @@ def step_weights(run: ForeignReplay, decisive: int) -> list[float]:
     for moment in earlier:
         is_sender = moment.outcome is not None and received in moment.outcome.messages
         weights.append(SAME_SERVER if is_sender or moment.node == last.node else OTHER_SERVER)
-    return [*weights, 1.0]
+    weights += [1.0] + [OTHER_SERVER] * (len(run.moments) - decisive)
+    if run.violation is not None and run.violation.property == TOTALITY:
+        weights[-1] = 1.0
+    return weights
 
 
-def ranked_functions(
-    table: ProbeTable,
-    steps: Sequence[StepSpectrum],
-    weights: Sequence[float],
-    passing: Sequence[StepSpectrum],
-) -> list[SuspectFunction]:
-    """Return the functions that the ``steps`` with ``weights`` execute, most suspicious first."""
-    counts = Counter(block for step in passing for block in step.blocks)
-    scores = defaultdict[int, float](float)
-    for step, weight in zip(steps, weights, strict=False):
-        for block in step.blocks:
-            scores[block] = max(scores[block], weight / (5 + counts[block]) ** 0.7)
-    by_function = defaultdict[SourceFunction, list[tuple[float, int]]](list)
-    for block, score in sorted(scores.items()):
-        probe = table.probes[block]
-        if function := table.function_at(probe.file, probe.line):
-            by_function[function].append((score, probe.line))
-    suspects = (
-        SuspectFunction(function, max(blocks)[1], sum(score for score, _ in blocks))
-        for function, blocks in by_function.items()
-    )
-    return sorted(suspects, key=lambda suspect: -suspect.score)
+class FunctionRanking:
+    """Ranks the functions of one build, given the blocks that each ``passing`` step executes."""
+
+    def __init__(self, table: ProbeTable, passing: Sequence[Set[int]]) -> None:
+        self._table, self._code = table, _code_of_blocks(table)
+        self._counts = Counter(block for step in passing for block in step)
+        self._steps = max(len(passing), 1)
+
+    def suspects(
+        self, steps: Sequence[Set[int]], weights: Sequence[float], description: str
+    ) -> list[SuspectFunction]:
+        """Return the functions that the ``steps`` of a finding execute, most suspicious first."""
+        heaviest: dict[int, float] = {}
+        for step, weight in zip(steps, weights, strict=True):
+            heaviest |= {block: weight for block in step if weight > heaviest.get(block, 0)}
+        stems = _stems(description)
+        by_function = defaultdict[SourceFunction, list[tuple[float, int]]](list)
+        for block, weight in sorted(heaviest.items()):
+            probe = self._table.probes[block]
+            if function := self._table.function_at(probe.file, probe.line):
+                rarity = (LEAST_SHARE + self._counts[block] / self._steps) ** -RARITY_EXPONENT
+                score = weight * rarity * _prior(self._code[block], function.name, stems)
+                by_function[function].append((score, probe.line))
+        suspects = (
+            SuspectFunction(function, max(blocks)[1], sum(score for score, _ in blocks))
+            for function, blocks in by_function.items()
+        )
+        return sorted(suspects, key=lambda suspect: -suspect.score)
+
+
+def _prior(code: Sequence[str], function: str, stems: Set[str]) -> float:
+    """Return the factor for the text of a block, given the ``stems`` of the finding's words."""
+    shared = len(_stems(" ".join([function, *code])) & stems)
+    assigns = any(map(_ASSIGNS_FIELD.match, code))
+    return sqrt(len(code) or 1) * (1 + assigns) * (1 + 2 * min(shared, 2))
+
+
+def _stems(text: str) -> set[str]:
+    """Return the first five letters of each word of at least four, also within identifiers.
+
+    >>> sorted(_stems("COMMIT-OWN-TERM: log.committed < lastIndex"))
+    ['commi', 'index', 'last', 'term']
+    """
+    return {word[:5].lower() for word in re.findall(r"[A-Za-z][a-z]{3,}|[A-Z]{4,}", text)}
+
+
+def _code_of_blocks(table: ProbeTable) -> defaultdict[int, list[str]]:
+    """Return the lines of each block, without those of inner blocks and those of mere brackets."""
+    owners: dict[tuple[str, int], int] = {}
+    for block, probe in sorted(
+        enumerate(table.probes), key=lambda it: it[1].line - it[1].last_line
+    ):
+        owners |= {(probe.file, line): block for line in range(probe.line, probe.last_line + 1)}
+    lines = {file: code_lines(file, text) for file, text in table.sources.items()}
+    code = defaultdict[int, list[str]](list)
+    for (file, line), block in owners.items():
+        # A //line directive in Go may name a line that the file does not have.
+        code[block] += (text for text in lines[file][line - 1 : line] if text.strip("(){};,"))
+    return code

@@ -12,29 +12,26 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from pathlib import Path
 from tempfile import NamedTemporaryFile
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.servers import Stepped
 from model_check.libraries.probes.table import VARIABLE, ProbeTable
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, ObservedState
+from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import ForeignMessage
-from raft_ref import NodeId, Receive
+from raft_ref import NodeId
 
-PASSING_STEPS = 2500
+PASSING_STEPS = 800
 """The number of random steps with which findings are compared."""
 _WITH_STACKS = 'export RAFT_REF_STACKS=1; exec "$@" 2>>"$0"'
 
 
-class StepSpectrum(NamedTuple):
-    """The blocks that one step has executed."""
-
-    blocks: frozenset[int]
-    kind: tuple[str, ...] = ()
-    """The role of the server and the class of the event or message. Similar steps share it."""
+StepSpectrum: TypeAlias = frozenset[int]
+"""The blocks that one step has executed."""
 
 
 class RunSpectra(NamedTuple):
@@ -52,7 +49,7 @@ class _ProbedServers(AdapterServers):
     def __init__(self, setup: ForeignSetup, hits: mmap.mmap) -> None:
         super().__init__(setup)
         self._hits = hits
-        self.spectra = [StepSpectrum(self._blocks())]
+        self.spectra = [self._blocks()]
 
     def _blocks(self) -> frozenset[int]:
         return frozenset(hit.start() for hit in re.finditer(b"\1", self._hits[:]))
@@ -62,9 +59,7 @@ class _ProbedServers(AdapterServers):
     ) -> Stepped[ForeignMessage]:
         self._hits[:] = bytes(len(self._hits))
         stepped = super()._step(node, state, event)
-        seen = stepped.step.event
-        parts = state.role, seen.message if isinstance(seen, Receive) else seen
-        self.spectra.append(StepSpectrum(self._blocks(), (*(type(it).__name__ for it in parts),)))
+        self.spectra.append(self._blocks())
         return stepped
 
     def repeat(self, run: ForeignReplay, errors: Path) -> None:
@@ -73,9 +68,11 @@ class _ProbedServers(AdapterServers):
             if number == len(run.moments):
                 errors.write_bytes(b"")
             if (happened := local_event(moment.action)) and moment.before is not None:
-                self._step(happened[0], moment.before, happened[1])
+                failure = self._step(happened[0], moment.before, happened[1]).failure
+                if failure is not None and number < len(run.moments):
+                    raise AdapterFailed(f"a server now fails at action {number} ({failure})")
             else:
-                self.spectra.append(StepSpectrum(frozenset()))
+                self.spectra.append(frozenset())
 
 
 class _PassingSearch(GuidedSearch[ForeignMessage]):

@@ -43,7 +43,8 @@ def _stacks(printed: str, table: ProbeTable, language: str) -> Iterator[list[tup
     elif language == "rust":
         for stack in re.split(r"(?m)^ +0: ", printed):
             frames = re.findall(r"(?m)^ +at (.+?):(\d+)", stack)
-            yield [(library_file(table, path), line) for path, line in frames]
+            others = ((library_file(table, path), line) for path, line in frames)
+            yield [*_panic_site(printed, stack, table), *others]
     else:
         for thrown in re.split(r"(?m)^(?!\s|Caused by)", printed):
             for stack in reversed(thrown.split("\nCaused by")):  # the root cause is the last
@@ -52,3 +53,15 @@ def _stacks(printed: str, table: ProbeTable, language: str) -> Iterator[list[tup
                     (f"{SOURCES}/{package.replace('.', '/')}/{file}", line)
                     for package, file, line in frames
                 ]
+
+
+def _panic_site(printed: str, stack: str, table: ProbeTable) -> Iterator[tuple[str, str]]:
+    """Yield the place in the message of a Rust panic, if its function is on the ``stack``.
+
+    If a macro panics, the frame has the line of the macro's definition instead.
+    """
+    for name, line in re.findall(r"panic at (\w+\.rs):(\d+)", printed)[:1]:
+        for file in table.sources:
+            function = table.function_at(file, int(line)) if file.endswith(f"/{name}") else None
+            if function and re.search(rf":[ :]{function.name.rpartition(':')[2]}\b", stack):
+                yield file, line

@@ -22,6 +22,7 @@ from model_check.findings.promises import LibraryPromise, promise_of
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.signature import Baseline
 from model_check.libraries.catalogue import LibraryChoice, choice_of
+from model_check.libraries.locating.location import CauseLocation
 from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import (
@@ -269,6 +270,7 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
     """The action that could not happen. The verdict is then inconclusive."""
     library: CheckedLibrary = None
     baseline: Sequence[KnownPart] = ()
+    locations: Sequence[CauseLocation] = ()
 
 
 class FailureReport(Report, frozen=True, kw_only=True):

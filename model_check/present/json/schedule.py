@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Literal
 
+from model_check.libraries.locating.location import CauseLocation
 from model_check.oracle.schedules.interpreter import PlayedSchedule, ScheduleVerdict
 from model_check.present.json.conform import (
     CheckedLibrary,
@@ -37,6 +38,7 @@ class PlayedScheduleReport(Report, frozen=True, kw_only=True):
     """The properties and rules that could not be checked, and what was not observable."""
     library: CheckedLibrary = None
     baseline: Sequence[KnownPart] = ()
+    locations: Sequence[CauseLocation] = ()
 
 
 def played_schedule_report(played: PlayedSchedule) -> PlayedScheduleReport:

@@ -93,14 +93,19 @@ class EndedRun:
 
     def output(self) -> str:
         """Return the end of what the process has printed."""
-        with self.printed.open("rb") as file:
-            file.seek(max(0, self.printed.stat().st_size - _TAIL_BYTES))
-            return _WRITE_HEADER.sub(b"", file.read()).decode("utf-8", "replace")
+        return printed_text(self.printed)
 
     def discard(self) -> None:
         """Delete the run's files."""
         self.wire.unlink()
         self.printed.unlink()
+
+
+def printed_text(path: Path) -> str:
+    """Return the end of the file with a process's output, without the headers of virtual time."""
+    with path.open("rb") as file:
+        file.seek(max(0, path.stat().st_size - _TAIL_BYTES))
+        return _WRITE_HEADER.sub(b"", file.read()).decode("utf-8", "replace")
 
 
 def run_once(

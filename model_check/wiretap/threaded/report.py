@@ -16,6 +16,7 @@ from model_check.findings.promises import LibraryPromise
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.libraries.catalogue import LibraryChoice
 from model_check.libraries.coverage.meter import CodeCoverage
+from model_check.libraries.locating.location import CauseLocation
 from model_check.present.json.against import AgainstPart, against_part
 from model_check.present.json.conform import KnownPart, known_parts
 from model_check.present.json.report import Count, Report, ReportPart
@@ -92,6 +93,7 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     """The reasons why the check is incomplete."""
     baseline: Sequence[KnownPart]
     against: AgainstPart | None = None
+    locations: Sequence[CauseLocation] = ()
     code_coverage: CodeCoverage | None = None
 
 
