@@ -5,9 +5,9 @@ compared by frequency: the settings of their runs are repeated on both builds, i
 with fresh schedules. The runs that raised the suspicion are no part of this test.
 
 The test is sequential, by betting. Its hypothesis is that the changed build shows the kind at most
-`MARGIN` times as often as the base. Each pair multiplies the *evidence* by a factor whose mean is
-then at most 1. By Ville's inequality, the evidence reaches `SIGNIFICANT` with a probability of at
-most its inverse, whenever the test stops.
+`MARGIN` times as often as the base; or just as often, while the base has never shown it. Each pair
+multiplies the *evidence* by a factor whose mean is then at most 1. By Ville's inequality, the
+evidence reaches `SIGNIFICANT` with a probability of at most its inverse, whenever the test stops.
 
 A kind is new if it gets that far. It is also new if it is no known bug, and the base shows it in no
 run at all, which is the standard for a stepped library, too. Its text then says what was tried.
@@ -69,6 +69,11 @@ class PairedTest:
     base: int = 0
     evidence: float = 1
 
+    @property
+    def lead(self) -> int:
+        """The number of the changed build's findings beyond what the margin allows."""
+        return max(0, self.changed - self.margin * self.base)
+
     def add(self, *, in_changed: bool, in_base: bool) -> None:
         """Count a pair of runs."""
         self.pairs += 1
@@ -84,6 +89,8 @@ class _KindRecord:
     """Whether all its findings fit known bugs."""
     is_judged: bool = False
     why_new: str = ""
+    is_absent: bool = False
+    """Whether it was called new because the base had never shown it."""
 
 
 class FrequencyComparison:
@@ -141,26 +148,33 @@ class FrequencyComparison:
         self._run_base(sample)
         for kind, record in self._kinds.items():
             self._judge(kind, record, sample)
+        for kind, record in self._kinds.items():
+            # The pairs of a later test may have shown that the base has it after all.
+            if record.is_absent and self._in_base(kind, self._of_base):
+                self._judge(kind, record, sample)
 
     def _judge(self, kind: _Kind, record: _KindRecord, sample: Sequence[int]) -> None:
+        record.why_new, record.is_absent = "", False
         for seed in record.seeds[:OWN_SEEDS]:
             if not self._in_base(kind, self._of_base):
                 self._run_base([seed])
-        is_in_base = bool(self._in_base(kind, self._of_base))
-        if not (is_in_base or record.is_known):
-            test = self._tested(kind, record, PairedTest(margin=1), MOST_PAIRS)
-            if not (is_in_base := bool(test.base)):
-                record.why_new = self._describe(kind, test)
-        expected = SAMPLED * max(self._in_base(kind, sample), is_in_base / 2)
-        if not record.why_new and len(record.seeds) > MARGIN * expected:
-            test = self._tested(kind, record, PairedTest(MARGIN), PAIRS_AT_ONCE * len(record.seeds))
+        pairs = PAIRS_AT_ONCE * len(record.seeds)
+        if not self._in_base(kind, self._of_base):
+            test = self._tested(
+                kind, record, PairedTest(1), pairs if record.is_known else MOST_PAIRS
+            )
+            if not test.base and (test.evidence >= SIGNIFICANT or not record.is_known):
+                record.why_new, record.is_absent = self._describe(kind, test), True
+        expected = SAMPLED * (self._in_base(kind, sample) or 0.5)
+        if self._in_base(kind, self._of_base) and len(record.seeds) > MARGIN * expected:
+            test = self._tested(kind, record, PairedTest(MARGIN), pairs)
             record.why_new = self._describe(kind, test) if test.evidence >= SIGNIFICANT else ""
         record.is_judged = True
 
     def _tested(self, kind: _Kind, record: _KindRecord, test: PairedTest, pairs: int) -> PairedTest:
         """Return ``test`` after so many ``pairs``, and more for as long as the kind recurs."""
         settings = cycle(record.seeds)
-        while test.pairs < min(MOST_PAIRS, pairs + PAIRS_PER_HIT * test.changed):
+        while test.pairs < min(MOST_PAIRS, pairs + PAIRS_PER_HIT * test.lead):
             seeds = [
                 varied(seed, next(self._variations)) for seed in islice(settings, PAIRS_AT_ONCE)
             ]
