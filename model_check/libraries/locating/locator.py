@@ -59,8 +59,9 @@ class FindingLocator:
         crash = f"{explanation}\n{printed}" if violated == TOTALITY else ""
         stack = library_stack(crash, table, self.library)
         weights = step_weights(run, breach.action if breach else len(run.moments))
-        words = f"{breach.rule.id} {breach.mismatch}" if breach else explanation
-        suspects = self._ranking.suspects(steps, weights, words)
+        if breach is not None:
+            explanation = f"{breach.rule.id} {breach.rule.statement} {breach.mismatch}"
+        suspects = self._ranking.suspects(steps, weights, explanation, [it.name for it in stack])
         diverges_at = self._divergence(setup, run)
         probes = (table.probes[block] for block in steps[diverges_at]) if diverges_at else ()
         diverging = {table.function_at(probe.file, probe.line) for probe in probes}

@@ -7,14 +7,14 @@ line has no block, so a function collects the suspicion of all the blocks that i
 
 The text of a block counts too, as in localisation by information retrieval: long blocks, those that
 assign to a field, and those that share words with the finding are likelier. The constants were
-chosen on planted bugs; see ``docs/reference/locations.md``.
+chosen on planted and known bugs; see ``docs/reference/locations.md``.
 """
 
 from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Sequence, Set
+from collections.abc import Collection, Sequence, Set
 from math import sqrt
 from typing import NamedTuple
 
@@ -29,6 +29,8 @@ SAME_SERVER, OTHER_SERVER = 0.3, 0.05
 """The weights of the steps before the decisive step, whose own weight is 1."""
 LEAST_SHARE, RARITY_EXPONENT = 0.002, 0.6
 """A block's score is divided by a power of the share of the passing steps that execute it."""
+ON_STACK = 3
+"""The factor for a function on the stack of a crash."""
 _ASSIGNS_FIELD = re.compile(r"[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
 
 
@@ -70,9 +72,16 @@ class FunctionRanking:
         self._steps = max(len(passing), 1)
 
     def suspects(
-        self, steps: Sequence[Set[int]], weights: Sequence[float], description: str
+        self,
+        steps: Sequence[Set[int]],
+        weights: Sequence[float],
+        description: str,
+        stack: Collection[str] = (),
     ) -> list[SuspectFunction]:
-        """Return the functions that the ``steps`` of a finding execute, most suspicious first."""
+        """Return the functions that the ``steps`` of a finding execute, most suspicious first.
+
+        ``stack`` has the names of the functions on the stack of a crash.
+        """
         heaviest: dict[int, float] = {}
         for step, weight in zip(steps, weights, strict=True):
             heaviest |= {block: weight for block in step if weight > heaviest.get(block, 0)}
@@ -83,6 +92,7 @@ class FunctionRanking:
             if function := self._table.function_at(probe.file, probe.line):
                 rarity = (LEAST_SHARE + self._counts[block] / self._steps) ** -RARITY_EXPONENT
                 score = weight * rarity * _prior(self._code[block], function.name, stems)
+                score *= ON_STACK if function.name in stack else 1
                 by_function[function].append((score, probe.line))
         suspects = (
             SuspectFunction(function, max(blocks)[1], sum(score for score, _ in blocks))

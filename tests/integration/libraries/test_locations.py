@@ -1,0 +1,72 @@
+"""Real builds name the places of their findings, and count the code of killed processes."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from model_check.cli import schedule
+from model_check.cli.locations import located
+from model_check.libraries.catalogue import choose
+from model_check.libraries.coverage.go import GoMeter
+from model_check.libraries.locating import locator, recording
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.present.text.verdict_text import annotate
+from raft_ref import ElectionTimeout
+from tests.support.edits import TextEdit, edited_release
+from tests.support.libraries import adapter_command, report_on, run_on
+
+PANIC = "conform", "replay", "panics-at-a-removed-leader"
+
+
+@pytest.fixture(autouse=True)
+def _few_passing_steps(monkeypatch):
+    monkeypatch.setattr(recording, "PASSING_STEPS", 100)
+
+
+def test_a_crash_has_the_librarys_stack():
+    (location,) = report_on("raft-rs", *PANIC)["locations"]
+    names = [frame["name"] for frame in location["stack"]]
+    assert (names[0], names[-1]) == ("Raft::maybe_commit", "RawNode::step")
+
+
+def test_a_build_without_probes_keeps_its_verdict(monkeypatch):
+    monkeypatch.setattr(locator, "read_probe_table", lambda _: None)
+    done = run_on("raft-rs", *PANIC)
+    assert done.returncode == 1
+    assert "not all causes were located" in done.stdout
+
+
+def test_a_missing_line_is_annotated_in_the_checkout(tmp_path, monkeypatch):
+    edit = TextEdit("raft.go", "\tr.Vote = r.id\n", "\t// the bug\n")
+    source = edited_release("etcd-raft", tmp_path / "module", [[edit]])
+    (tmp_path / ".git").mkdir()
+    (path := tmp_path / "run.txt").write_text("servers 3\ntimeout 1\nsettle\n")
+    base = adapter_command("etcd-raft")
+
+    def compared(text):
+        annotate(text := located(text, base), err=False)
+        return text
+
+    monkeypatch.setattr(schedule, "located", compared)
+    printed = run_on("etcd-raft", "conform", "replay", path, "--source", source).stdout
+    line = (source / "raft.go").read_text().splitlines().index("\t// the bug") + 2
+    assert re.findall(r"file=(.*?),line=(\d+)", printed) == [("module/raft.go", str(line))]
+    assert f"look at     raft.becomeCandidate (raft.go:{line}, changed)" in printed
+    assert "first acts differently" in printed
+
+
+def test_killed_processes_add_up(tmp_path):
+    meter = GoMeter(choose("etcd-raft"), adapter_command("etcd-raft"), tmp_path)
+    adapter = Adapter(command=(str(meter.launcher()),), servers=3, step_timeout=60)
+    covered = []
+    for events in ([], [ElectionTimeout()], []):
+        cluster = adapter.start()
+        cluster.perform(1, events, from_start=True)
+        cluster.close()
+        covered.append(meter.read().covered)
+    text, _, total = meter.read()
+    assert 0 < covered[0] < covered[1] <= covered[2] < total
+    assert re.fullmatch(r"mode: set\n(go.etcd.io/raft/v3/[\w/]+\.go:[\d.,]+ \d+ [01]\n)+", text)
+    assert "logger.go" not in text
