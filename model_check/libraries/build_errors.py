@@ -53,6 +53,8 @@ def build_error(failures: Sequence[CompileError], toolchain: Toolchain) -> Libra
         )
     elif choice.source is not None and broken:
         message = f"{choice} does not compile by itself ({nearest.line}): correct the checkout"
+    elif choice.library.needs and not mismatches:
+        message += f". A build needs {choice.library.needs}"
     return LibraryError(f"{message}. The whole output is in {log}")
 
 

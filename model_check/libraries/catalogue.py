@@ -57,6 +57,8 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """A file of the package, by which it is found in a checkout that gives it another name."""
     versions: tuple[str, ...]
     """The tested releases, the default first."""
+    needs: str = ""
+    """The tools that a build needs, in words."""
     has_threads: bool = False
     """Whether it owns its threads, and cannot be stepped. The directory then has a harness for
     `model_check.wiretap.threaded`, and `profile`, `network` and `options` do not apply."""

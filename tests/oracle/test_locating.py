@@ -110,7 +110,8 @@ def test_each_kind_of_evidence_raises_a_function(passing, weights, words, stack)
     [
         (
             "etcd-raft",
-            "goroutine 1\n\tadapter/raft.go:7\n\tx/v3@v3.7.0/raft.go:6 +0x1\ngoroutine 2\n\tx/v3/raft.go:3",
+            "goroutine 1\n\tadapter/raft.go:7\n\tx/v3@v3.7.0/raft.go:6 +0x1\n"
+            "goroutine 2\n\tx/v3/raft.go:3",
             [("tick", 6)],
         ),
         (

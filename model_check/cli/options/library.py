@@ -46,7 +46,7 @@ def _described(library: Library) -> str:
     rows = [
         ("package", library.package),
         ("versions", ", ".join([f"{default} (default)", *others])),
-        ("needs", ", ".join(TOOLCHAINS[library.language].tools)),
+        ("needs", library.needs or ", ".join(TOOLCHAINS[library.language].tools)),
     ]
     if library.has_threads:
         rows.append(("runs", "on its own threads, in virtual time; only plain conform checks it"))

@@ -53,7 +53,7 @@ def test_a_missing_line_is_annotated_in_the_checkout(tmp_path, monkeypatch):
     printed = run_on("etcd-raft", "conform", "replay", path, "--source", source).stdout
     line = (source / "raft.go").read_text().splitlines().index("\t// the bug") + 2
     assert re.findall(r"file=(.*?),line=(\d+)", printed) == [("module/raft.go", str(line))]
-    assert f"look at     raft.becomeCandidate (raft.go:{line}, changed)" in printed
+    assert re.search(rf"look at +raft.becomeCandidate \(module/raft.go:{line}, changed", printed)
     assert "first acts differently" in printed
 
 

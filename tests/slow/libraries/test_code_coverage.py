@@ -1,0 +1,33 @@
+"""``--coverage`` writes a file of the language's format, whose sums the report has."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from model_check.libraries.catalogue import LibraryError
+from model_check.libraries.coverage.llvm import LlvmMeter
+from tests.support.libraries import report_on
+
+COVERED = {
+    "etcd-raft": r"(?m) (\d+) 1$",
+    "hashicorp-raft": r"(?m) (\d+) 1$",
+    "raft-rs": r"(?m)^LH:(\d+)",
+    "microraft": r'"LINE" missed="\d+" covered="(\d+)" />(?:<counter[^>]*>)*</report>',
+}
+"""The numbers in each library's file that add up to the covered code."""
+
+
+@pytest.mark.parametrize("library", COVERED)
+def test_the_file_agrees_with_the_report(library, tmp_path):
+    if library == "raft-rs":
+        try:
+            LlvmMeter.find_tools()
+        except LibraryError as error:
+            pytest.skip(str(error))
+    path = tmp_path / "coverage"
+    options = "--depth=quick", "--stop-at-first", "--workers=2", "--coverage", path
+    coverage = report_on(library, "conform", *options)["code_coverage"]
+    assert coverage["total"] / 3 < coverage["covered"] < coverage["total"]
+    assert coverage["covered"] == sum(map(int, re.findall(COVERED[library], path.read_text())))
