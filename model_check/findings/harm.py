@@ -59,6 +59,7 @@ _OF_GOALS: Mapping[str, tuple[GoalKey, ...]] = {
     "keeps refusing reads": ("read-refused",),
     "cannot transfer leadership": ("transfer-refused",),
     "keeps deposing healthy leaders": ("leader-deposed",),
+    "deposes a healthy leader": ("leader-ignored",),
     "stays in a joint configuration": ("joint-not-left", "leave-joint-refused"),
     "keeps refusing a membership change": (
         *("promotion-refused", "addition-refused", "removal-refused"),

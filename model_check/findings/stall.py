@@ -45,6 +45,7 @@ GoalKey: TypeAlias = Literal[
     "read-refused",
     "log-grows",
     "leader-deposed",
+    "leader-ignored",
     "call-open",
 ]
 """The stable name of a missed goal. Baselines store these names, so they never change."""

@@ -65,6 +65,8 @@ class ToyRaft:
         if self.role != "leader":
             return {"outcome": "refused"}
         self.log.append([self.term, command])
+        if not self.peers:  # no acknowledgement will come
+            self.commit = len(self.log)
         self.heartbeat()
         return {"outcome": "accepted", "index": len(self.log), "term": self.term}
 

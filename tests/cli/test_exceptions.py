@@ -14,6 +14,7 @@ import pytest
 import model_check
 import raft_ref
 import spec
+from model_check.drive.healing.goals import NO_LEADER
 from model_check.oracle.traces.steps import Place
 
 SAMPLES: dict[str, object] = {
@@ -26,6 +27,7 @@ SAMPLES: dict[str, object] = {
     "FinalVerdict | None": "removed",
     "Literal['refused', 'unknown']": "unknown",
     "bool": True,
+    "UnmetGoal": NO_LEADER,
     "Place | None": Place(file="trace.ndjson", number=3),
     "Sequence[str]": ["a line"],
     "tuple[str, ...]": ("a line", "another"),

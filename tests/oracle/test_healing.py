@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import runpy
+import sys
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
@@ -47,6 +48,7 @@ from raft_ref import (
     TransferRequest,
     TransferTimeout,
 )
+from raft_ref.examples import toy
 from tests.oracle.test_guided import core
 from tests.support import in_process, stalling, unending
 
@@ -305,6 +307,11 @@ def test_a_finding_of_an_adapter_is_bounded_shortened_and_replayed(adapter):
     )
     assert replay_healed_schedule(setup, schedule).run.violation.property == "Progress"
     assert replay_healed_schedule(adapter(), schedule).verdict is None
+
+
+def test_the_toy_commits_as_the_only_server(tmp_path):
+    (schedule := tmp_path / "alone.txt").write_text("servers 1\nheal\nexpect commit 1 > 0\n")
+    assert command(["schedule", str(schedule), "--", sys.executable, toy.__file__]) == 0
 
 
 def test_without_its_timer_a_transfer_need_not_end():

@@ -18,6 +18,7 @@ from model_check.ladder.plan import RUNGS
 from model_check.ladder.subject import RungResult
 from model_check.ladder.verdict import PlanResult
 from raft_ref import (
+    Candidate,
     Compact,
     ElectionTimeout,
     HeartbeatTimeout,
@@ -105,6 +106,22 @@ def test_a_quorum_check_that_counts_learners_is_found_despite_the_allowed_half()
         profile="half-keeps-a-leader",
     )
     assert GuidedSearch(servers, "0").violating_run(4_000).violated == "QUORUM-CHECK"
+
+
+@pytest.mark.parametrize(("features", "key"), [([], "leader-ignored"), (["pre_vote"], None)])
+def test_a_candidate_that_ignores_its_leader_gets_its_timeout(features, key):
+    """With pre-votes, that timeout deposes nobody, and ends the wait."""
+    run = led(features, (1, COMMAND_1, TWO), mutant="candidate-does-not-step-down")
+    run.states[2] = replace(run.states[2], role=Candidate(frozenset({3})))
+    assert outcome(run) == key
+
+
+def test_a_link_that_was_full_only_at_first_excuses_nothing():
+    run = refusing("snapshots", ["snapshots"], *COMPACTED, network="fifo")
+    run.links.overflows.append((1, 3))
+    assert outcome(run) == "not-caught-up/snapshot-repeated"
+    run.links._capacity = 0
+    assert outcome(run) == exemptions.FULL_LINK
 
 
 def test_a_library_may_refuse_a_transfer_at_once():

@@ -129,11 +129,19 @@ class Disturbance(Generic[MessageT]):
             yield from self._event(leader, Compact(run.states[leader - 1].commit_index), rest)
         for _ in range(chance.choice((0, 0, 0, 0, 1, 3))):
             yield from self._event(node, ElectionTimeout(), [node])
-        if chance.random() < 0.4:
-            catching_up = self._event(leader, HeartbeatTimeout(), [leader, node])
-            yield from islice(catching_up, chance.randint(2, 10))
-            if chance.random() < 0.3:
-                yield from run.moves_for(node, Restart())
+        if chance.random() < 0.5:
+            yield from self._broken_catch_up(node)
+
+    def _broken_catch_up(self, node: NodeId) -> Iterator[RunMove[MessageT]]:
+        """A few messages between the leader and ``node``, which may crash before it writes."""
+        run, chance, crashes = self._run, self._chance, self._chance.random() < 0.5
+        yield from self._event(self._leader, HeartbeatTimeout(), ())
+        moves = stabilizing(
+            run, (self._leader, node), only_work=lambda move: not crashes or move.node != node
+        )
+        yield from islice(moves, chance.randint(1, 9))
+        if crashes:
+            yield from run.moves_for(node, Restart())
 
     def _failing_leader(self) -> Iterator[RunMove[MessageT]]:
         """The leader's last entries reach few servers. Then elections begin and break off, and the

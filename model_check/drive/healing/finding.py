@@ -68,7 +68,9 @@ def with_stall(
     if cycle_start is not None and cycle_start < len(run.moves):
         how = "for ever, in the same states" if exact else "with other numbers"
         words.append(f"actions {cycle_start + 1} to {len(run.moves)} repeat {how}")
-    if not (exact and run.servers.is_white_box):
+    if unmet.key == "leader-ignored":
+        words.append("a candidate must follow the leader of its term (§5.2)")
+    elif not (exact and run.servers.is_white_box):
         words.append(f"this is a bounded finding, after {stall.timeouts} election timeouts")
     run.violated, evidence = PROGRESS, "; ".join(words)
     run.stall = replace(

@@ -35,6 +35,8 @@ from model_check.drive.servers import MessageT, Servers
 from model_check.drive.stabilize import Stabilized, stabilize
 from model_check.findings.stall import PROGRESS, HealingWorkload, Stall
 from raft_ref import (
+    AppendEntries,
+    Candidate,
     Compact,
     ContactLost,
     ElectionTimeout,
@@ -45,6 +47,8 @@ from raft_ref import (
     NodeId,
     NodeState,
     QuorumCheck,
+    Receive,
+    Term,
     TransferTimeout,
 )
 from raft_ref.event_kinds import EnvironmentEvent
@@ -147,9 +151,12 @@ class _End(Exception):
         self.undecided = undecided
 
 
-class _Overgrown(Exception):
-    """Ends a phase with a stall at once, because a log grows without end and would fill the
-    memory."""
+class _Missed(Exception):
+    """Ends a phase with a finding at once: time would not undo it, or would fill the memory."""
+
+    def __init__(self, unmet: UnmetGoal) -> None:
+        super().__init__(unmet)
+        self.unmet = unmet
 
 
 class _Healer(Generic[MessageT]):
@@ -173,6 +180,8 @@ class _Healer(Generic[MessageT]):
         """The servers in the order of their next election timeouts."""
         self._heard: set[NodeId] = set()
         """The followers that have heard from the leader of their term in this period."""
+        self._ignoring: set[tuple[NodeId, Term]] = set()
+        """The servers that have stayed candidates on an AppendEntries of their term (§5.2)."""
         self._in_contact = set(logs)
         """The servers that may have heard from a leader since their last `ContactLost`."""
         self._last_heartbeats = Counter[tuple[NodeId, int]]()
@@ -211,8 +220,8 @@ class _Healer(Generic[MessageT]):
             run, undecided = self._run, end.undecided
             if self._has_silent_learner and not run.violated:
                 undecided = undecided or exemptions.SILENT_LEARNER
-        except _Overgrown:
-            self._unmet, self._is_endless = UnmetGoal("log-grows", LOGS_GROW), True
+        except _Missed as missed:
+            self._unmet = missed.unmet
             self._period_ends = [self._period_end()]
             run = self._with_stall()
         return Healing(run, len(self._run.moves) - self._begins, undecided)
@@ -283,7 +292,7 @@ class _Healer(Generic[MessageT]):
                 self._compactions.add(compaction)
                 self._trigger(*compaction)
                 return True
-        # A slow server gets all its time before a stall makes the check inconclusive.
+        # The other reasons make the check inconclusive, so a slow server first gets all its time.
         if why in exemptions.NOT_OWED:
             raise _End(why)
         return False
@@ -334,7 +343,11 @@ class _Healer(Generic[MessageT]):
         self._end_contact(silent)
         if (late := next(filter(silent.__contains__, self._turns), None)) is not None:
             self._turns.append(self._turns.pop(self._turns.index(late)))
+            has_ignored = (late, goals.term(late)) in self._ignoring
             self._trigger(late, ElectionTimeout())
+            if has_ignored and leader is not None and leader not in goals.leaders():
+                words = f"the candidate S{late} ignores the leader S{leader}, and deposes it"
+                raise _Missed(UnmetGoal("leader-ignored", words))
 
     def _end_contact(self, nodes: frozenset[NodeId]) -> None:
         for node in sorted(nodes & self._in_contact):
@@ -376,7 +389,8 @@ class _Healer(Generic[MessageT]):
             end = stabilize(run, self._turns, limit=self._limits.moves, take=take)
         if end is Stabilized.LIMIT:
             if self._limits.is_overgrown(self._events):
-                raise _Overgrown
+                self._is_endless = True
+                raise _Missed(UnmetGoal("log-grows", LOGS_GROW))
             self._periods_left -= 1
             self._lose([sent for sent in run.pending if self._linked.issuperset(sent.link)])
         elif run.network != "fifo":
@@ -425,6 +439,10 @@ class _Healer(Generic[MessageT]):
             follows = isinstance(sender.role, Leader) and isinstance(step.after.role, Follower)
             if follows and sender.current_term == step.after.current_term:
                 self._heard.add(move.node)
+        if isinstance(step.after.role, Candidate) and isinstance(step.event, Receive):
+            request = step.event.message
+            if isinstance(request, AppendEntries) and request.term == step.after.current_term:
+                self._ignoring.add((move.node, request.term))
 
     def _restart_time_limit(self) -> None:
         """Start the time limit again, since a server has made progress."""

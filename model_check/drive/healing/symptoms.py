@@ -99,7 +99,9 @@ def _of_replication(
         if members.is_quorum(holders):
             words = f"a quorum has acknowledged entry {last}, and S{leader} does not commit it"
             return StallSymptom("quorum-not-counted", words)
-        node = min(filter(members.is_voter, cluster.up - holders))
+        node = min(filter(members.is_voter, cluster.up - holders), default=None)
+    if node is None:
+        return StallSymptom()
     if cluster.term(node) > cluster.term(leader):
         words = f"S{node} is in a later term than S{leader}, which never learns of it"
         return StallSymptom("term-not-learnt", words)

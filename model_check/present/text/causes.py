@@ -258,6 +258,8 @@ class ExplainedRun:
     def _last_mark_of_stall(self, stall: Stall) -> str:
         """Return the remark on the last step of a stalled run, which notes an ignored message if a
         read is stuck."""
+        if stall.key == "leader-ignored":
+            return "this election was needless"
         last = self.run.moments[-1] if self.run.moments else None
         outcome = last.outcome if last and isinstance(last.action, Deliver) else None
         if outcome and stall.key in _READ_GOALS and not (outcome.messages or outcome.outputs):

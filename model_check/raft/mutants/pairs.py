@@ -63,13 +63,15 @@ def replies_bypass_snapshot_write(
     rule=STORED,
     seen_in="canonical raft, if its log has the snapshot's last entry",
     bounds=replace(ENTRIES, servers=2, max_term=1, snapshots=True, max_writes=2),
+    stops_progress=True,
 )
 def snapshot_acknowledged_before_write(
     disk: AsyncDisk, persistent: PersistentState, messages: tuple[Message, ...]
 ) -> tuple[AsyncDisk, tuple[Message, ...]]:
     """An acknowledgement of entries that a snapshot covers waits only for its term.
 
-    These entries are committed, so the leader counts nothing because of it.
+    These entries are committed, so the leader counts nothing because of it. But if a crash loses
+    the snapshot, that leader never sends it again.
     """
     early = tuple(
         each

@@ -95,9 +95,8 @@ def test_a_harmless_change_is_not_accused(control: str) -> None:
 def test_a_safe_change_that_stops_progress_violates_nothing_else(control: str) -> None:
     subject = CoreSubject(mutant=control)
     rungs = [each for each in ladder("core", "quick", subject.features) if each.steps]
-    assert [each.names for each in run_plan(subject, rungs, Deadline()).rung_findings] == [
-        ("Progress",)
-    ]
+    findings = run_plan(subject, rungs, Deadline()).rung_findings
+    assert {each.names for each in findings} == {("Progress",)}
 
 
 @pytest.mark.parametrize(
