@@ -17,6 +17,8 @@ from typing import Any
 import pytest
 
 from model_check.cli.main import run
+from model_check.cli.options.library import first_profile
+from model_check.cli.schedule import read_schedule, schedule_path, scheduled_setup
 from model_check.libraries.build import TOOLCHAINS, adapter_variants, built
 from model_check.libraries.cache import BuildCache
 from model_check.libraries.catalogue import LibraryError, choose
@@ -24,7 +26,11 @@ from model_check.libraries.checkout import mirror
 from model_check.libraries.toolchain import Toolchain
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent
+from model_check.oracle.schedules.interpreter import PlayedSchedule, play_once
+from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import message_in
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
 from raft_ref import ApplyTurn, ClientRequest, ElectionTimeout
 from raft_ref.disk import WriteCompleted
 
@@ -62,6 +68,20 @@ def report_on(library: str, *arguments: str | Path) -> dict[str, Any]:
     done = run_on(library, *arguments, "--json", "-")
     assert done.stdout, done.stderr
     return json.loads(done.stdout)
+
+
+def played_on(
+    library: str, run: str | Path, source: Path | None = None, **options: str
+) -> PlayedSchedule:
+    """Play a shipped schedule or a file, without the searches by which a command explains it."""
+    choice, command = choose(library), adapter_command(library, source)
+    schedule = read_schedule(schedule_path(Path(run), choice))
+    setup = ForeignSetup(
+        adapter=Adapter(command=command, servers=3, options=(*options.items(),), step_timeout=60),
+        space=Setup(bounds=Bounds(), rules=True),
+        profile=first_profile(None, choice),
+    )
+    return play_once(scheduled_setup(schedule, setup), schedule)
 
 
 def answers_of(library: str) -> list[tuple[str | None, str, int | None]]:

@@ -56,7 +56,10 @@ def lint(name: str) -> None:
     for api, files in enumerate(adapter_variants(library)):
         with project(name, {}, api) as tools:
             if library.language == "go":
-                tools.run("go", "get", f"{library.package}@v{library.versions[api]}")
+                release = choose(f"{name}@{library.versions[api]}")
+                for path in (tools.work / "adapter").glob("*.go"):
+                    path.write_text(path.read_text().replace(library.package, release.package))
+                tools.run("go", "get", f"{release.package}@v{release.version}")
                 tools.run("go", "vet", ".")
             elif library.language == "java":
                 tools.run("mvn", f"{PLUGIN}:copy-dependencies", "-DoutputDirectory=jars")

@@ -20,7 +20,7 @@ var (
 	countsVotes = promise("counts-votes", "doc.go, MsgVoteResp",
 		"A candidacy ends when a quorum has granted its vote or no longer can, and not on other replies of its term.")
 	grantsVotes = promise("grants-votes", "doc.go, MsgVote and MsgPreVote",
-		"A server without a leader or another vote grants its vote or pre-vote to a log that is as up-to-date as its own.")
+		"A server without another vote grants its vote or pre-vote to a log as up-to-date as its own, if it has no leader or in a transfer.")
 	answersLeader = promise("answers-leader", "doc.go, MsgAppResp and MsgHeartbeat",
 		"A server answers the requests of the leader, and adopts the commit index of those that it accepts.")
 	leaderStays = promise("leader-stays", "raft.go, Config.CheckQuorum and StepDownOnRemoval",
@@ -134,7 +134,7 @@ func (s *server) checkVote(o *observation) {
 	if lastTerm == 0 {
 		lastTerm = s.inMemory().base.Term
 	}
-	isFree := o.term > o.before.term && !(s.config.CheckQuorum && s.inContact()) ||
+	isFree := o.term > o.before.term && !(s.config.CheckQuorum && s.inContact() && !o.isTransfer) ||
 		o.term == o.before.term && o.kind == pb.MsgVote && o.before.Lead == raft.None && (o.before.vote == raft.None || o.before.vote == o.from)
 	isUpToDate := o.logTerm > lastTerm || o.logTerm == lastTerm && o.index >= o.after.last
 	s.require(grantsVotes, !isFree || !isUpToDate || o.grants(reply), "%v of server %d is not granted", o.kind, o.from)

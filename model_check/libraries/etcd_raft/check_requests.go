@@ -45,7 +45,8 @@ func (s *server) checkRequests(o *observation) {
 		s.require(invalidMessages, !isMember && !isRequest, "%v of server %d is refused", o.kind, o.from)
 	}
 	isForwarded := o.lastSent(o.kind, o.before.Lead) != nil
-	if slices.Contains([]pb.MessageType{pb.MsgProp, pb.MsgReadIndex, pb.MsgTransferLeader}, o.kind) && o.term == 0 && !o.before.leads() {
+	// Proposals and reads belong to no term, so a former leader passes them on, too.
+	if (o.kind == pb.MsgProp || o.kind == pb.MsgReadIndex || o.kind == pb.MsgTransferLeader && o.term == 0) && !o.before.leads() {
 		expected := o.before.Lead != raft.None && !(o.kind == pb.MsgProp && s.config.DisableProposalForwarding)
 		s.require(forwarding, isForwarded == expected, "%v with the leader %d: forwarded is %t", o.kind, o.before.Lead, isForwarded)
 	}
@@ -125,7 +126,7 @@ func (s *server) checkStatus() {
 	s.raw.WithProgress(func(id uint64, kind raft.ProgressType, _ tracker.Progress) {
 		progress, exists := status.Progress[id]
 		_, isLearner := config.Learners[id]
-		isEqual := exists && progress.Inflights != nil && progress.String() == actual.Progress[id].String()
+		isEqual := exists && progress.String() == actual.Progress[id].String()
 		s.require(statusIsCurrent, exists == s.leads() && isEqual == exists && isLearner == (kind == raft.ProgressTypeLearner),
 			"the Progress of server %d is wrong", id)
 		if isEqual {

@@ -97,7 +97,7 @@ func (s *server) describe(m pbMessage, noted annotation) (kind string, fields Fi
 		return "raft.PreVoteReply", Fields{"term": term, "vote_granted": ok}
 	case pb.MsgVote:
 		return "RequestVote", Fields{"term": term, "last_log_index": index, "last_log_term": logTerm,
-			"by_transfer": string(m.Context) == "CampaignTransfer"}
+			"by_transfer": isByTransfer(m)}
 	case pb.MsgVoteResp:
 		return "RequestVoteReply", Fields{"term": term, "vote_granted": ok}
 	case pb.MsgApp, pb.MsgHeartbeat: // a heartbeat compares no logs, and has index 0
@@ -143,6 +143,8 @@ func describeEntries(entries []pbEntry, members Members) ([]Entry, Members) {
 	}
 	return described, members
 }
+
+func isByTransfer(m pbMessage) bool { return string(m.Context) == "CampaignTransfer" }
 
 func newMessage(kind pb.MessageType, from, term uint64) pbMessage {
 	return pass(&pb.Message{Type: set(kind), From: set(from), Term: set(term)})

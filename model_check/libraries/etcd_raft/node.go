@@ -20,8 +20,10 @@ import (
 var (
 	callsReturn = declare(Promise{Name: "calls-return", Harm: "progress", Source: "node.go, Node and node.run",
 		Text: "A call of an idle Node returns. Only a proposal may wait: for a leader, or at a removed server."})
-	callsCancel = promise("calls-cancel", "node.go, Node.Step and newNode",
-		"A call that waits for a Node ends with its context, and Tick never waits.")
+	callsCancel = promise("calls-cancel", "node.go, Node.Step",
+		"A call that waits for a Node ends with its context.")
+	tickReturns = promise("tick-returns", "node.go, newNode and node.Tick",
+		"Tick does not wait for a busy Node.")
 	oneReady = promise("one-ready", "node.go, Node.Advance",
 		"Without AsyncStorageWrites, a Node offers the next Ready only after Advance.")
 	stoppedNode = promise("stopped-node", "node.go, ErrStopped",
@@ -239,5 +241,5 @@ func (n threadedNode) stop() {
 		inner.TransferLeadership(ctx, 1, 2)
 		return ctx.Err()
 	})
-	s.require(callsCancel, *spawn(func() { repeat(300, inner.Tick) }), "Tick blocks at a busy Node")
+	s.require(tickReturns, *spawn(func() { repeat(300, inner.Tick) }), "it blocks")
 }

@@ -78,6 +78,8 @@ type call struct {
 	from, term, index, logTerm, hint uint64
 	commit                           uint64
 	isRejection                      bool
+	// isTransfer marks a request for votes that the leader has asked for.
+	isTransfer bool
 	// size and count describe the entries of a proposal.
 	size, count uint64
 	// tellsDrops is whether the method can return ErrProposalDropped.
@@ -131,7 +133,7 @@ func (o *observation) lastSent(kind pb.MessageType, to uint64) *pb.Message {
 func (s *server) step(m pbMessage) error {
 	return s.observe(call{kind: get(m.Type), from: get(m.From), term: get(m.Term), index: get(m.Index),
 		logTerm: get(m.LogTerm), hint: get(m.RejectHint), commit: get(m.Commit), isRejection: get(m.Reject),
-		size: dataSize(m.Entries), count: uint64(len(m.Entries)), tellsDrops: !s.usesNode,
+		size: dataSize(m.Entries), count: uint64(len(m.Entries)), tellsDrops: !s.usesNode, isTransfer: isByTransfer(m),
 	}, func() error { return s.node.Step(m) })
 }
 

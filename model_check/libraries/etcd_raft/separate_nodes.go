@@ -1,5 +1,5 @@
 // This file checks promises of etcd's Raft library that no server of a run can show: on invalid
-// settings, Bootstrap, single ticks and leases. It uses separate nodes, which are discarded.
+// settings, Bootstrap, single ticks, leases and memory. It uses separate nodes, which are discarded.
 // promises.go reports a broken promise to raft-ref.
 
 package main
@@ -22,6 +22,8 @@ var (
 		"An election timeout is random, from ElectionTick to below twice that; a leader's timeout is ElectionTick.")
 	tickQuiesced = promise("tick-quiesced", "rawnode.go, RawNode.TickQuiesced",
 		"TickQuiesced advances the clock, and does nothing else.")
+	boundedMemory = promise("bounded-memory", "read_only.go, readOnly; log_unstable.go, unstable; tracker/inflights.go, Inflights",
+		"A node keeps nothing of the commands and reads that it has finished.")
 	leaseReads = promise("lease-reads", "raft.go, ReadOnlyLeaseBased; node.go, Node.ForgetLeader",
 		"With leases, a read gets the commit index once an entry of the term is committed, and ForgetLeader does nothing.")
 )
@@ -87,6 +89,7 @@ func (s *server) checkSeparateNodes() {
 	s.checkBootstrap()
 	s.checkTicks()
 	s.checkLeases()
+	s.checkMemory()
 }
 
 func (s *server) checkValidation() {
@@ -170,6 +173,7 @@ func (s *server) checkBootstrap() {
 	s.require(campaigns, !n.HasReady(), "a node without members has work")
 	check(n.Bootstrap(peers))
 	s.require(bootstrap, len(n.Status().Config.Voters[0]) == len(peers), "the peers are not voters at once")
+	s.require(bootstrap, get(n.BasicStatus().Term) > 0, "the node is in term 0, behind its entries")
 	var added []raft.Peer
 	for _, entry := range n.drain().CommittedEntries {
 		if change := changeIn(entry); change != nil && get(change.AsV2().Changes[0].Type) == pb.ConfChangeAddNode {
@@ -233,6 +237,34 @@ func (s *server) checkLeases() {
 	for _, m := range work.Messages {
 		s.require(leaseReads, get(m.Type) != pb.MsgReadIndexResp || get(m.Index) == 2, "a follower gets index %d, not 2", get(m.Index))
 	}
+}
+
+// checkMemory compares the size of all fields of two nodes, before and after many more requests.
+func (s *server) checkMemory() {
+	second := separateConfig(1, 1, 2)
+	second.ID = 2
+	nodes := []separateNode{newSeparate(separateConfig(1, 1, 2)), newSeparate(second)}
+	exchange := func() {
+		for turn := range 8 {
+			for _, m := range nodes[turn%2].drain().Messages {
+				_ = nodes[1-turn%2].Step(m)
+			}
+		}
+	}
+	check(nodes[0].Campaign())
+	exchange()
+	number := byte(0)
+	sizeAfter := func(requests int) int {
+		for range requests {
+			number++
+			_ = nodes[number%2].Propose([]byte{number})
+			nodes[number%2].ReadIndex([]byte{number})
+			exchange()
+		}
+		return len(encoding(nodes[0].RawNode)) + len(encoding(nodes[1].RawNode))
+	}
+	first, middle, last := sizeAfter(4), sizeAfter(12), sizeAfter(12)
+	s.require(boundedMemory, middle <= first || last <= middle, "its fields keep growing")
 }
 
 func repeat(times int, work func()) {

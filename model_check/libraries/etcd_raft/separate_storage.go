@@ -65,8 +65,12 @@ func (m *storageModel) expect(name string, index uint64, isLow bool, tooLow erro
 	} else if isHigh {
 		expected = errAny
 	}
-	err := errors.New("a panic")
-	panics(func() { err = call() })
+	err := errAny
+	if expected == errAny {
+		panics(func() { err = call() })
+	} else {
+		err = call()
+	}
 	m.require(memoryStorage, errors.Is(err, expected) || expected == errAny && err != nil,
 		"%s at %d gives %v, not %v, with the entries after %d up to %d and snapshot %d", name, index, err, expected, m.base, m.last(), m.snapshot)
 	return err == nil && expected == nil

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import closing
 
 import pytest
 
@@ -40,15 +41,39 @@ def test_a_joint_configuration_is_left_with_either_transition() -> None:
     assert report_on(NEW, "conform", "replay", FILES / "joint.txt")["verdict"] == "played"
 
 
+@pytest.mark.parametrize("options", [[], ["node=true", "async_storage_writes=true"]])
+def test_ordinary_calls_break_no_promise(options: list[str]) -> None:
+    given = (f"--option={option}" for option in options)
+    report = report_on(NEW, "conform", "replay", FILES / "every-call.txt", *given)
+    assert report["verdict"] == "played", report
+
+
+def test_a_panic_inside_a_node_keeps_its_place() -> None:
+    report = report_on(NEW, "conform", "replay", "zero-message-size", "--option=node=true")
+    assert "panic at log.go:236" in report["finding"]["explanation"]
+
+
+def test_a_server_without_pre_votes_or_stickiness_may_ignore_an_old_leader(tmp_path) -> None:
+    path = tmp_path / "mixed.txt"
+    options = "option settings=default\noption pre_vote=true,true,false\n"
+    path.write_text(options + "timeout 1\nsettle\ntimeout 3\nheartbeat 1\ndeliver 1 -> 3\n")
+    assert report_on(NEW, "conform", "replay", path)["verdict"] == "played"
+
+
 def test_the_adapter_has_the_options_of_its_manifest() -> None:
     known = re.search(r"no option other; there are ([\w, ]+)", refusal_of(other="1"))[1]
-    assert {*known.split(", ")} == {*choose(NEW).library.options}
+    adapter = Adapter(command=adapter_command(NEW), servers=1, step_timeout=30)
+    with closing(adapter.start()) as cluster:
+        settings = {setting.option for setting in cluster.init.settings}
+    assert {*known.split(", ")} - settings == {*choose(NEW).library.options}
 
 
 @pytest.mark.parametrize(
     "options",
     [
         {"pre_vote": "maybe"},
+        {"check_quorum": "true,false"},
+        {"read_only_option": "Safe"},
         {"max_size_per_msg": "-1"},
         {"max_inflight_msgs": "0"},
         {"max_inflight_bytes": "1"},
@@ -104,4 +129,4 @@ def test_the_bugs_show_without_raft_ref(library: str, api: int, fixed: list[str]
     with project(library, tests, api) as tools:
         tools.run("go", "mod", "edit", f"-require={choice.library.package}@v{choice.version}")
         printed = tools.run("go", "test", "-v", f"-skip={'|'.join(fixed)}", "api.go", *tests)
-    assert printed.count("--- PASS") == 6 - len(fixed)
+    assert printed.count("--- PASS") == 8 - len(fixed)

@@ -1,9 +1,10 @@
-// The safety bugs of etcd raft, without raft-ref. Each test passes if the library has the bug.
+// The grave bugs of etcd raft, without raft-ref. Each test passes if the library has the bug.
 
 package main
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"go.etcd.io/raft/v3"
@@ -11,7 +12,7 @@ import (
 )
 
 func TestLeadsATermTwice(t *testing.T) {
-	n := newNetwork(3, raft.Config{})
+	n := newNetwork(3, raft.Config{AsyncStorageWrites: true})
 	s1, s2, s3 := n.peers[0], n.peers[1], n.peers[2]
 	s1.diskStalls = true
 	n.elect(s1, s3)
@@ -28,7 +29,7 @@ func TestLeadsATermTwice(t *testing.T) {
 }
 
 func TestChangeAfterSnapshot(t *testing.T) {
-	n := newNetwork(3, raft.Config{MaxCommittedSizePerReady: 1})
+	n := newNetwork(3, raft.Config{AsyncStorageWrites: true, MaxCommittedSizePerReady: 1})
 	s1, s2, s3 := n.peers[0], n.peers[1], n.peers[2]
 	n.elect(s1, s2, s3)
 	s3.applyStalls = true
@@ -70,7 +71,7 @@ func TestRemovedLeaderReads(t *testing.T) {
 }
 
 func TestSoleVoterReads(t *testing.T) {
-	n := newNetwork(1, raft.Config{})
+	n := newNetwork(1, raft.Config{AsyncStorageWrites: true})
 	s1 := n.peers[0]
 	n.elect(s1)
 	s1.diskStalls = true
@@ -122,6 +123,38 @@ func TestRepeatedRead(t *testing.T) {
 	ok(s1.Step(retry))
 	ok(s1.Step(n.take(sent(pb.MsgHeartbeatResp, 1))))
 	n.wantStaleRead(t, s1)
+}
+
+func TestZeroMessageSize(t *testing.T) {
+	n := newNetwork(1, raft.Config{})
+	s1 := n.peers[0]
+	s1.config.MaxSizePerMsg = 0
+	s1.restart()
+	defer func() {
+		if cause, _ := recover().(string); !strings.Contains(cause, "not positive") {
+			t.Fatalf("the first commit ends with %q", cause)
+		}
+	}()
+	n.elect(s1)
+}
+
+func TestMemberInALaterTerm(t *testing.T) {
+	n := newNetwork(3, raft.Config{})
+	s1, s2, s3 := n.peers[0], n.peers[1], n.peers[2]
+	n.elect(s1, s2, s3)
+	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeRemoveNode, 2, nil)))
+	n.run(s1, s3)
+	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeAddLearnerNode, 3, nil)))
+	n.run(s1, s3)
+	n.elect(s2, s3) // in vain, and then the removed server is shut down
+	n.propose("new", s1, s3)
+	for range 10 * electionTick {
+		s1.Tick()
+		s3.Tick()
+		n.run(s1, s3)
+	}
+	wantCommands(t, s1, "new")
+	wantCommands(t, s3)
 }
 
 // elect lets the first of these peers campaign among them.

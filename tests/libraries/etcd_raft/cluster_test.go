@@ -14,7 +14,7 @@ import (
 
 const electionTick = 10
 
-// peer is a node with AsyncStorageWrites, and the two threads that the documentation describes.
+// peer is a node. With AsyncStorageWrites, it has the two threads that the documentation describes.
 type peer struct {
 	*raft.RawNode
 	config                  raft.Config
@@ -37,7 +37,7 @@ func newNetwork(size uint64, config raft.Config) *network {
 	for id := range size {
 		conf.Voters = append(conf.Voters, id+1)
 	}
-	config.ElectionTick, config.HeartbeatTick, config.AsyncStorageWrites = electionTick, 1, true
+	config.ElectionTick, config.HeartbeatTick = electionTick, 1
 	config.MaxSizePerMsg, config.MaxInflightMsgs = 1<<20, 256
 	config.Logger = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 	for _, id := range conf.Voters {
@@ -88,6 +88,11 @@ func (n *network) work(p *peer) bool {
 		for _, read := range ready.ReadStates {
 			p.readIndex[string(read.RequestCtx)] = read.Index
 		}
+		if !p.config.AsyncStorageWrites {
+			p.save(ready.HardState, ready.Snapshot, ready.Entries)
+			p.applyEntries(ready.CommittedEntries)
+			p.Advance(ready)
+		}
 		n.route(p, ready.Messages)
 	case len(p.toApply) > 0 && !p.applyStalls:
 		n.route(p, p.apply())
@@ -115,7 +120,8 @@ func (n *network) route(p *peer, messages []pbMessage) {
 }
 
 func (p *peer) restart() {
-	node, err := raft.NewRawNode(&p.config)
+	config := p.config // the library writes its defaults into it
+	node, err := raft.NewRawNode(&config)
 	ok(err)
 	*p = peer{RawNode: node, config: p.config, disk: p.disk, readIndex: map[string]uint64{}}
 }
@@ -123,20 +129,29 @@ func (p *peer) restart() {
 func (p *peer) write() (responses []pbMessage) {
 	m := p.toAppend[0]
 	p.toAppend = p.toAppend[1:]
-	if m.Snapshot != nil {
-		ok(p.disk.ApplySnapshot(pass(m.Snapshot)))
+	p.save(pass(&pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}), snapshotIn(m), m.Entries)
+	return m.Responses
+}
+
+func (p *peer) save(hard pbHardState, snapshot pbSnapshot, entries []pbEntry) {
+	if !raft.IsEmptySnap(snapshot) {
+		ok(p.disk.ApplySnapshot(snapshot))
 	}
-	ok(p.disk.Append(m.Entries))
-	if hard := pass(&pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}); !raft.IsEmptyHardState(hard) {
+	ok(p.disk.Append(entries))
+	if !raft.IsEmptyHardState(hard) {
 		ok(p.disk.SetHardState(hard))
 	}
-	return m.Responses
 }
 
 func (p *peer) apply() (responses []pbMessage) {
 	m := p.toApply[0]
 	p.toApply = p.toApply[1:]
-	for _, entry := range m.Entries {
+	p.applyEntries(m.Entries)
+	return m.Responses
+}
+
+func (p *peer) applyEntries(entries []pbEntry) {
+	for _, entry := range entries {
 		if get(entry.Type) == pb.EntryConfChange {
 			change := &pb.ConfChange{}
 			ok(unmarshal(entry.Data, change))
@@ -145,7 +160,6 @@ func (p *peer) apply() (responses []pbMessage) {
 			p.commands = append(p.commands, string(entry.Data))
 		}
 	}
-	return m.Responses
 }
 
 func ok(err error) {

@@ -2,18 +2,11 @@
 
 import pytest
 
-from model_check.cli.options.library import first_profile
-from model_check.cli.schedule import read_schedule, scheduled_setup
 from model_check.libraries.catalogue import choose, libraries
-from model_check.libraries.known_bugs import known_bugs_of, matching_bugs, shipped_schedules
-from model_check.oracle.adapter.cluster import Adapter
+from model_check.libraries.known_bugs import known_bugs_of, matching_bugs
 from model_check.oracle.foreign.signatures import signatures_of
-from model_check.oracle.schedules.interpreter import play_once
-from model_check.oracle.setup import ForeignSetup
-from model_check.raft.bounds import Bounds
-from model_check.raft.check import Setup
 from tests.support.edits import TextEdit, edited_release
-from tests.support.libraries import adapter_command, report_on
+from tests.support.libraries import played_on, report_on
 
 SMALL_BATCHES = TextEdit("raft.go", "entries(pr.Next, r.maxMsgSize)", "entries(pr.Next, 0)")
 TWO_VOTERS_READ_ALONE = TextEdit("raft.go", "r.trk.IsSingleton()", "len(r.trk.Voters[0]) <= 2")
@@ -52,13 +45,7 @@ def test_a_further_cause_of_a_broken_rule_is_new(tmp_path):
 )
 def test_the_schedule_of_a_known_bug_gets_its_name(release, name):
     choice = choose(release)
-    schedule = read_schedule(shipped_schedules(choice.library)[name])
-    setup = ForeignSetup(
-        adapter=Adapter(command=adapter_command(release), servers=3, step_timeout=60),
-        space=Setup(bounds=Bounds(), rules=True),
-        profile=first_profile(None, choice),
-    )
-    result = play_once(scheduled_setup(schedule, setup), schedule).replay
+    result = played_on(release, name).replay
     (finding,), settings = result.findings, result.run.initial[0].settings
     values = settings.values if settings else ()
     signatures = signatures_of(finding, result.setup.checker(result.hidden)).of_finding

@@ -1,0 +1,58 @@
+"""The diagnoses of etcd raft's known bugs are right: a small fix removes each, and no other."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from model_check.libraries.catalogue import choose
+from model_check.libraries.known_bugs import known_bugs_of
+from model_check.libraries.processes import run_tool
+from model_check.libraries.release import temporary_project
+from tests.support.edits import edited_release, read_edits
+from tests.support.libraries import played_on, report_on, run_on
+
+NAME = "etcd-raft"
+LIBRARY = choose(NAME).library
+KNOWN = {bug.name: bug for bug in known_bugs_of(LIBRARY)}
+FIXES = read_edits(NAME)
+ALL_FIXES = FIXES | read_edits(NAME, "fixes-3.6.0.toml")
+
+
+@pytest.mark.parametrize("name", [name for name, bug in KNOWN.items() if bug.kind == "bug"])
+def test_a_fix_removes_only_its_own_finding(name, tmp_path):
+    version = KNOWN[name].versions[0]
+    source = edited_release(f"{NAME}@{version}", tmp_path, [ALL_FIXES[name]])
+    for schedule in (name, *KNOWN[name].more_schedules):
+        assert played_on(f"{NAME}@{version}", schedule).replay.findings, schedule
+        assert not played_on(NAME, schedule, source).replay.findings, schedule
+    for other, bug in KNOWN.items():
+        if other != name and version in bug.versions:
+            assert played_on(NAME, other, source).replay.findings, other
+
+
+def test_the_fixes_change_only_the_listed_tests_of_the_library(tmp_path):
+    source = edited_release(NAME, tmp_path, FIXES.values())
+    with temporary_project(choose(NAME)) as tools:
+        command = [tools.find_tool("go"), "test", "-vet=off", ".", "./tracker", "./confchange"]
+        _, output = run_tool(command, source, tools.environment())
+    assert "panic:" not in output, output  # it would skip the later tests
+    listed = {test for edits in FIXES.values() for edit in edits for test in edit.failing_tests}
+    assert {*re.findall(r"(?m)^--- FAIL: (\w+)", output)} == listed
+
+
+def test_with_all_fixes_the_library_conforms(tmp_path):
+    source = edited_release(NAME, tmp_path / "fixed", FIXES.values())
+    options = "--source", source, "--depth=quick", "--coverage", tmp_path / "profile"
+    report = report_on(NAME, "conform", *options)
+    assert report["verdict"] == "conforms"
+    assert report["code_coverage"]["covered"] >= 0.95 * report["code_coverage"]["total"]
+
+
+@pytest.mark.parametrize("version", LIBRARY.versions)
+def test_a_release_shows_its_known_findings(version):
+    done = run_on(f"{NAME}@{version}", "adapter", "test", "--option=settings=etcd")
+    assert done.returncode == 0, done.stdout + done.stderr
+    for name, bug in KNOWN.items():
+        assert version not in bug.versions or played_on(f"{NAME}@{version}", name).replay.findings
