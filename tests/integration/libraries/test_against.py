@@ -37,7 +37,7 @@ REWORDED = "'committed'", "'has a commit'"
 EAGER = "self.commit = index", "self.commit = index\n                self.heartbeat()"
 """A harmless change of timing: the leader announces a commit at once."""
 SMALL_BATCHES = "rest = self.log[prev:]", "rest = self.log[prev : prev + 1]"
-STALL = "if stale or self.role", "if self.id == 1 or stale or self.role"
+STALL = "if stale or self.role", "if self.id == 3 or stale or self.role"
 ASSERTS = "        confirmed =", "        assert not m.get('odd')\n        confirmed ="
 SENDS_ODD = "commit=self.commit", "commit=self.commit, odd=self.commit"
 
@@ -128,11 +128,16 @@ def test_a_harmless_change_passes(conform, old, new, violates, evidence):
 
 @pytest.mark.parametrize(
     ("old", "new", "violates"),
-    [(ASSERTS, SENDS_ODD, "Totality"), (STALL, ("id == 1", "id != 2"), "Progress")],
+    [(ASSERTS, SENDS_ODD, "Totality"), (STALL, ("id == 3", "id != 2"), "Progress")],
 )
-def test_a_new_stall_or_a_new_way_to_an_old_assertion_fails(conform, old, new, violates):
+def test_a_new_stall_or_a_new_way_to_an_old_assertion_fails(
+    conform, old, new, violates, monkeypatch
+):
+    # Waiting out the first stall takes all the fault-free steps of a shorter search.
+    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [guided("adapter", 4000)])
     code, _, report = conform([old], [new], AGAINST, "--stop-at-first")
     assert (code, report["findings"][0]["property"]) == (1, violates)
+    assert (violates in old_in(report)) == (old is STALL)
 
 
 @pytest.mark.parametrize(
