@@ -7,9 +7,15 @@ import pytest
 from model_check.drive.run import RunMove
 from model_check.drive.shorten import shortened
 from model_check.findings import harm
-from model_check.findings.cost import Cost
+from model_check.findings.cost import DATA_DAMAGE, Cost
 from model_check.findings.stall import Stall
+from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
+from model_check.ladder.core import CoreSubject
+from model_check.ladder.costs import with_costs
+from model_check.ladder.plan import RUNGS
+from model_check.ladder.subject import RungResult
+from model_check.ladder.verdict import PlanResult
 from raft_ref import (
     Apply,
     ClientRequest,
@@ -96,3 +102,14 @@ def test_shortening_keeps_the_command_that_a_read_misses():
     short = shortened(run)
     assert (short.violated, len(short.moves) < len(run.moves)) == (READS, True)
     assert shown(READS, *short.steps) is None
+
+
+def test_the_search_for_consequences_goes_on_from_a_low_index_to_stale_data():
+    subject, rung = CoreSubject(mutant="read-without-round"), RUNGS["core"][0]
+    run = led(["noop", "read_index"], (2, ElectionTimeout(), ALL[1:]), mutant=subject.mutant)
+    run.take(RunMove(1, ReadRequest(1)))
+    weak = shortened(run)
+    assert weak.is_unconvincing
+    found = RungResult(rung=rung, findings=(subject.confirmed(weak),))
+    result = with_costs(PlanResult(subject=subject, planned=[rung], results=(found,)), Deadline())
+    assert [cost.consequence for cost in result.costs] == [DATA_DAMAGE[READS]]

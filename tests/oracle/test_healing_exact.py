@@ -124,6 +124,23 @@ def test_a_link_that_was_full_only_at_first_excuses_nothing():
     assert outcome(run) == exemptions.FULL_LINK
 
 
+def test_a_library_without_no_ops_must_act_on_a_refused_heartbeat():
+    steps = (1, COMMAND_1, TWO), (1, HeartbeatTimeout(), TWO), (2, ElectionTimeout(), TWO)
+    assert (
+        outcome(refusing("refusals_until_a_command", (), *steps, is_library=True))
+        == "not-caught-up/append-refused"
+    )
+    assert outcome(refusing(None, (), *steps, is_library=True)) is None
+
+
+def test_a_library_that_has_undone_a_change_must_accept_another():
+    steps = (1, change(ALL), FOUR), (1, change(FOUR), FOUR)
+    assert (
+        outcome(refusing("changes_after_two", [SINGLE], *steps, is_library=True, servers=4))
+        == "change-refused"
+    )
+
+
 def test_a_library_may_refuse_a_transfer_at_once():
     assert outcome(refusing("transfers", ["transfer"], is_library=True)) is None
 

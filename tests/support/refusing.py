@@ -118,6 +118,14 @@ later_terms_in_replies = _ignoring(
     lambda c, s, m: isinstance(m, AppendEntriesReply) and m.term > s.current_term
 )
 votes = _ignoring(lambda c, s, m: isinstance(m, RequestVote) and m.term > 1)
+refusals_until_a_command = _ignoring(
+    lambda c, s, m: (
+        isinstance(m, AppendEntriesReply) and not m.success and s.log.last_term < s.current_term
+    )
+)
+changes_after_two = _refusing(
+    ChangeRequest, lambda c, s, own, e: sum(bool(it.members) for it in s.log.entries) >= 2
+)
 
 
 def pre_votes_of_rivals(config, state, event):
