@@ -50,7 +50,7 @@ def compiled(tmp_path, monkeypatch):
             if files["api"] != b"old" or self.choice.version == "0.0.1":
                 raise CompileError("no such function", "all errors")
 
-    shipped = {"library.toml": MANIFEST, "api/v1.9/api": b"old", "api/v1.10/api": b"new"}
+    shipped = {"library.toml": MANIFEST, "api/1.9/api": b"old", "api/1.10/api": b"new"}
     mirror(shipped, tmp_path / "shipped/toy")
     mirror(MODULE, tmp_path / "fork")
     monkeypatch.setattr(catalogue, "SHIPPED", tmp_path / "shipped")

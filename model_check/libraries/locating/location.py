@@ -24,10 +24,11 @@ class CodePlace(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def brief(self) -> str:
-        """The place without the file's folders, except for one that a Rust module is named by."""
+        """The place without folders, but for a Rust module's, or a class that names its Java file."""
         parts = self.file.split("/")
         file = "/".join(parts[-2:] if parts[-1] == "mod.rs" else parts[-1:])
-        return str(structs.replace(self, file=file))
+        name = self.name.removeprefix(file.removesuffix("java"))
+        return str(structs.replace(self, name=name, file=file))
 
 
 class CauseLocation(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

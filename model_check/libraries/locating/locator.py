@@ -56,7 +56,7 @@ class FindingLocator:
         steps, printed = run_spectra(setup, table, run)
         assert run.violation is not None
         violated, explanation = run.violation.property, run.violation.explanation
-        crash = f"{explanation}\n{printed}" if violated == TOTALITY else ""
+        crash = f"{printed}\n{explanation}" if violated == TOTALITY else ""
         stack = library_stack(crash, table, self.library)
         weights = step_weights(run, breach.action if breach else len(run.moments))
         if breach is not None:
