@@ -9,13 +9,13 @@ from typing import Any
 import msgspec
 
 from model_check.linearizability.clocks import HistoryClock
+from model_check.linearizability.decimals import EXACT_PARSER, LongNumber
 from model_check.linearizability.format import (
     DECODER,
     OPERATIONS,
     AnyOperationLine,
     CompareAndSetLine,
 )
-from model_check.linearizability.json_numbers import EXACT_PARSER, LongNumber
 from raft_ref.files.loggers import has_level, is_logger_field, plain
 from raft_ref.files.records import Loose, RecordFormat, Skipped, as_json, records
 from raft_ref.files.sources import InputFile

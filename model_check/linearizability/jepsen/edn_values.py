@@ -18,6 +18,8 @@ from contextlib import suppress
 from math import gcd, isfinite
 from typing import Any
 
+from model_check.linearizability.decimals import canonical_decimal
+
 _CANONICAL = re.compile(r"""[:#\[{"'\\]|(?:true|false|nil)\Z|-?[0-9]++[./eEM]""")
 """The beginning of the text of any value that is not itself."""
 _INTEGER = re.compile(r"[+-]?(?:(0[0-7]+)|0[xX][0-9a-fA-F]+|0|[1-9][0-9]*)N?")
@@ -91,14 +93,6 @@ def _number(token: str) -> int | float | str | None:
         common = gcd(above, below)
         return above // below if common == below else f"{above // common}/{below // common}"
     return None
-
-
-def canonical_decimal(digits: str) -> str:
-    """A decimal number with all its digits but trailing zeros, which equality ignores."""
-    from decimal import MAX_EMAX, MIN_EMIN, Context, Decimal  # few histories need it
-
-    exact = Context(prec=len(digits), Emin=MIN_EMIN, Emax=MAX_EMAX)
-    return str(Decimal(digits).normalize(exact) or 0)
 
 
 def _character(name: str) -> str:

@@ -11,9 +11,9 @@ from typing import Any, TypeAlias
 
 import msgspec
 
+from model_check.linearizability.decimals import EXACT_PARSER, LongNumber, exact_number
 from model_check.linearizability.jepsen.edn import EdnParser, NotEdn, first_form
 from model_check.linearizability.jepsen.edn_values import as_text, atom, content, double, string
-from model_check.linearizability.json_numbers import EXACT_PARSER, LongNumber, exact_number
 from raft_ref.files.loggers import cleaned, piece_of_object, without_colours
 from raft_ref.files.records import Loose, RecordFormat, Skipped, records
 from raft_ref.files.sources import InputFile, decoded

@@ -1,10 +1,8 @@
-"""Reads the numbers of JSON without rounding, so that different values never become equal."""
+"""Reads decimal numbers without rounding, so that different values never become equal."""
 
 from __future__ import annotations
 
 import json
-
-from model_check.linearizability.jepsen.edn_values import canonical_decimal
 
 _MOST_DIGITS = 3000
 """Python converts only some thousand digits between an integer and a text."""
@@ -14,6 +12,14 @@ class LongNumber(str):
     """The canonical text of a number that a float would round."""
 
     __slots__ = ()
+
+
+def canonical_decimal(digits: str) -> str:
+    """A decimal number with all its digits but trailing zeros, which equality ignores."""
+    from decimal import MAX_EMAX, MIN_EMIN, Context, Decimal  # few histories need it
+
+    exact = Context(prec=len(digits), Emin=MIN_EMIN, Emax=MAX_EMAX)
+    return str(Decimal(digits).normalize(exact) or 0)
 
 
 def exact_number(text: str) -> int | float | LongNumber:
