@@ -24,7 +24,7 @@ class CodePlace(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def brief(self) -> str:
-        """The place without folders, but for a Rust module's, or a class that names its Java file."""
+        """The place without needless folders, and without a class that its Java file names."""
         parts = self.file.split("/")
         file = "/".join(parts[-2:] if parts[-1] == "mod.rs" else parts[-1:])
         name = self.name.removeprefix(file.removesuffix("java"))
