@@ -159,7 +159,13 @@ def test_a_change_of_a_test_touches_the_parts_that_use_it():
 
 
 def test_a_change_of_a_script_touches_the_parts_that_run_it():
-    assert touched_by("tests/install-toolchains") == {"etcd", "hashicorp", "history", "libraries"}
+    assert touched_by("tests/install-toolchains") == {
+        "etcd_raft",
+        "etcd",
+        "hashicorp",
+        "history",
+        "libraries",
+    }
 
 
 def test_the_committed_record_names_only_parts():

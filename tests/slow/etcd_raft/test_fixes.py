@@ -39,7 +39,8 @@ def test_the_fixes_change_only_the_listed_tests_of_the_library(tmp_path):
         _, output = run_tool(command, source, tools.environment())
     assert "panic:" not in output, output  # it would skip the later tests
     listed = {test for edits in FIXES.values() for edit in edits for test in edit.failing_tests}
-    assert {*re.findall(r"(?m)^--- FAIL: (\w+)", output)} == listed
+    parents = {test.partition("/")[0] for test in listed}
+    assert {*re.findall(r"--- FAIL: (\S+)", output)} == listed | parents
 
 
 def test_with_all_fixes_the_library_conforms(tmp_path):
