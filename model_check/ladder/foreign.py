@@ -188,6 +188,9 @@ class ForeignSubject(Subject[Finding]):
             self.base.begin(deadline)
             result = super().complete(rung, known, deadline, stop_at_first=stop_at_first)
             result = replace(result, old=self.base.old)
+            if rung.is_exploration and result.old:  # it has ignored their other runs
+                remarks = result.remark, "only one run to each old violation was compared"
+                result = replace(result, remark="; ".join(filter(None, remarks)))
             if label := self.tested.failed_step:
                 crash = Signature(TOTALITY, failure_key(label.partition(": ")[2]))
                 self._has_old_crash_in_self_test |= crash in self.base.first_old

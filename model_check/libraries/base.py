@@ -60,11 +60,17 @@ def choose_base(text: str, checked: LibraryChoice, scratch: Path) -> ChosenBase:
         root = TOOLCHAINS[checked.library.language].root_of(source, source)
         root = root if _commit_of(commit, root) else source  # a workspace outside the repository
         _copy_revision(commit, root, scratch)
+        if not (copy := scratch / source.relative_to(root)).is_dir():
+            raise LibraryError(f"revision {commit[:10]} has no files in {source}: {_OTHER_BASES}")
         name = commit[:10] if commit.startswith(text) else f"{text} ({commit[:10]})"
-        return ChosenBase(choose(checked.name, scratch / source.relative_to(root)), name)
+        return ChosenBase(choose(checked.name, copy), name)
     if re.fullmatch(r"v?\d+(\.\d+)+([-+].*)?", text):
         release = choose(f"{checked.name}@{text}")
         return ChosenBase(release, f"release {release.version}")
+    if source and _commit_of(f"refs/remotes/origin/{text}", source):
+        raise LibraryError(
+            f"--against {text}: only the remote has that branch; write origin/{text}"
+        )
     raise LibraryError(f"--against {text!r} is no directory or release, and {_why_unknown(source)}")
 
 

@@ -50,6 +50,29 @@ def test_a_revision_is_copied_and_nothing_is_written(library):
     assert times(".") == before
 
 
+@pytest.mark.parametrize("source", ["../tree/lib", "../link"])
+def test_a_folder_of_a_linked_worktree_has_the_revisions_of_that_worktree(source):
+    git("worktree", "add", "--detach", "../tree", "HEAD~")
+    Path("../link").symlink_to("tree/lib")
+    before = times(".")
+    assert read_files(Path(base_of("HEAD", source).choice.source))["a b.go"] == b"old\n"
+    assert times(".") == before
+
+
+@pytest.mark.parametrize("library", ["etcd-raft", "raft-rs"])
+def test_a_folder_that_the_revision_lacks_is_named(library):
+    git("mv", "lib", "moved")
+    with pytest.raises(LibraryError, match=r"has no files in .*repo/moved"):
+        base_of("HEAD", "moved", library)
+
+
+def test_a_branch_that_only_the_remote_has_is_suggested():
+    git("branch", "stable")
+    git("clone", ".", "../clone")
+    with pytest.raises(LibraryError, match="write origin/stable"):
+        base_of("stable", "../clone")
+
+
 def test_a_tag_precedes_a_release():
     git("tag", "v3.6.0")
     assert [base_of(text).choice.version for text in ("v3.6.0", "3.6")] == [None, "3.6.0"]
@@ -60,6 +83,7 @@ def test_a_tag_precedes_a_release():
     ("text", "source", "remedy"),
     [
         *((text, ".", "run git fetch") for text in ("nothing", "--all", "^HEAD", "HEAD~..HEAD")),
+        *((text, ".", "run git fetch") for text in ("HEAD~9", "HEAD:lib", "HEAD...", "0" * 40)),
         ("", ".", "is empty"),
         (".", ".", "the checkout itself"),
         ("lib", ".", "both a directory and a revision"),

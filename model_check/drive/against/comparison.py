@@ -4,7 +4,8 @@ Two bugs can have one signature, so each *occurrence* is tried on the base, by t
 
 1. A broken rule or a crash depends on one server. So that server of the base gets the same inputs,
    which works however the builds differ in timing. But a correct server may also fail on a message
-   that only a new bug sends. So this counts only for a violation that the base is known to have.
+   that only a new bug sends. So this counts only for a violation that the base is known to have,
+   and for a crash only if the base cannot take the same run.
 2. The whole run is replayed.
 3. A few runs near it are tried. Then it is shortened, and many runs near the result are tried.
 
@@ -89,8 +90,9 @@ class BaseComparison:
         self.new_runs: dict[str, tuple[Run[Any], bool]] = {}
         """By their label, the shortened runs that are new, each with whether it is minimal."""
         self._new_kinds: set[Signature] = set()
-        self._found_nearby = Counter[Signature]()
-        """The conditions of shortened old occurrences, each with the number of later ones."""
+        self._found_nearby = {False: Counter[Signature](), True: Counter[Signature]()}
+        """The conditions of shortened old occurrences, each with the number of later ones. Runs
+        that the base takes literally count apart, since timing seldom explains them."""
         self._takes_inputs = True
         self._live: Run[Any] | None = None
         """The run of `_Inputs` in whose state the base's process is."""
@@ -122,18 +124,25 @@ class BaseComparison:
             return False
         replay.is_impatient = True
         if is_old := replay.shows_violation():
-            self.old[kind, "same run"] += 1
+            self.old[kind, _evidence_of(replay)] += 1
         return is_old
 
     def _evidence(
         self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool
     ) -> OldEvidence | None:
-        if self._is_expected(occurrence) and self._server_shows(occurrence, run):
+        is_crash = occurrence.signature.violates == TOTALITY
+        if not is_crash and self._server_shows(occurrence, run):
             return "same inputs"
         if (replay := self._replay(occurrence)) is None:
             return None
         if replay.shows_violation():
-            return "same run"
+            return _evidence_of(replay)
+        if is_crash and not replay.is_literal:
+            if self._server_shows(occurrence, run):
+                return "same inputs"
+            self._live = None
+            if not self._base.is_open(replay.run.servers):  # it could not read the inputs
+                return self._evidence(occurrence, run, follows_old=follows_old)
         if follows_old and not replay.is_literal:
             return "presumed"
         kind = kind_of(occurrence.signature)
@@ -165,7 +174,9 @@ class BaseComparison:
         )
 
     def _server_shows(self, occurrence: Occurrence, run: RunComparison) -> bool:
-        """Whether the base's server has the violation when it gets the same inputs."""
+        """Whether the base's server has an expected violation when it gets the same inputs."""
+        if not self._is_expected(occurrence):
+            return False
         try:
             run.inputs = self._fed(occurrence, run.inputs) if self._takes_inputs else None
         except ExternalFailure:  # another version may not read these messages
@@ -199,9 +210,10 @@ class BaseComparison:
         occurrence = replay.occurrence
         if self._is_found_near(replay, FIRST_STEPS):
             return "similar run"
-        if alike := [old for old in self._found_nearby if old.covers(occurrence.signature)]:
-            self._found_nearby[alike[0]] += 1
-            if self._found_nearby[alike[0]].bit_count() > 1:
+        earlier = self._found_nearby[replay.is_literal]
+        if alike := [old for old in earlier if old.covers(occurrence.signature)]:
+            earlier[alike[0]] += 1
+            if earlier[alike[0]].bit_count() > 1:
                 return "presumed"
         if (run := self._repeated(occurrence)) is None:
             return None  # confirming the finding will blame the adapter
@@ -210,7 +222,7 @@ class BaseComparison:
         again = self._replay(short) if short else None
         if again and (again.shows_violation() or self._is_found_near(again, NEARBY_STEPS)):
             signature = again.occurrence.signature
-            self._found_nearby[replace(kind_of(signature), needs=essential(signature.needs))] += 0
+            earlier[replace(kind_of(signature), needs=essential(signature.needs))] += 0
             return "similar run"
         self.new_runs.setdefault(run.label, (run, is_minimal))
         return None
@@ -232,6 +244,12 @@ class BaseComparison:
                 run, stall.down, workload=stall.workload, before_each=self.deadline.check
             ).run
         return None if run.violated is None or run.is_known() else run
+
+
+def _evidence_of(replay: TolerantReplay) -> OldEvidence:
+    """Return the evidence of a successful replay, in which the base may have stalled otherwise."""
+    stall = replay.occurrence.stall
+    return "presumed" if stall and stall.label != replay.run.label else "same run"
 
 
 class RunComparison:

@@ -16,6 +16,7 @@ from model_check.drive.move_removal import kind_of_message
 from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.run_checker import RunChecker
 from model_check.drive.servers import Servers
+from model_check.findings.harm import lesser_harm
 from model_check.findings.promises import broken_promises, is_promise
 from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS, Stall
@@ -121,8 +122,9 @@ class TolerantReplay:
             found = self.take(position, self.counterpart(move))
         if occurrence.signature.violates == TOTALITY and self.is_literal:
             return bool(found)  # a change may reword a panic, or move it to another file
-        if occurrence.stall:  # the goal that is missed first may depend on timing
-            return bool(self.healed()) and self.run.stall is not None
+        if occurrence.stall:
+            self.healed()
+            return self.run.stall is not None and _may_stand_for(self.run.stall, occurrence.stall)
         return any(map(occurrence.is_like, found))
 
     def take(self, position: int, move: RunMove[Any] | None) -> list[Signature]:
@@ -179,6 +181,20 @@ class TolerantReplay:
         kind = kind_of_message(wanted)
         on_link = (sent for sent in self.run.deliverable() if sent.link == wanted.link)
         return [sent for sent in on_link if kind_of_message(sent) == kind]
+
+
+def _may_stand_for(old: Stall, new: Stall) -> bool:
+    """Return whether the base's stall ``old`` may have the cause of ``new``, or mask it.
+
+    The symptom may depend on timing, and a phase shows only the first goal that it misses. But a
+    base that only refuses a transfer, say, has elected a leader and replicated its log.
+    """
+    old_harm, new_harm = lesser_harm(old, ()), lesser_harm(new, ())
+    if old.label == new.label or old_harm is None:
+        return True
+    if old_harm == new_harm:
+        return old.promise == new.promise
+    return new_harm is not None and old.key in ("not-caught-up", "not-applied")
 
 
 def is_same_move(first: RunMove[Any], second: RunMove[Any]) -> bool:

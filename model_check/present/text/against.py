@@ -39,7 +39,7 @@ def against_caveats(against: AgainstPart | None) -> Iterator[Caveat]:
         yield "old", f"{whole}: {', '.join(names)}", whole, kinds
     if presumed := sum(old.evidence.get("presumed", 0) for old in against.old):
         brief = f"{count(presumed, 'occurrence')} only presumed old"
-        yield "old", f"{brief}, without a run of the base", brief
+        yield "old", f"{brief}, which the base has not shown", brief
 
 
 def with_base(text: VerdictText, against: AgainstPart) -> VerdictText:

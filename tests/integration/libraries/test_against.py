@@ -140,6 +140,11 @@ def test_a_new_stall_or_a_new_way_to_an_old_assertion_fails(
     assert (violates in old_in(report)) == (old is STALL)
 
 
+def test_a_known_crash_does_not_hide_a_new_message_that_causes_it(conform):
+    Path("toy/findings/known.toml").write_text(KNOWN.replace("RESTART-VOTE", "Totality"))
+    assert conform([ASSERTS], [SENDS_ODD], AGAINST, "--stop-at-first")[0] == 1
+
+
 @pytest.mark.parametrize(
     ("options", "complaint"),
     [
