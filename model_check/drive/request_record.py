@@ -42,9 +42,8 @@ class RequestRecord(Generic[MessageT]):
         self.snapshots: dict[tuple[NodeId, NodeId], SentMessage[MessageT]] = {}
         """The last snapshot sent on each link (sender, receiver). Until there is one, the last
         message of an unknown kind, which may be a library's own form of snapshot."""
-        self.rounds_begun: dict[tuple[NodeId, ReadId], Term | None] = {}
-        """For each read, the term in which the leader sent a new round of heartbeats to confirm it;
-        None if the request caused no new round."""
+        self.read_terms: dict[tuple[NodeId, ReadId], Term | None] = {}
+        """For each read, the term of the leader that is known to have accepted it, or None."""
         self.unanswered: set[tuple[NodeId, ReadId]] = set()
         """The reads that have been neither answered nor refused, nor ended by a crash."""
         self.last_command = 0
@@ -62,13 +61,13 @@ class RequestRecord(Generic[MessageT]):
         """The same record, for another continuation of the run."""
         other = shallow_copy(self)
         other.unanswered = {*self.unanswered}
-        other.snapshots, other.rounds_begun = {**self.snapshots}, {**self.rounds_begun}
+        other.snapshots, other.read_terms = {**self.snapshots}, {**self.read_terms}
         return other
 
     def note_step(self, step: MonitoredStep, servers: Servers[MessageT]) -> None:
         """Record the request and the answers of a step."""
         if isinstance(step.event, ReadRequest):
-            self.rounds_begun[step.node, step.event.id] = self._term_of_round(step, servers)
+            self.read_terms[step.node, step.event.id] = self._accepting_term(step, servers)
             self.unanswered |= {(step.node, step.event.id)}
         elif isinstance(step.event, ClientRequest):
             if (number := step.event.command[1:20]).isdecimal():
@@ -91,8 +90,13 @@ class RequestRecord(Generic[MessageT]):
             if isinstance(output, (ReadReady, ReadLost)):
                 self.unanswered -= {(step.node, output.id)}
 
-    def _term_of_round(self, step: MonitoredStep, servers: Servers[MessageT]) -> Term | None:
-        """The term of the new round of heartbeats that ``step`` sends; None if it sends none."""
+    def _accepting_term(self, step: MonitoredStep, servers: Servers[MessageT]) -> Term | None:
+        """The term of a leader that has accepted the read of ``step``. Unless the adapter is
+        shipped, only a new round of heartbeats shows that."""
+        state = step.before
+        is_ready = state.log.term_at(state.commit_index) == state.current_term
+        if servers.is_shipped and isinstance(state.role, Leader) and is_ready:
+            return state.current_term
         earlier = servers.reads(step.before).round
         sent = (output.message for output in step.outputs if isinstance(output, Send))
         return next(

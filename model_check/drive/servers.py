@@ -136,8 +136,9 @@ class Servers(ABC, Generic[MessageT]):
     """Whether a server that was removed must never be added again."""
     is_white_box = False
     """Whether this is a core: its states hide nothing, and it leaves no work to an application."""
-    reports_lost_snapshots = False
-    """Whether the adapter is known to tell its leaders of lost snapshots, as the protocol asks."""
+    is_shipped = False
+    """Whether the adapter is one of ours. These tell their leaders of lost snapshots, and list no
+    read as pending that a leader with a committed entry of its term has dropped."""
     settings: tuple[SettingValue, ...] = ()
     """The settings of an adapter that `with_settings` can change."""
 

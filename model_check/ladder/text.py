@@ -19,7 +19,7 @@ from operator import attrgetter
 
 from rich.table import Table
 
-from model_check.drive.healing.exemptions import NOT_OWED, REMEDIES
+from model_check.drive.healing.exemptions import REMEDIES
 from model_check.findings.conditions import essential
 from model_check.findings.cost import Cost
 from model_check.kernel.explore import Verdict
@@ -298,10 +298,9 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
         never = f"{kinds} that the reference takes never occurred"
         yield "limits", never, f"{kinds} not reached"
     for reason, number in result.healed.undecided.items():
-        if reason not in NOT_OWED:
+        if reason in REMEDIES:
             runs = f"progress in {count(number, 'run')}"
-            how = "stalled" if reason in REMEDIES else "took too long"
-            yield "not judged", f"{runs}: {plain(reason)}", f"{runs} that {how}"
+            yield "not judged", f"{runs}: {plain(reason)}", f"{runs} that stalled"
 
 
 def describe_progress(so_far: PlanResult[CounterexampleT]) -> str:

@@ -378,6 +378,12 @@ QUANTITIES: Mapping[str, Quantity] = {
         "truth", "current_term", _candidate_has_led, evidence="leaders"
     ),
     "election.contact_by_snapshot": Quantity("truth", "", _by_snapshot, evidence="in_log_contact"),
+    "election.may_be_in_contact": Quantity(
+        "truth",
+        "",
+        lambda step: [not step.before.evidence.contact_expired],
+        evidence="contact_expired",
+    ),
     "election.has_late_quorum": Quantity(
         "truth", "current_term", _has_late_quorum, evidence="late_pre_votes"
     ),

@@ -139,6 +139,8 @@ class Evidence:
     durable term on. Only departures read it; None unless one does."""
     begun_reads: tuple[BegunRead, ...] | None = field(default=None, hash=False)
     """The pending reads that began while it led. Likewise."""
+    contact_expired: bool | None = _variable(ExpiringVariable(False, elections.contact_expired))
+    """Whether a timer has ended its last contact, in any term. Only departures read it."""
 
     def only(self, names: frozenset[str]) -> Evidence:
         """The evidence with only these variables, the others as at first. Unknown messages are kept
@@ -166,6 +168,7 @@ class Evidence:
         """The evidence when the term changes: what messages brought is gone."""
         applied = {name: getattr(self, name) for name in APPLY_EVIDENCE}
         started = {name: EXPIRING_VARIABLES[name].start for name in self.expiring}
+        started["contact_expired"] = self.contact_expired
         earlier = self.earlier_leaders
         if earlier is not None:
             senders = (each.source for each in self.unknown_messages if each.source is not None)

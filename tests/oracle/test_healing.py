@@ -291,7 +291,7 @@ def test_an_adapter_owes_only_the_reads_for_which_it_has_sent_a_round(adapter):
     with opaque(adapter(mutant=NO_SECOND_ROUND, reads="index"), ["read_index"]) as servers:
         run = played(servers, *START, (1, ReadRequest(1), ()))
         assert "S1 does not end read 1" in heal(run, trusts_fingerprints=True).stall.explanation
-        run.requests.rounds_begun.clear()
+        run.requests.read_terms.clear()
         assert heal(run.resume()).run.violated is None
 
 

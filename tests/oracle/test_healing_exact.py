@@ -10,8 +10,9 @@ from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.guided.search import GuidedSearch, SearchCoverage
 from model_check.drive.healing import exemptions
 from model_check.drive.healing.healed import Healed
-from model_check.drive.healing.phase import STILL_CATCHING_UP, heal
+from model_check.drive.healing.phase import heal
 from model_check.drive.run import RunMove
+from model_check.drive.servers import Stepped
 from model_check.findings.signature import Signature
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.plan import RUNGS
@@ -116,6 +117,49 @@ def test_a_candidate_that_ignores_its_leader_gets_its_timeout(features, key):
     assert outcome(run) == key
 
 
+@pytest.mark.parametrize(
+    ("name", "features"),
+    [
+        ("rivals_during_the_leaders_lease", ["sticky", "pre_vote"]),
+        ("rivals_during_the_leaders_lease", ["sticky"]),
+        ("rivals_just_after_the_own_vote", ["sticky"]),
+    ],
+)
+def test_a_lease_that_a_timer_ends_is_no_stall(name, features):
+    assert outcome(refusing(name, features, *BOTH_TIME_OUT), [1]) is None
+
+
+@pytest.mark.parametrize("features", [[], ["sticky"], ["sticky", "check_quorum"], ["pre_vote"]])
+def test_a_server_that_returns_from_its_own_elections_may_depose_the_leader(features):
+    assert outcome(led(features, *[(3, ElectionTimeout(), ())] * 3)) is None
+
+
+def test_a_candidate_that_has_followed_late_is_not_blamed_for_its_next_election(monkeypatch):
+    """It drops one request. Then the leader pauses its heartbeats, so that it times out."""
+    run = led([], (1, COMMAND_1, ()))
+    run.states[2] = replace(run.states[2], role=Candidate(frozenset({3})))
+    deliver, occur, seen = run.servers.deliver, run.servers.occur, Counter()
+
+    def slow_deliver(state, message):
+        seen[type(state.role)] += 1
+        stepped = deliver(state, message)
+        if isinstance(state.role, Candidate) and seen[Candidate] == 1:
+            return Stepped(replace(stepped.step, after=state, outputs=()), ())
+        return stepped
+
+    def pausing_occur(node, state, event):
+        seen[type(event)] += 1
+        stepped = occur(node, state, event)
+        if event == HeartbeatTimeout() and 3 < seen[HeartbeatTimeout] <= 6:
+            return Stepped(stepped.step, [it for it in stepped.messages if it.destination != 3])
+        return stepped
+
+    monkeypatch.setattr(run.servers, "deliver", slow_deliver)
+    monkeypatch.setattr(run.servers, "occur", pausing_occur)
+    assert outcome(run, workload="wait") is None
+    assert seen[ElectionTimeout] == 1
+
+
 def test_a_link_that_was_full_only_at_first_excuses_nothing():
     run = refusing("snapshots", ["snapshots"], *COMPACTED, network="fifo")
     run.links.overflows.append((1, 3))
@@ -181,8 +225,24 @@ def test_a_shipped_adapter_must_send_a_lost_snapshot_again():
     run = led(["snapshots", "pre_vote"], *COMPACTED, (1, COMMAND_1, TWO), mutant=NO_RETRY)
     run.servers.is_white_box = False
     assert outcome(run) == exemptions.LOST_SNAPSHOT
-    run.servers.reports_lost_snapshots = True
+    run.servers.is_shipped = True
     assert outcome(run).startswith("not-caught-up")
+
+
+@pytest.mark.parametrize("is_shipped", [False, True])
+def test_a_shipped_adapter_owes_a_read_that_got_no_round(is_shipped):
+    """The protocol lets other adapters list a read that their library has dropped."""
+    run = refusing("rounds", ["read_index"], is_library=True)
+    run.servers.is_shipped = is_shipped
+    run.take(RunMove(1, ReadRequest(1)))
+    assert outcome(run, workload="none") == ("read-pending/read-at-leader" if is_shipped else None)
+
+
+def test_a_replay_is_undecided_if_any_workload_is():
+    run = refusing("timeout_now", ["transfer"], is_library=True)
+    run.servers.events -= {TransferTimeout}
+    assert outcome(run, workload="all") is None
+    assert outcome(run) == exemptions.NO_TRANSFER_TIMEOUT
 
 
 def test_an_earlier_transfer_does_not_excuse_a_joint_configuration():
@@ -195,9 +255,7 @@ def test_an_earlier_transfer_does_not_excuse_a_joint_configuration():
     assert outcome(run, [1], workload="none") is None
 
 
-@pytest.mark.parametrize(
-    "why", [*exemptions.REMEDIES, *sorted(exemptions.NOT_OWED), STILL_CATCHING_UP]
-)
+@pytest.mark.parametrize("why", [*exemptions.REMEDIES, *sorted(exemptions.NOT_OWED)])
 def test_a_stall_that_is_not_judged_is_no_pass(why):
     rung, subject = RUNGS["core"][0], CoreSubject()
     coverage = SearchCoverage(healed=Healed(undecided=Counter([why])), effective={*subject.events})

@@ -171,6 +171,7 @@ EVIDENCE_OF_ALL = Evidence(
     late_pre_votes=frozenset({1}),
     in_contact=True,
     in_log_contact=True,
+    contact_expired=True,
     silent_peers=frozenset({1}),
     sent_timeout_now=True,
     transfer_abandoned=True,

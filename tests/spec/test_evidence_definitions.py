@@ -98,6 +98,12 @@ def _(s, old):
     return s.new.role == "follower" and (lasts or s.on_current("AppendEntries"))
 
 
+@defines("contact_expired", KEPT)
+def _(s, old):
+    may_begin = from_leader(s) or s.on in ("InstallSnapshot", "Restart", "UnknownMessage")
+    return s.on in ("ContactLost", "ElectionTimeout") or (old and not may_begin)
+
+
 @defines("silent_peers", NOBODY)
 def _(s, old):
     heard = {s.message.source} if getattr(s.message, "term", None) == s.new.term else NOBODY

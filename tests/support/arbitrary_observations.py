@@ -63,6 +63,7 @@ def _evidence(drawn: Arbitrary) -> Evidence:
         late_pre_votes=granted,
         in_contact=(contact := coin()),
         in_log_contact=contact,
+        contact_expired=not contact,
         silent_peers=servers(),
         sent_timeout_now=coin(),
         transfer_abandoned=coin(),

@@ -218,8 +218,13 @@ STEPS = {
         for members in (voters(1, 3), voters(1, 2))
     ],
     "candidate-refuses-pre-votes": [
-        stays(server(1, 1, role), pre_vote(last=(1, 1)), answer(1, granted=False))
-        for role in (CANDIDATE, ASKING)
+        stays(
+            server(1, 1, CANDIDATE),
+            pre_vote(last=(1, 1)),
+            answer(1, granted=False),
+            contact_expired=is_over,
+        )
+        for is_over in (False, True)
     ],
     "votes-for-its-former-leader": [
         step(server(), request_vote(2), server(2), evidence=Evidence(in_contact=True, leaders=led))

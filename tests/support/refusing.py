@@ -7,9 +7,11 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Apply,
+    Candidate,
     ChangeRefused,
     ChangeRequest,
     ContactLost,
+    ElectionTimeout,
     Follower,
     InstallSnapshot,
     Leader,
@@ -21,6 +23,8 @@ from raft_ref import (
     ReadRequest,
     Receive,
     RequestVote,
+    Send,
+    TimeoutNow,
     TransferRequest,
     Transition,
     step,
@@ -111,6 +115,7 @@ transfers_after_a_snapshot = _ignoring(
 )
 snapshots = _ignoring(_is_snapshot)
 transfer_votes = _ignoring(_is_transfer_vote)
+timeout_now = _ignoring(lambda c, s, m: isinstance(m, TimeoutNow))
 snapshots_and_transfer_votes = _ignoring(_is_snapshot, _is_transfer_vote)
 stale_appends = _ignoring(_is_stale_append)
 stale_appends_and_snapshots = _ignoring(_is_stale_append, _is_snapshot)
@@ -129,7 +134,7 @@ changes_after_two = _refusing(
 
 
 def pre_votes_of_rivals(config, state, event):
-    """A pre-candidate acts as if in contact with a leader, until it is told otherwise."""
+    """Each election timeout renews a pre-candidate's contact with a leader that is gone."""
     if isinstance(state.role, PreCandidate):
         if isinstance(event, ContactLost):
             return Transition(replace(state, role=Follower()))
@@ -163,6 +168,18 @@ def reads_when_alone(config, state, event):
     return Transition(waiting, tuple(each for each in done.outputs if isinstance(each, Apply)))
 
 
+def rounds(config, state, event):
+    """No request of the leader carries the round for which a read waits."""
+    done = step(config, state, event)
+    outputs = (
+        Send(replace(each.message, round=0))
+        if isinstance(getattr(each, "message", None), AppendEntries)
+        else each
+        for each in done.outputs
+    )
+    return replace(done, outputs=tuple(outputs))
+
+
 # --- right ---------------------------------------------------------------------------------------
 
 transfers = _ignoring(lambda c, s, e: isinstance(e, TransferRequest))
@@ -174,3 +191,26 @@ voters_that_never_learnt = _refusing(
     ChangeRequest, lambda c, s, own, e: e.members.voters - own.servers
 )
 learners = _refusing(ChangeRequest, lambda c, s, own, e: e.members.learners)
+
+
+def _with_lease(begins):
+    """A core whose campaigning servers ignore rivals while a lease lasts. Only `ContactLost` ends
+    it. It is stored as the vote of a server 0."""
+
+    def core(config, state, event):
+        campaigns = isinstance(state.role, Candidate | PreCandidate)
+        has_lease = campaigns and 0 in state.role.votes_granted
+        if has_lease and isinstance(getattr(event, "message", None), PreVote | RequestVote):
+            return Transition(state)
+        done = step(config, state, event)
+        if not isinstance(role := done.state.role, Candidate | PreCandidate):
+            return done
+        lasts = (has_lease or begins(state, event)) and not isinstance(event, ContactLost)
+        votes = role.votes_granted | {0} if lasts else role.votes_granted - {0}
+        return replace(done, state=replace(done.state, role=replace(role, votes_granted=votes)))
+
+    return core
+
+
+rivals_during_the_leaders_lease = _with_lease(lambda s, e: getattr(s.role, "in_contact", False))
+rivals_just_after_the_own_vote = _with_lease(lambda s, e: isinstance(e, ElectionTimeout))

@@ -39,12 +39,14 @@ LOST_SNAPSHOT = "a snapshot or its answer was lost, and heartbeat_timeout does n
 OLD_SNAPSHOT = "the leader's snapshot does not name the new member that needs it"
 FULL_LINK = "a link was full, and lost a message"
 ENDLESS = "servers answer each other without end, on links that lose nothing"
+STILL_CATCHING_UP = "servers were still catching up when the steps for healing ran out"
 REMEDIES: Mapping[str, str] = {
     NO_TRANSFER_TIMEOUT: "provide that event",
     LOST_SNAPSHOT: "report unanswered snapshots as failed on that event; if you do, it is a bug",
     OLD_SNAPSHOT: "let compact take a snapshot with the present members",
     FULL_LINK: "raise --max-in-flight",
     ENDLESS: "allow the loss of messages",
+    STILL_CATCHING_UP: "look for an endless exchange, or send more entries in a message",
 }
 """For each stall that cannot be judged, what the user can do about it."""
 
@@ -101,7 +103,7 @@ def _awaited_snapshot(
     if sent is None or cluster.state(node).log.term_at(log.last_index) == log.last_term:
         return None
     later = run.moves[sent.origin :]
-    is_unreported = not run.servers.reports_lost_snapshots and (
+    is_unreported = not run.servers.is_shipped and (
         sent.origin < begins or all(move.sent_message is not sent or move.is_loss for move in later)
     )
     if not isinstance(sent.arrival, Receive):  # of an unknown kind: it may be a snapshot

@@ -69,7 +69,7 @@ def with_stall(
         how = "for ever, in the same states" if exact else "with other numbers"
         words.append(f"actions {cycle_start + 1} to {len(run.moves)} repeat {how}")
     if unmet.key == "leader-ignored":
-        words.append("a candidate must follow the leader of its term (§5.2)")
+        words.append("this costs one election, and the run does not show a lasting stall")
     elif not (exact and run.servers.is_white_box):
         words.append(f"this is a bounded finding, after {stall.timeouts} election timeouts")
     run.violated, evidence = PROGRESS, "; ".join(words)

@@ -18,7 +18,7 @@ from model_check.drive.choosers.custom import CustomEventMixer
 from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.healing.disturbances import Disturbance
 from model_check.drive.healing.goals import workloads
-from model_check.drive.healing.phase import LONGEST_PHASE, heal
+from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT
 from model_check.findings.signature import Signature, covering
@@ -102,7 +102,6 @@ class RunHealer(Generic[MessageT]):
                 workload=workload,
                 is_reported=self._is_reported,
                 before_each=self._before_each,
-                most_steps=LONGEST_PHASE,
             )
             healed.steps += healing.steps
             run = healing.run

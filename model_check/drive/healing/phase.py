@@ -5,8 +5,9 @@ arrive and writes are completed before any timer fires (§5.6). Time passes in *
 which stands for an election timeout:
 
 1. Leaders send three heartbeats, abandon transfers, and check their quorum. Leases expire.
-2. The followers that have heard from no leader lose contact, and one server without a leader times
-   out. They take turns, the most up-to-date log first. A server that campaigns has no other timer.
+2. The servers that have heard from no leader lose contact, and one of them times out. They take
+   turns, the most up-to-date log first. A pre-candidate loses contact only just before its own
+   timeout: that ends any lease of a leader, but not one that each timeout wrongly begins anew.
 
 This is a lucky order of timeouts, and an operator stops servers that were removed. So plain Raft is
 not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
@@ -46,9 +47,9 @@ from raft_ref import (
     LeaseExpired,
     NodeId,
     NodeState,
+    PreCandidate,
     QuorumCheck,
     Receive,
-    Term,
     TransferTimeout,
 )
 from raft_ref.event_kinds import EnvironmentEvent
@@ -57,13 +58,13 @@ from spec.extensions.reads.evidence import ALL_ROUNDS
 
 MOST_STEPS = 100_000
 """The number of steps after which a phase that still makes progress ends as undecided."""
-LONGEST_PHASE = 3_000
-"""That number in a search, where longer phases would leave no budget for other runs."""
 LONGEST_CIRCLE = 32
 """The number of earlier deliveries of a message whose receiver states are kept, to detect servers
 that answer each other in a loop."""
 LAST_HEARTBEATS = 3
 """The number of heartbeats that a leader sends after its removal is committed."""
+MOST_IGNORED = 2
+"""The number of its leader's requests that a candidate may drop in one period, as a link may."""
 IN_A_ROW = 4
 """The number of consecutive election timeouts that each server gets in `_time_out_repeatedly`."""
 MOST_LUCKY_ELECTIONS = 3
@@ -74,7 +75,6 @@ _NEEDED = (
     *("election_timeout", "heartbeat_timeout", "propose"),
 )
 """The fields and events that an adapter must provide for a healing phase."""
-STILL_CATCHING_UP = "servers were still catching up when the steps for healing ran out"
 LOGS_GROW = "the log keeps growing by entries that no client has asked for"
 
 
@@ -121,8 +121,9 @@ def heal(
     ``before_each`` is called before each move, and may raise an exception.
 
     Without a ``workload``, each that applies is tried in a phase of its own. The result is the
-    first phase with a violation, or else that of the workload ``all``. A phase that heads for a
-    stall which ``is_reported`` already ends early, with that stall unconfirmed.
+    first phase with a violation, or else one that cannot be judged, or else that of the workload
+    ``all``. A phase that heads for a stall which ``is_reported`` already ends early, with that
+    stall unconfirmed.
     """
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")
@@ -130,9 +131,11 @@ def heal(
     first, *others = [workload] if workload else workloads(run)
     healing = _Healer(run, down, first, before_each, most_steps).result(ends_at_cycle, is_reported)
     for other in () if healing.run.violated else others:
-        healer = _Healer(run.resume(), down, other, before_each, min(most_steps, LONGEST_PHASE))
+        healer = _Healer(run.resume(), down, other, before_each, most_steps)
         if (further := healer.result(ends_at_cycle, is_reported)).run.violated:
             return further
+        if healing.undecided is None and further.undecided in exemptions.REMEDIES:
+            healing = further
     return healing
 
 
@@ -180,8 +183,9 @@ class _Healer(Generic[MessageT]):
         """The servers in the order of their next election timeouts."""
         self._heard: set[NodeId] = set()
         """The followers that have heard from the leader of their term in this period."""
-        self._ignoring: set[tuple[NodeId, Term]] = set()
-        """The servers that have stayed candidates on an AppendEntries of their term (§5.2)."""
+        self._ignored = Counter[tuple[NodeId, NodeId]]()
+        """For each link, the AppendEntries of this period on which a candidate of their term has
+        stayed a candidate (§5.2)."""
         self._in_contact = set(logs)
         """The servers that may have heard from a leader since their last `ContactLost`."""
         self._last_heartbeats = Counter[tuple[NodeId, int]]()
@@ -272,7 +276,7 @@ class _Healer(Generic[MessageT]):
         silent = goals.up - self._heard if goals.leader() is None else frozenset[NodeId]()
         for node in (server for server in self._turns if server in silent for _ in range(IN_A_ROW)):
             self._end_contact(silent)  # the last leader may have been deposed at once
-            self._trigger(node, ElectionTimeout())
+            self._fire_election_timer(node)
             if goals.leader() is not None:
                 return True
         return False
@@ -308,7 +312,7 @@ class _Healer(Generic[MessageT]):
         """Let one election timeout pass: three rounds of heartbeats, the leaders' timers, one
         election."""
         self._periods_left, self._periods = self._periods_left - 1, self._periods + 1
-        self._heard, self._outlasting = set(), None
+        self._heard, self._ignored, self._outlasting = set(), Counter(), None
         goals, leaders, first_leader = self._goals, self._goals.leaders(), self._goals.leader()
         # One timer may serve for transfers and for the quorum, so a heartbeat comes between them.
         for timers in ((), (TransferTimeout(),), (QuorumCheck(), LeaseExpired(ALL_ROUNDS))):
@@ -343,17 +347,27 @@ class _Healer(Generic[MessageT]):
         self._end_contact(silent)
         if (late := next(filter(silent.__contains__, self._turns), None)) is not None:
             self._turns.append(self._turns.pop(self._turns.index(late)))
-            has_ignored = (late, goals.term(late)) in self._ignoring
-            self._trigger(late, ElectionTimeout())
-            if has_ignored and leader is not None and leader not in goals.leaders():
+            is_candidate = isinstance(goals.state(late).role, Candidate)
+            has_ignored = leader and is_candidate and self._ignored[leader, late] > MOST_IGNORED
+            self._fire_election_timer(late)
+            if has_ignored and leader not in goals.leaders():
                 words = f"the candidate S{late} ignores the leader S{leader}, and deposes it"
                 raise _Missed(UnmetGoal("leader-ignored", words))
 
     def _end_contact(self, nodes: frozenset[NodeId]) -> None:
-        for node in sorted(nodes & self._in_contact):
-            if isinstance(self._goals.state(node).role, Follower):
-                self._in_contact.remove(node)
-                self._trigger(node, ContactLost())
+        for node in sorted(nodes):
+            if not isinstance(self._goals.state(node).role, PreCandidate):
+                self._lose_contact(node)
+
+    def _fire_election_timer(self, node: NodeId) -> None:
+        """Let the minimum election timeout pass at a server, and then its whole timeout."""
+        self._lose_contact(node)
+        self._trigger(node, ElectionTimeout())
+
+    def _lose_contact(self, node: NodeId) -> None:
+        if node in self._in_contact and not isinstance(self._goals.state(node).role, Leader):
+            self._in_contact.remove(node)
+            self._trigger(node, ContactLost())
 
     def _request_goals(self) -> None:
         """Send the request that each unmet goal needs, once. End the phase if all goals are
@@ -442,11 +456,11 @@ class _Healer(Generic[MessageT]):
         if isinstance(step.after.role, Candidate) and isinstance(step.event, Receive):
             request = step.event.message
             if isinstance(request, AppendEntries) and request.term == step.after.current_term:
-                self._ignoring.add((move.node, request.term))
+                self._ignored[request.source, move.node] += 1
 
     def _restart_time_limit(self) -> None:
         """Start the time limit again, since a server has made progress."""
         self._periods_left, self._last_progress = self._limits.periods, len(self._run.moves)
         self._period_ends.clear()
         if self._last_progress - self._begins > self._most_steps:
-            raise _End(STILL_CATCHING_UP)
+            raise _End(exemptions.STILL_CATCHING_UP)

@@ -126,11 +126,11 @@ class ReadGoals:
 
     def _unconfirmed(self, leader: NodeId) -> Iterator[UnmetGoal]:
         """Yield a goal for each read that a library's leader still owes. An adapter lists the reads
-        that a server *may* still answer. The leader owes only the reads for which it has begun a
-        round of heartbeats in its term."""
+        that a server *may* still answer. The leader owes only the reads that it is known to have
+        accepted in its term."""
         run, state = self._run, self._run.states[leader - 1]
         for read in sorted(run.servers.reads(state).pending):
-            if run.requests.rounds_begun.get((leader, read)) == state.current_term:
+            if run.requests.read_terms.get((leader, read)) == state.current_term:
                 yield UnmetGoal(
                     "read-pending",
                     f"S{leader} does not end read {read}",

@@ -181,7 +181,7 @@ class AdapterServers(Servers[ForeignMessage]):
         self.custom_events = reader.custom.events
         self.has_unique_ids = UNIQUE_IDS in reader.init.requires
         self.is_white_box = self._adapter.command == core_adapter.COMMAND
-        self.reports_lost_snapshots = self._adapter.is_shipped
+        self.is_shipped = self._adapter.is_shipped
 
     def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
         """Set all that depends on the age, at which the process has just begun."""

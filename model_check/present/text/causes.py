@@ -224,6 +224,8 @@ class ExplainedRun:
             yield "promise", str(promise)
         if rules:
             yield rule_row(rules[0])
+        elif isinstance(violation, Stall) and violation.key == "leader-ignored":
+            yield "property", "A candidate follows the leader of its term (§5.2)."
         elif violation.property != TOTALITY and not promise:
             yield "property", " ".join(statement_of(violation.property).split("\n\n")[0].split())
         if age := age_of(self.run.initial):

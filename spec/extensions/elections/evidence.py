@@ -71,6 +71,15 @@ def in_log_contact(value: bool, step: ElectionStep) -> bool:
     return in_contact(value, step) and (value or not step.is_snapshot)
 
 
+def contact_expired(value: bool, step: ElectionStep) -> bool:
+    """From a timeout until anything that may begin a contact, whatever the role and the term."""
+    if step.is_snapshot or isinstance(step.event, (Restart, UnknownMessage)):
+        return False
+    if isinstance(step.received, AppendEntries):
+        return value and step.received.term != step.after.current_term
+    return value or isinstance(step.event, (ContactLost, ElectionTimeout))
+
+
 def silent_peers(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:
     """After a check, all peers are silent until any message of theirs arrives. Before the first
     check none is: the votes of the election may count as answers."""

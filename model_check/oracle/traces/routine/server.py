@@ -328,6 +328,7 @@ class RoutineServer:
             leaders=before.leaders | leaders,
             in_contact=None if contact is None else contact or bool(leaders),
             in_log_contact=None if by_log is None else by_log or bool(leaders),
+            contact_expired=before.contact_expired and not leaders,
             silent_peers=silent and silent - self._heard,
             match_index=IndexMap(tuple(sorted(self._match.items()))),
             confirmed_index=self._confirmed,
