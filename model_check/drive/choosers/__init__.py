@@ -4,6 +4,7 @@
   It aims faults at the moment after a server has voted, acknowledged or committed.
 - `backlogs` adds scenarios in which a disk or an apply thread pauses.
 - `bursts` repeats one event many times, and `sizes` draws how often.
-- `scripted` performs scripts of `actions`; `loads` has the scripts that make runs large.
+- `scripted` performs scripts of `actions`; `loads` has the scripts that make runs large, and
+  `rivals` a script of contested elections.
 - `phases` builds random runs from a few leader terms, each kind around one feature of Raft.
 """

@@ -55,6 +55,11 @@ class ServerParts(NamedTuple):
     lagging: Sequence[NodeId]
     """All other servers. Scripts cut them off, so that they fall behind."""
 
+    @classmethod
+    def in_order(cls, order: Sequence[NodeId], voters: int) -> ServerParts:
+        """The parts of the servers in this ``order``, which begins with so many ``voters``."""
+        return cls(order[0], order[1 : voters // 2 + 1], order[voters // 2 + 1 :])
+
 
 class ScriptedEnvironment(Environment[MessageT]):
     """An environment (network, clients, timers and faults) that follows a script.

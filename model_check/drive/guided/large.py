@@ -113,7 +113,7 @@ class LargeRuns(Generic[MessageT]):
         order = [*self._chance.sample(every[:voters], voters), *every[voters:]]
         if stratum.is_unlimited:
             order.sort(key=lambda node: node != 1)
-        return ServerParts(order[0], order[1 : voters // 2 + 1], order[voters // 2 + 1 :])
+        return ServerParts.in_order(order, voters)
 
     def _build_up(
         self, environment: ScriptedEnvironment[MessageT], stratum: Stratum

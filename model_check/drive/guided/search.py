@@ -26,8 +26,10 @@ from model_check.drive.choosers.bursts import burst_event, burst_moves
 from model_check.drive.choosers.custom import CustomEventMixer
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.rates import draw_rates
-from model_check.drive.choosers.scripted import ScriptedEnvironment
+from model_check.drive.choosers.rivals import rival_elections
+from model_check.drive.choosers.scripted import ScriptedEnvironment, ServerParts
 from model_check.drive.choosers.sizes import draw_size
+from model_check.drive.configurations import voters_at_start
 from model_check.drive.guided.earlier_violations import EarlierViolations
 from model_check.drive.guided.extent import RunExtent, extent_of, greatest
 from model_check.drive.guided.large import LargeRuns, Stratum
@@ -68,6 +70,8 @@ MAX_LENGTH_FACTOR = 4
 SMALL_STEPS = 6_000
 """The number of steps of a search before its first burst. As in QuickCheck, sizes grow during a
 search, since small runs are easier to explain."""
+RIVAL_STEPS = 400
+"""The last steps of a longer search, in which new runs follow `rival_elections`."""
 BURST_SHARE = 0.25
 """The share of the later runs that have a burst."""
 STEPS_PER_SIZE = 64
@@ -190,8 +194,13 @@ class GuidedSearch(Generic[MessageT]):
             yield run
 
     def _ordinary_runs(self, steps: int) -> Iterator[_NextRun[MessageT]]:
-        coverage = self.coverage
+        coverage, initial = self.coverage, self._servers.initial
+        voters = voters_at_start(initial) or len(initial)
         while (steps_left := steps - coverage.steps - coverage.skipped) > 0:
+            if steps_left <= RIVAL_STEPS and (taken := coverage.steps) > SMALL_STEPS and voters > 2:
+                yield _NextRun(self._rivals(voters), 0, taken + steps_left)
+                if coverage.steps > taken:  # an adapter may lack the script's events
+                    continue
             environment, length = self._next_run()
             burst = self._burst_size()
             until = coverage.steps + min(steps_left, length + burst)
@@ -202,16 +211,22 @@ class GuidedSearch(Generic[MessageT]):
         """Yield the scripted runs that grow some quantity, such as the log, to a large size."""
         chance, coverage = self._chance, self.coverage
 
-        def begin(servers: Servers[MessageT]) -> ScriptedEnvironment[MessageT]:
-            run = self._begin(servers).resume()
-            return ScriptedEnvironment(run, draw_rates(chance), chance, self._frequency)
-
-        for environment in LargeRuns(self._servers, chance, begin, lambda: coverage.steps).of(
-            strata
-        ):
+        large = LargeRuns(self._servers, chance, self._scripted, lambda: coverage.steps)
+        for environment in large.of(strata):
             yield _NextRun(environment, 0, steps)
             if coverage.steps >= steps:
                 return
+
+    def _scripted(self, servers: Servers[MessageT]) -> ScriptedEnvironment[MessageT]:
+        run = self._begin(servers).resume()
+        return ScriptedEnvironment(run, draw_rates(self._chance), self._chance, self._frequency)
+
+    def _rivals(self, voters: int) -> ScriptedEnvironment[MessageT]:
+        environment = self._scripted(self._servers.drawn(self._chance))
+        order = self._chance.sample(range(1, voters + 1), voters)
+        environment.parts = ServerParts.in_order(order, voters)
+        environment.follow(rival_elections(environment), random_moves=1)
+        return environment
 
     def _begin(self, servers: Servers[MessageT]) -> Run[MessageT]:
         return Run(servers)

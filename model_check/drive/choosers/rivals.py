@@ -1,0 +1,32 @@
+"""A script with changes of the leader that random runs seldom reach.
+
+A random run mostly lets one candidate win undisturbed. In this script, a candidate meets the winner
+of its term (§5.2). Then a leader is cut off, appends entries, and is replaced. It learns of that by
+a snapshot (§7), or campaigns with its longer but older log (§5.4.1).
+"""
+
+from __future__ import annotations
+
+from model_check.drive.chooser import ChosenMoves
+from model_check.drive.choosers.actions import ActionScript, Do, ScriptPart
+from model_check.drive.choosers.scripted import ScriptedEnvironment
+from model_check.drive.servers import MessageT
+from raft_ref import Candidate, Compact
+
+
+def rival_elections(environment: ScriptedEnvironment[MessageT]) -> ChosenMoves[MessageT]:
+    """Yield the moves of the script, for a new cluster of at least three voters."""
+    run, perform, loser = environment.run, environment.perform, environment.parts.lagging[0]
+    old, new = ScriptPart.FIRST, ScriptPart.LAGGING
+    yield from perform((Do.TIME_OUT(new, stabilize=False),))
+    yield from environment.exchange(until=lambda: isinstance(run.states[loser - 1].role, Candidate))
+    yield from perform((Do.ISOLATE(new), Do.ELECT(old), Do.PROPOSE(), Do.CONNECT(), Do.SYNC()))
+    if Compact in run.servers.events:
+        yield from perform((*_replacing(old, new), Do.COMPACT(), Do.CONNECT(), Do.SYNC()))
+        old, new = new, old
+    yield from perform(_replacing(old, new))
+    yield from perform((Do.RESTART(old), Do.TIME_OUT(old), Do.CONNECT(), Do.TIME_OUT(old)))
+
+
+def _replacing(old: ScriptPart, new: ScriptPart) -> ActionScript:
+    return Do.ISOLATE(old), *[Do.PROPOSE(old)] * 3, Do.ELECT(new), Do.PROPOSE(new)
