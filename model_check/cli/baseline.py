@@ -11,6 +11,7 @@ import click
 
 from model_check.cli.options.groups import option_field
 from model_check.cli.output import readable, require_writable, usable
+from model_check.compat.files.baselines import without_needless_conditions
 from model_check.findings.baseline_file import (
     NewEntry,
     StoredBaseline,
@@ -20,6 +21,7 @@ from model_check.findings.baseline_file import (
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
 from model_check.libraries.catalogue import LibraryChoice, choice_of, harness_conditions
+from model_check.libraries.known_bugs import known_bugs_of
 from model_check.oracle.setup import ForeignSetup
 from raft_ref.files.errors import InputError
 
@@ -66,6 +68,14 @@ def _check_library(path: Path, stored: StoredBaseline, checked: str | None) -> s
     return ""
 
 
+def _entries_for(library: LibraryChoice | None, stored: StoredBaseline) -> Baseline:
+    """Return the entries of a file. In one of 0.4.0, a known crash has its bug's conditions."""
+    if library is None or stored.version > 1:
+        return stored.entries
+    known = [signature for bug in known_bugs_of(library.library) for signature in bug.signatures]
+    return tuple(without_needless_conditions(entry, known) for entry in stored.entries)
+
+
 @dataclass(frozen=True, kw_only=True)
 class BaselineOptions:
     """The file of known findings."""
@@ -107,7 +117,7 @@ class BaselineOptions:
                 stored = read_baseline(path, harness_conditions())
                 if warning := _check_library(path, stored, library.name if library else None):
                     warn(warning)
-                return stored.entries
+                return _entries_for(library, stored)
         if not self.update_baseline:
             remedy = "raft-ref conform writes it with --update-baseline"
             raise click.ClickException(f"there is no baseline {path}; {remedy}")
@@ -119,7 +129,7 @@ class BaselineOptions:
         assert path is not None
         with usable(path):
             extend_baseline(path, entries, library.name if library else None, conditions)
-            return read_baseline(path, conditions).entries
+            return _entries_for(library, read_baseline(path, conditions))
 
     def checked(
         self,

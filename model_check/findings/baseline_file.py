@@ -62,6 +62,7 @@ class StoredBaseline(NamedTuple):
     entries: Baseline
     library: str | None
     """The library for which the file was written; None if the file does not say."""
+    version: int = VERSION
 
 
 class NewEntry(NamedTuple):
@@ -111,7 +112,7 @@ def read_baseline(path: Path, conditions: Collection[str] = ()) -> StoredBaselin
             entries.append(signature_in(table, conditions))
     except msgspec.ValidationError as error:
         raise InputError(f"{where} is damaged: {error}", _REMEDY, file=file) from None
-    return StoredBaseline(tuple(entries), stored.library)
+    return StoredBaseline(tuple(entries), stored.library, stored.version)
 
 
 def signature_in(table: dict[str, object], conditions: Collection[str]) -> Signature:

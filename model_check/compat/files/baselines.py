@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import re
 import tomllib
+from collections.abc import Iterable
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
+from model_check.findings.signature import Signature
 from model_check.kernel.monitor import TOTALITY
 
 
@@ -31,3 +34,16 @@ def key_of_detail(violates: str, detail: str) -> str:
             if match := re.fullmatch("(.*)".join(map(re.escape, parts[::2])), detail):
                 return key.format_map(dict(zip(parts[1::2], match.groups(), strict=True)))
     return detail
+
+
+def without_needless_conditions(entry: Signature, known: Iterable[Signature]) -> Signature:
+    """Return an ``entry`` for a crash with only the conditions of the ``known`` bug that it names.
+
+    0.4.0 wrote all conditions of one run, so the same crash was new in a run that lacked one.
+    """
+    needs = (
+        bug.needs
+        for bug in known
+        if (bug.violates, bug.key) == (TOTALITY, entry.key) and bug.covers(entry)
+    )
+    return replace(entry, needs=max(needs, key=len, default=entry.needs))
