@@ -23,6 +23,7 @@ from model_check.ladder.subject import RungFinding
 from model_check.ladder.verdict import PlanResult
 from model_check.libraries.catalogue import LibraryChoice, LibraryError, choice_of
 from model_check.libraries.known_bugs import KnownBug, known_bugs_of, matching_bugs
+from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.guided.against import comparison_with
@@ -87,7 +88,7 @@ def with_names(
     for cost in result.costs:
         findings = [finding for finding in result.costed if finding.cost == cost]
         signatures = [
-            (signature, _settings_of(finding.counterexample))
+            (signature, settings_of(finding.counterexample.run.initial))
             for finding in findings
             for signature in finding.signatures.of_finding
         ]
@@ -100,11 +101,6 @@ def with_names(
         for finding in findings
     )
     return replace(result, costed=tuple(costed))
-
-
-def _settings_of(finding: Finding) -> Sequence[SettingValue]:
-    settings = finding.run.initial[0].settings
-    return settings.values if settings else ()
 
 
 def _are_shown_by(

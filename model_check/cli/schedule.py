@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -23,9 +24,10 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import readable
 from model_check.cli.sinks import Sinks
-from model_check.cli.verbose import verbose_option
+from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.findings.promises import promise_label_in
 from model_check.findings.signature import Baseline
+from model_check.kernel.deadline import Deadline
 from model_check.libraries.catalogue import LibraryChoice, libraries
 from model_check.libraries.known_bugs import shipped_schedules
 from model_check.oracle.adapter import core as mutant_adapter
@@ -35,6 +37,7 @@ from model_check.oracle.foreign.accepted import ReplayBaseline
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.saved import at_last_breach, up_to_finding
+from model_check.oracle.guided.simplest import simplest_settings
 from model_check.oracle.schedules.healing import replay_healed_schedule
 from model_check.oracle.schedules.interpreter import PlayedSchedule, play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
@@ -61,6 +64,9 @@ from spec.monitor.fallbacks import fallbacks_for
 from spec.properties import PROPERTY_NAMES
 
 _R = TypeVar("_R")
+
+SIMPLIFYING_SECONDS = 20.0
+"""The time limit on the search for simpler settings than those of a replayed run."""
 
 _file_argument = click.argument(
     "path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path)
@@ -181,6 +187,10 @@ def _completed(
 ) -> tuple[Callable[[], Report], VerdictText]:
     """Return the report and the text of a replay, with locations and the accepted findings."""
     text = located(text)
+    if len(text.findings) == 1 and not is_verbose():
+        with suppress(AdapterFailed):  # the answer then names the run's own settings
+            simplest = simplest_settings(text.setup, *text.findings, Deadline(SIMPLIFYING_SECONDS))
+            text = replace(text, simplest_settings=simplest)
     if not known.entries:
         return lambda: structs.replace(report(), locations=text.locations), text
     text = with_baseline(text, known.seen, known.entries, is_complete=None)

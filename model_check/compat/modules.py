@@ -625,6 +625,7 @@ MOVED: dict[str, Homes] = {
         "model_check.wiretap.lab.plan: SLEEPERS=REAL_TIME_RUNS_PER_JOB JudgedRun=CheckedLabRun",
         "model_check.wiretap.lab.check: judge_lab=check_lab",
     ),
+    "model_check.oracle.guided.adapter": "model_check.oracle.guided.confirmation: confirmed",
     "model_check.wiretap.lab.process": "model_check.wiretap.runner.process: * RunOrder=RunSpec",
     "model_check.wiretap.lab.report": "model_check.wiretap.lab.report: LabWord=LabVerdictName",
     "model_check.wiretap.lab.toolchain": (

@@ -2,7 +2,7 @@
 
 No single search finds most bugs. The plan is called the *ladder*, and each search in it a *rung*.
 The system under test is the *subject* (`subject`): a Python step function (`core`), or an external
-implementation that is driven through an adapter (`foreign`).
+implementation that is driven through an adapter (`foreign`, `foreign_searches`).
 
 - The plan. `rungs` defines a search, and `plan` selects and orders the searches. `runs` and `large`
   list those that take random or scripted runs; `explorations`, `membership` and `features` list

@@ -1,9 +1,7 @@
-"""Runs the searches of ``raft-ref conform`` on an external Raft implementation.
+"""An external Raft implementation as the system under test of ``raft-ref conform``.
 
-The implementation is driven step by step through an *adapter* process. `ForeignSubject` makes it
-the system under test of the fixed plan of searches. Each search, or *rung*, is of one of three
-kinds: it takes guided random runs, *plays* prepared schedules, or explores all states within small
-bounds. A violation that it finds is a `RungFinding`, which is confirmed on a new process.
+The implementation is driven step by step through an *adapter* process. `foreign_searches` runs each
+search, or *rung*, of the fixed plan. `ForeignSubject` decides which of their violations to report.
 
 Two kinds of violations are not reported: the harmless deviations from the paper's rules that the
 *profile* allows, and the known bugs in the user's *baseline*. The baseline matches a violation by
@@ -12,11 +10,10 @@ its *signature*: its name, with the conditions of its run.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cached_property
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Self, cast
@@ -29,39 +26,26 @@ from model_check.drive.shorten import shortened_within
 from model_check.findings.crashes import failure_key
 from model_check.findings.signature import Signature, covering
 from model_check.kernel.deadline import Deadline, enforced
-from model_check.kernel.explore import Budget
-from model_check.kernel.means import Means
 from model_check.kernel.monitor import TOTALITY
-from model_check.kernel.stop_reason import limit_of
-from model_check.ladder.foreign_results import played_result, rung_finding, rung_result
-from model_check.ladder.guided import GuidedRung
-from model_check.ladder.large import smaller
-from model_check.ladder.played import PlayedSearch
-from model_check.ladder.rungs import Rung, SchedulesToPlay
-from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
+from model_check.ladder.foreign_results import rung_finding
+from model_check.ladder.foreign_searches import AdapterSearches
+from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import ObservedRun, RungFinding, RungResult, Subject
-from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS, WIDE_LIMITS
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.foreign.fallbacks import first_breach, is_cleared
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, monitored_steps
-from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.signatures import signatures_of
-from model_check.oracle.guided.adapter import AdapterServers, confirmed, provided_events
+from model_check.oracle.guided.adapter import AdapterServers, provided_events
 from model_check.oracle.guided.against import ComparedFinding, compare_finding
-from model_check.oracle.learn.exploration import NEEDED, conform
-from model_check.oracle.play.caching import CachingServers
-from model_check.oracle.play.campaign import player_for, run_campaign
-from model_check.oracle.play.plan import Plan
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.self_test.checks import SelfTest, self_test
-from model_check.oracle.self_test.recording import RecordedStep
 from model_check.oracle.self_test.visibility import visibility
-from model_check.oracle.setup import ForeignSetup, unjudged, with_features
+from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.age import age_of
 from model_check.raft.bounds import ASYNC_DISK, Bounds
-from raft_ref import ClientRequest, ContactLost, Leader, NodeState
-from raft_ref.features import MEMBERSHIP
+from raft_ref import ContactLost, NodeState
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
@@ -168,7 +152,8 @@ class ForeignSubject(Subject[Finding]):
         if self.failure is not None and rung.is_exploration:
             return RungResult.skipped(rung, "the adapter has failed")
         try:
-            return self._search(rung, ignored, deadline, goes_on=goes_on)
+            result = self._searches.search(rung, ignored, deadline, goes_on=goes_on)
+            return self._with_old_marked(result)
         except AdapterFailed as failed:
             self.failure = self.failure or failed
         # The runs before the adapter's failure may have had findings.
@@ -197,21 +182,16 @@ class ForeignSubject(Subject[Finding]):
             self.base.begin(deadline)
         return result
 
-    def _search(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool
-    ) -> RungResult[Finding]:
-        if rung.steps:
-            guided = partial(self._take_guided_runs, rung, ignored, deadline, goes_on=goes_on)
-            is_exact = self.tested.failure is not None or repeats_whole_runs(rung)
-            return guided(shortcuts=False) if is_exact else with_shortcuts(guided)
-        setup = self._setup_for(rung.bounds if rung.plan else self._adapted_bounds(rung), ignored)
-        if not self._starts(setup):
-            why = f"the adapter does not start with {setup.adapter.servers} servers"
-            why += f", {voters} of them voters" if (voters := setup.adapter.voters) else ""
-            return RungResult.skipped(rung, why)
-        if rung.plan is not None:
-            return self._play(rung, rung.plan, setup, deadline, goes_on=goes_on)
-        return self._explore(rung, setup, deadline)
+    @property
+    def _searches(self) -> AdapterSearches:
+        return AdapterSearches(self, self.setup, self.init, self.tested, self.tables)
+
+    def _with_old_marked(self, result: RungResult[Finding]) -> RungResult[Finding]:
+        """Compare the findings of an exploration with the base. Runs are compared as they go."""
+        if self.base is None or not result.rung.is_exploration:
+            return result
+        marked = (replace(it, is_old=self.is_shown_by(self.base, it)) for it in result.findings)
+        return replace(result, findings=tuple(marked))
 
     def observed(self, counterexample: Finding) -> ObservedRun:
         """Return the run of ``counterexample`` with its steps, and a checker of the observable
@@ -318,165 +298,9 @@ class ForeignSubject(Subject[Finding]):
         It checks all properties, even client redirection, for which the rungs check only a rule.
         """
         voters = shape.voters if shape.voters < shape.servers else None
-        setup = self._setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
+        setup = self._searches.setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
         setup = setup.configured_like(like).aged(age_of(like))
         return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
-
-    def _setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> ForeignSetup:
-        adapter = replace(self.setup.adapter, servers=bounds.servers, voters=bounds.voters)
-        space = replace(
-            self.setup.space, bounds=with_features(bounds, self.init.features), ignored=ignored
-        )
-        return replace(self.setup, adapter=adapter, space=space, escalates=False, confirmed_walks=2)
-
-    def _starts(self, setup: ForeignSetup) -> bool:
-        """Whether the adapter starts with the cluster of ``setup``."""
-        if setup.adapter != self.setup.adapter:
-            try:
-                setup.adapter.start().close()
-            except AdapterFailed:
-                return False
-        return True
-
-    def _take_guided_runs(
-        self,
-        rung: Rung,
-        ignored: frozenset[str],
-        deadline: Deadline,
-        *,
-        goes_on: bool,
-        shortcuts: bool,
-    ) -> RungResult[Finding]:
-        """Take the guided random runs of ``rung``; on the self-test's cluster, if the adapter
-        cannot start the rung's. With ``shortcuts``, states are restored by the shortest known
-        path."""
-        voters = rung.bounds.voters if self.features & MEMBERSHIP else None
-        setup = self._setup_for(replace(rung.bounds, voters=voters), ignored)
-        usual, remark = self._setup_for(self.given.space.bounds, ignored), None
-        is_wide = bool(rung.strata) and WIDE_LIMITS in self.init.provided
-        setup, usual = setup.widened(is_wide), usual.widened(is_wide)
-        sized_rung = rung if WIDE_LIMITS in self.init.provided else smaller(rung)
-        needs_two = self._has_disk and SOLE_VOTER_WAITS not in self.init.provided
-        if needs_two and len(setup.adapter.initial_voters) == 1:
-            setup = usual  # one voter alone may commit in memory
-        try:
-            servers = AdapterServers(setup, shortcuts=shortcuts)
-        except AdapterFailed:
-            remark = f"{usual.adapter.servers} servers, since the adapter does not start otherwise"
-            servers = AdapterServers(setup := usual, shortcuts=shortcuts)
-
-        def finding_of(run: Run[ForeignMessage]) -> RungFinding[Finding]:
-            return rung_finding(confirmed(setup, run))
-
-        with closing(servers):
-            result = GuidedRung(self, sized_rung, servers, finding_of, deadline).result(
-                goes_on=goes_on
-            )
-        result = replace(
-            result,
-            rung=rung,
-            inconclusive_reason=result.inconclusive_reason or servers.process.failed_start,
-        )
-        unobserved = unjudged(setup.space, self.tested.hidden)
-        return replace(result, remark=remark, unjudged={**result.unjudged, **unobserved})
-
-    def _play(
-        self,
-        rung: Rung,
-        runs: SchedulesToPlay,
-        setup: ForeignSetup,
-        deadline: Deadline,
-        *,
-        goes_on: bool,
-    ) -> RungResult[Finding]:
-        """Play the schedules of ``rung``: up to the first violation, or all if it ``goes_on``."""
-        plan = Plan(kinds=runs.kinds, walks=runs.walks, workers=1, seed=runs.seed + self.seed)
-        if not (goes_on or self.base):
-            return played_result(rung, run_campaign(setup, plan, deadline=deadline))
-        search = partial(self._play_past_violations, rung, plan, setup, deadline)
-        may_cache = plan.kinds == ("mutants",) and self.tested.failure is None
-        return with_shortcuts(search) if may_cache else search(shortcuts=False)
-
-    def _play_past_violations(
-        self, rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, shortcuts: bool
-    ) -> RungResult[Finding]:
-        """Play all schedules and collect all findings. With ``shortcuts``, steps are cached."""
-
-        def finding_of(run: Run[ForeignMessage]) -> RungFinding[Finding]:
-            return rung_finding(confirmed(setup, run))
-
-        with closing(player_for(setup, CachingServers if shortcuts else AdapterServers)) as player:
-            if player.initial_violation:  # a PlayedSearch checks only steps
-                return played_result(rung, run_campaign(setup, plan, deadline=deadline))
-            runs = GuidedRung(self, rung, player.servers, finding_of, deadline)
-            search = PlayedSearch(player, plan, deadline, runs.before_each)
-            found = runs.result_of(search, goes_on=True)
-        result = played_result(rung, search.campaign())
-        if search.witnesses or found.incomplete:  # then missing coverage is no reason to skip
-            result = replace(result, incomplete=found.incomplete, is_skipped=False)
-        return replace(
-            result,
-            findings=found.findings,
-            deferred=found.deferred,
-            known=found.known,
-            has_gone_on=True,
-        )
-
-    def _explore(self, rung: Rung, setup: ForeignSetup, deadline: Deadline) -> RungResult[Finding]:
-        """Explore the states within the bounds of ``rung``. Reaching the rung's own limit on states
-        counts as completing it, with a remark."""
-        if hidden := sorted(self.tested.hidden.intersection(NEEDED)):
-            return RungResult.skipped(rung, f"the adapter does not give {', '.join(hidden)}")
-        means = Means(workers=1, eager=setup.space.network == "replayable")
-        name = f"{os.getpid()}-{rung.bounds.servers}-{len(rung.bounds.initial_voters)}.sqlite"
-        table = self.tables / name if self.tables.is_dir() else None  # not on other machines
-        budget = Budget(max_states=rung.max_states, deadline=deadline)
-        explored = conform(setup, budget, means, table)
-        found = explored.exploration
-        is_cut = limit_of(found.stopped_by) == "states"
-        result = rung_result(rung, explored, deadline.ended if is_cut else found.stopped_by)
-        if base := self.base:  # runs are compared as they are taken, but explorations are not
-            marked = (replace(it, is_old=self.is_shown_by(base, it)) for it in result.findings)
-            result = replace(result, findings=tuple(marked))
-        if is_cut:
-            result = replace(result, remark=f"only the first {rung.max_states:,} states")
-        open_rules = [unresolved.potential_violation.rule.id for unresolved in explored.unresolved]
-        if names := ", ".join((*open_rules, *explored.suspected)):
-            why = f"{names} may be broken, and the search for such a run was not completed"
-            is_planned = deadline.ended is None and not explored.suspected
-            result = (
-                replace(result, remark=why)
-                if is_planned
-                else replace(result, inconclusive_reason=why)
-            )
-        return replace(result, size=found.states, reached=found.reached)
-
-    def _adapted_bounds(self, rung: Rung) -> Bounds:
-        """The rung's bounds, counted from the term and the log with which the servers start."""
-        bounds = rung.bounds
-        # Compactions, reads and changes multiply the states, and have explorations of their own.
-        if not bounds.snapshots and "snapshots" in self.features:
-            bounds = replace(bounds, max_compactions=0)
-        if bounds.reads == "none" and "read" in self.init.provided:
-            bounds = replace(bounds, max_reads=0)
-        if bounds.membership == "none" and "change" in self.init.provided:
-            bounds = replace(bounds, max_changes=0)
-        initial = StepReader(self.init).initial[0]
-        # A script would get stuck at a request if the entries of new leaders had filled the log.
-        no_ops = bounds.max_term if bounds.script and any(map(_has_no_op, self.tested.steps)) else 0
-        return replace(
-            bounds,
-            max_term=bounds.max_term + initial.current_term,
-            max_log=bounds.max_log + initial.log.last_index + no_ops,
-        )
-
-
-def _has_no_op(step: RecordedStep) -> bool:
-    """Whether a leader has an entry of its term that no client has asked for."""
-    state = step.result.state
-    was_asked = any(isinstance(event, ClientRequest) for event in step.history)
-    has_entry = isinstance(state.role, Leader) and state.log.last_term == state.current_term
-    return has_entry and not was_asked
 
 
 @contextmanager

@@ -16,7 +16,8 @@ from model_check.drive.situation_observer import SituationObserver
 from model_check.kernel.interning import Numbering
 from model_check.oracle.adapter import observed
 from model_check.oracle.describe import describe_action
-from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

@@ -10,7 +10,7 @@ from model_check.drive.healing.healed import Healed, RunHealer
 from model_check.drive.run import NEW_COMMAND, Run, RunMove
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.replies import AnswerPart
-from model_check.oracle.guided.adapter import confirmed
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.stateful.machines import step_machine
 from model_check.present.text.story import story
 from model_check.raft.bounds import Bounds

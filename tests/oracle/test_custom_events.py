@@ -33,7 +33,8 @@ from model_check.oracle.adapter.schedule import (
     encode_local_event,
     write_schedule,
 )
-from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import event_words, schedule_text

@@ -23,7 +23,8 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.guided.shortcuts import Shortcuts
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds

@@ -27,7 +27,8 @@ from model_check.ladder.plan import RUNGS
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
-from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.schedules.healing import replay_healed_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import core_schedule_text

@@ -23,7 +23,8 @@ from model_check.ladder.core import CoreSubject
 from model_check.oracle.adapter.old_start import AgeRefused
 from model_check.oracle.adapter.schedule import parse_schedule, write_schedule
 from model_check.oracle.foreign.signatures import signatures_of
-from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.schedules.interpreter import play_schedule
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.writer import schedule_text

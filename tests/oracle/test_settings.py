@@ -24,7 +24,8 @@ from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import write_schedule
 from model_check.oracle.adapter.settings import SettingPart, check_settings
-from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.play.caching import CachingServers
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.self_test.checks import self_test
@@ -196,6 +197,17 @@ def test_a_saved_run_has_its_settings_in_every_output(is_json, tmp_path, monkeyp
     assert finding["settings"] == [
         {"option": "fast", "name": "FastPath", "default": "false", "values": ["true"] * 3}
     ]
+
+
+def test_a_replay_with_fixed_settings_names_only_those_that_remain(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("RAFT_REF_VERBOSE", "0")
+    Path("run").write_text(
+        "option bug=vote-not-recorded\noption max_entries=8\ntimeout 1\nsettle\n"
+    )
+    assert raft_ref(["conform", "replay", "run", "--", *setup_of(BUGGY).adapter.command]) == 1
+    assert "it also shows with FastPath=true (" in (out := capsys.readouterr().out)
+    assert "Batch" not in out
 
 
 def test_many_causes_with_many_settings_fit_one_screen():

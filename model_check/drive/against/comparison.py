@@ -29,7 +29,7 @@ from model_check.drive.against.replay import (
     possible_event,
     violations_by,
 )
-from model_check.drive.healing.phase import heal
+from model_check.drive.healing.phase import with_phase_of
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import Servers
 from model_check.drive.shorten import shortened_within
@@ -239,10 +239,7 @@ class BaseComparison:
             return None
         stall, name = occurrence.stall, occurrence.checked
         run = Run.of(servers, (move.action for move in occurrence.moves), name)
-        if stall and run.violated is None:
-            run = heal(
-                run, stall.down, workload=stall.workload, before_each=self.deadline.check
-            ).run
+        run = with_phase_of(stall, run, self.deadline.check)
         return None if run.violated is None or run.is_known() else run
 
 

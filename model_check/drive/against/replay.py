@@ -164,11 +164,11 @@ class TolerantReplay:
             return possible_event(run, move)
         if run.network == "replayable" and wanted in self._delivered:
             return move._replace(sent_message=self._delivered[wanted])
-        for sent in self._sent.get(wanted.origin, ()):  # thousands of others may be in flight
+        siblings = self._sent.get(wanted.origin, ())
+        for sent in siblings:  # thousands of others may be in flight
             is_next = run.links.is_pending(sent) and not run.links.ahead_of(sent)
             if is_next and sent.message == wanted.message:
                 return move._replace(sent_message=sent)
-        siblings = self._sent.get(wanted.origin, ())
         best = max(
             self.candidates(wanted),
             key=lambda sent: (_similarity(sent, wanted), sent in siblings, sent.origin),

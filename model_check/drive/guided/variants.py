@@ -14,7 +14,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from model_check.drive.healing.phase import heal
+from model_check.drive.healing.phase import with_phase_of
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT, Servers
 from model_check.findings.signature import Signature
@@ -44,8 +44,7 @@ class VariantRun(NamedTuple):
         """Replay the run on ``servers``. Return it if it ends in the same violation, and is not a
         crash or a stall that is listed as known; otherwise None."""
         run = Run.of(servers, self.actions, only=self.signature.violates)
-        if self.stall is not None and run.violated is None:
-            run = heal(run, self.stall.down, workload=self.stall.workload).run
+        run = with_phase_of(self.stall, run)
         return run if run.violated == self.signature.violates and not run.is_known() else None
 
 

@@ -78,8 +78,7 @@ class RunHealer(Generic[MessageT]):
     def offer(self, run: Run[MessageT], steps: int) -> None:
         """Heal ``run``, which has just ended, if the budget allows it after this many ``steps`` of
         the search."""
-        healed = self._healed
-        if self.finding is not None or healed.steps >= HEALING_SHARE * steps:
+        if self.finding is not None or self._healed.steps >= HEALING_SHARE * steps:
             return
         # Healing commits what the run has left open. The harm of a known bug would go unnoticed
         # there, and then look like a wrong answer.

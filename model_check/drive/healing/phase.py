@@ -48,6 +48,7 @@ from raft_ref import (
     NodeId,
     NodeState,
     PreCandidate,
+    PreVote,
     QuorumCheck,
     Receive,
     TransferTimeout,
@@ -137,6 +138,15 @@ def heal(
         if healing.undecided is None and further.undecided in exemptions.REMEDIES:
             healing = further
     return healing
+
+
+def with_phase_of(
+    stall: Stall | None, run: Run[MessageT], before_each: Callable[[], None] = lambda: None
+) -> Run[MessageT]:
+    """Return ``run`` with a phase like that of ``stall``, unless there is none or it has ended."""
+    if stall is None or run.violated is not None:
+        return run
+    return heal(run, stall.down, workload=stall.workload, before_each=before_each).run
 
 
 def stalled(run: Run[MessageT]) -> Run[MessageT] | None:
@@ -451,7 +461,9 @@ class _Healer(Generic[MessageT]):
             sender = run.states[move.sent_message.link[0] - 1]
             self._in_contact.add(move.node)
             follows = isinstance(sender.role, Leader) and isinstance(step.after.role, Follower)
-            if follows and sender.current_term == step.after.current_term:
+            # A leader whose transfer has failed may ask for pre-votes, which resets no timer.
+            campaigns = isinstance(step.event, Receive) and isinstance(step.event.message, PreVote)
+            if follows and not campaigns and sender.current_term == step.after.current_term:
                 self._heard.add(move.node)
         if isinstance(step.after.role, Candidate) and isinstance(step.event, Receive):
             request = step.event.message

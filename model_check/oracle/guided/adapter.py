@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import closing
 from copy import copy
 from dataclasses import replace
 from functools import partial
@@ -11,9 +10,8 @@ from random import Random
 from typing import Literal, Self, cast
 
 from model_check.drive.ages import OLD_SHARE, draw_age, without_snapshot
-from model_check.drive.run import Run
 from model_check.drive.servers import Checks, Servers, Stepped
-from model_check.findings.promises import OpenCall, is_promise
+from model_check.findings.promises import OpenCall
 from model_check.findings.settings import SettingValue
 from model_check.kernel.actions import Action
 from model_check.kernel.node import Outcome
@@ -24,7 +22,6 @@ from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
     ForeignOutcome,
-    ForeignReplay,
     ObservedState,
     allows_sole_voter,
     observed_event,
@@ -34,21 +31,10 @@ from model_check.oracle.adapter.replies import EventReply, InitOk, ResetOk
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.adapter.settings import ChosenSettings, free_settings, options_for
 from model_check.oracle.adapter.states import ReadProgress
-from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.failures import failure_label, waste_of
-from model_check.oracle.foreign.finding import (
-    Finding,
-    cut_after,
-    finding_in,
-    first_rule_violation,
-    monitored_steps,
-)
-from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
-from model_check.oracle.foreign.promises import promise_finding, promise_findings
 from model_check.oracle.foreign.reader import StepReader
-from model_check.oracle.foreign.recheck import recheck
 from model_check.oracle.foreign.step import ForeignStep, monitored_step
 from model_check.oracle.guided.process import SharedProcess
 from model_check.oracle.guided.settings import draw_settings
@@ -65,10 +51,7 @@ from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.milestones import reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ProfileError
-from spec.monitor.run import rule_violations
 from spec.observation.events import ObservedEvent
-from spec.properties import PROPERTY_NAMES
-from spec.rules import RULES_BY_ID
 
 MOST_DRAWS = 4
 """A run is new if the adapter has refused so many ages for it."""
@@ -80,58 +63,6 @@ def provided_events(init: InitOk) -> frozenset[type]:
     """The classes of the events that an adapter can cause."""
     kinds = {**EVENT_TYPES, "disk": WriteCompleted}
     return frozenset(kinds[name] for name in init.provided & kinds.keys())
-
-
-def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
-    """The violation of ``run``, as `recheck` finds it on a new process, and another repeats it.
-
-    Raises:
-        AdapterFailed: if it does not.
-    """
-    name = run.violated or ""
-    setup = setup.configured_like(run.servers.initial).aged(run.servers.setup.age)
-    # In a shortened run, something else may be violated first.
-    space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
-    baseline = setup.baseline if name in RULES_BY_ID or is_promise(name) else ()
-    with closing(setup.adapter.start()) as cluster:
-        reader = StepReader.of(setup.adapter, cluster)
-        alone = replace(setup, space=space, baseline=baseline).declaring(reader.init.features)
-        servers = LiveServers(cluster, reader)
-        servers.reset()
-        taken, breach, _ = recheck(alone, reader, (it.action for it in run.moves), servers.step)
-    finding = promise_finding(taken, alone, name) if is_promise(name) else finding_in(taken, breach)
-    if setup.base and finding is not None:  # earlier violations of the same kind were old
-        finding = _last_like(finding, taken, alone, reader.hidden)
-    if run.stall is not None and finding is None and _ends_in(taken, run):
-        finding = Finding(replace(taken, violation=run.stall), None)
-    if finding is None or name not in (finding.violation.property, finding.label):
-        raise AdapterFailed(
-            f"the servers are not deterministic: a run violated {name}, but not on a new process"
-        )
-    confirm(setup.adapter, reader, finding.run)
-    if finding.is_broken_rule or is_promise(name):
-        return finding
-    checker = setup.checker(reader.hidden)
-    return Finding(finding.run, first_rule_violation(finding.run, checker))
-
-
-def _last_like(
-    first: Finding, run: ForeignReplay, alone: ForeignSetup, hidden: frozenset[str]
-) -> Finding:
-    """The last breach in ``run`` of the rule or promise that is checked ``alone``."""
-    if first.is_broken_rule:
-        *_, last = rule_violations(run.initial, monitored_steps(run), alone.checker(hidden))
-        return Finding(cut_after(run, last), last)
-    return [first, *(it for it in promise_findings(run, alone) if it.label == first.label)][-1]
-
-
-def _ends_in(replay: ForeignReplay, run: Run[ForeignMessage]) -> bool:
-    """Whether all moves of ``run`` were taken, with the same result. Fingerprints may differ."""
-    states = cast("Sequence[ObservedState]", run.states)
-    return len(replay.moments) == len(run.moves) and all(
-        replace(one, fingerprint="") == replace(other, fingerprint="")
-        for one, other in zip(replay.last, states, strict=True)
-    )
 
 
 class AdapterServers(Servers[ForeignMessage]):

@@ -17,7 +17,8 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.foreign.finding import Finding, monitored_steps
-from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.setup import ForeignSetup
 from spec.rule_forms import Rule
 from spec.rules import SAFETY_RULES

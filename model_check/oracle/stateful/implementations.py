@@ -19,7 +19,8 @@ from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import AnyReplay
-from model_check.oracle.guided.adapter import AdapterServers, confirmed
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.setup import ForeignSetup, unjudged
 from model_check.oracle.stateful.cluster import CheckedCluster, Source
 from model_check.oracle.stateful.failure import add_evidence

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from model_check.findings.cost import Cost, rank
+from model_check.findings.settings import settings_phrase
 from model_check.kernel.actions import Deliver
 from model_check.libraries.catalogue import choice_of
 from model_check.oracle.foreign.finding import Finding, monitored_steps
@@ -56,6 +57,11 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
     if worst:
         places = location_rows(text.located.get(worst[0]), is_brief=True)
         causes[0] = replace(causes[0], rows=[*causes[0].rows, *places])
+    if text.simplest_settings:
+        words = (
+            f"it also shows {settings_phrase(text.simplest_settings)} (--verbose has this run's)"
+        )
+        causes[0] = replace(causes[0], settings=(), rows=[("settings", words), *causes[0].rows])
     return ShortAnswer(
         headline=headline,
         is_pass=is_pass,

@@ -19,7 +19,7 @@ import click
 
 from model_check.findings.cost import Cost
 from model_check.findings.known import known_text
-from model_check.findings.settings import settings_phrase
+from model_check.findings.settings import SettingValue, settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.libraries.catalogue import arguments_of, choice_of
 from model_check.libraries.coverage.meter import CodeCoverage
@@ -91,6 +91,8 @@ class VerdictText:
     scope: str = ""
     """The work that was done, in a few words. Only the default output uses this and the following
     fields."""
+    simplest_settings: tuple[SettingValue, ...] = ()
+    """Simpler settings than those of a replayed run, with which its violation remains."""
     effort: str = ""
     """More detail on the work, which is appended to `scope` if there is room."""
     limits: tuple[Caveat, ...] = ()
