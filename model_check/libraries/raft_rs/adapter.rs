@@ -111,7 +111,7 @@ impl Server for Peer {
             Event::Read { read } => self.read(read),
             Event::Deliver { payload, .. } => self.deliver(&payload),
             Event::Compact { index } => self.compact(index),
-            Event::Persist if self.writes.is_empty() => self.process_ready(),
+            Event::Persist if self.writes.is_empty() => _ = self.process_ready(),
             Event::Persist => self.complete_write(),
             Event::ApplyTurn => self.apply_next(),
             Event::Restart => self.restart(),

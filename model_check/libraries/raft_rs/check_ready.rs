@@ -58,8 +58,9 @@ impl Peer {
         answer && has_work
     }
 
-    /// Takes the node's next `Ready`.
-    pub fn take_ready(&mut self) -> Ready {
+    /// Returns the node's next `Ready`, and whether it has any work.
+    pub fn take_ready(&mut self) -> (Ready, bool) {
+        let is_announced = self.node.has_ready();
         let raft = &self.node.raft;
         let (needs_sync, unstable) = (self.handed.needs_sync(raft), raft.raft_log.unstable());
         let size: usize = unstable.entries.iter().map(entry_approximate_size).sum();
@@ -79,9 +80,18 @@ impl Peer {
         let number = ready.number();
         require!(READY_CONTENTS, number > self.handed.number, "a Ready has an old number");
         let index = position_of(ready.snapshot()).map_or(self.handed.index, |last| last.index);
+        let has_work = needs_sync
+            || counts != [0; 3]
+            || (&hard_state, &soft_state) != (&self.handed.hard_state, &self.handed.soft_state)
+            || !ready.committed_entries().is_empty();
+        require!(
+            HAS_READY,
+            has_work || !is_announced,
+            "has_ready() is true, but the Ready is empty"
+        );
         self.handed = Handed { hard_state, soft_state, number, index };
         self.check_committed(ready.committed_entries());
-        ready
+        (ready, has_work)
     }
 
     pub fn check_light_ready(&mut self, light: &LightReady) {

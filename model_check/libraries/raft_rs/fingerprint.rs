@@ -4,7 +4,7 @@
 //! remaining state of raft-rs and of the application around it that affects later steps. Hash maps
 //! are sorted first, so that equal states have equal hashes.
 
-use crate::Peer;
+use crate::{settings::ELECTION_TICKS, Peer};
 use raft::Progress;
 use std::collections::{hash_map::DefaultHasher, BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
@@ -28,7 +28,7 @@ impl Peer {
         [self.durable.hard_state.commit, raft.pending_conf_index, raft.leader_id].hash(hasher);
         [raft.heartbeat_elapsed(), raft.msgs.len(), raft.uncommitted_size()].hash(hasher);
         (raft.promotable(), raft.pending_request_snapshot, self.window, &self.groups).hash(hasher);
-        self.handed.hash(hasher);
+        (&self.handed, raft.election_elapsed < ELECTION_TICKS).hash(hasher);
         raft.store().faults.borrow().hash(hasher);
         for (id, appends) in self.in_flight.iter().filter(|(_, appends)| !appends.is_empty()) {
             (id, appends.len(), appends.front()).hash(hasher);

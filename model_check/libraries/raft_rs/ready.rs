@@ -37,9 +37,7 @@ impl Peer {
             }
             self.apply_backlog(); // the state machine takes entries and snapshots in order
         }
-        while self.has_ready() && !self.is_batching() {
-            self.process_ready();
-        }
+        while self.has_ready() && !self.is_batching() && self.process_ready() {}
         self.note_unsent();
     }
 
@@ -54,9 +52,9 @@ impl Peer {
         waits && (has_any || self.handed.needs_sync(&self.node.raft))
     }
 
-    /// Takes the node's next `Ready`, and does or queues its work.
-    pub fn process_ready(&mut self) {
-        let mut ready = self.take_ready();
+    /// Takes the node's next `Ready`, does or queues its work, and returns whether there was any.
+    pub fn process_ready(&mut self) -> bool {
+        let (mut ready, has_work) = self.take_ready();
         self.node.mut_store().save(&mut ready).expect("a Ready that can be stored");
         self.send(ready.take_messages());
         self.backlog.extend(ready.take_committed_entries());
@@ -69,6 +67,7 @@ impl Peer {
         if !self.settings.has("lag") {
             self.apply_backlog();
         }
+        has_work
     }
 
     /// Makes a `Ready` durable at once, and sends the messages that depend on it.
