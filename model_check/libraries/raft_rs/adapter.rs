@@ -278,7 +278,8 @@ impl Peer {
     fn propose(&mut self, command: String) {
         let (index, term) = (self.node.raft.raft_log.last_index() + 1, self.node.raft.term);
         let data = command.as_bytes();
-        let result = self.submit(data.len(), &mut |node| node.propose(Vec::new(), data.into()));
+        let result =
+            self.submit(Call::Other, data.len(), &mut |node| node.propose(Vec::new(), data.into()));
         if result == Err(raft::Error::ProposalDropped) {
             self.effects.answers.push(Answer::Refused { command });
         } else if result.is_ok() && self.node.raft.raft_log.last_index() >= index {
@@ -301,7 +302,7 @@ impl Peer {
         let size = single.as_ref().map_or(change.compute_size(), |single| single.compute_size());
         let fits = !self.node.raft.has_pending_conf()
             && self.members().outgoing.is_empty() != change.changes.is_empty();
-        let result = self.submit(size as usize, &mut |node| match &single {
+        let result = self.submit(Call::Other, size as usize, &mut |node| match &single {
             Some(single) => node.propose_conf_change(new.context(), single.clone()),
             None => node.propose_conf_change(new.context(), change.clone()),
         });

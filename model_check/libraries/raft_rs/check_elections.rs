@@ -5,7 +5,7 @@ use crate::calls::{Call, Completed};
 use crate::settings::{CAMPAIGN_TICKS, ELECTION_TICKS};
 use crate::{storage::is_change, Peer};
 use raft::eraftpb::MessageType::{self, *};
-use raft::{StateRole::*, CAMPAIGN_TRANSFER, INVALID_ID};
+use raft::{eraftpb::Message, StateRole::*, CAMPAIGN_TRANSFER, INVALID_ID};
 
 const FROM_LEADER: &[MessageType] = &[MsgAppend, MsgHeartbeat, MsgSnapshot];
 
@@ -16,6 +16,7 @@ impl Peer {
         self.check_campaign(done);
         self.check_vote(done);
         self.check_result(done);
+        self.check_commit_by_vote(done);
         self.check_transfer(done);
     }
 
@@ -73,7 +74,7 @@ impl Peer {
                 !campaigns || done.call == Call::Campaign,
                 "a non-voter campaigns"
             );
-        } else if let Some(index) = self.unapplied_change() {
+        } else if let Some(index) = self.unapplied_change(log.committed) {
             require!(CAMPAIGN, !campaigns, "it campaigns before it applies change {index}");
         } else if before.persisted == before.last_index && log.applied + 1 >= log.first_index() {
             // It may wait while it writes entries or a snapshot.
@@ -82,15 +83,15 @@ impl Peer {
         }
     }
 
-    /// Returns the index of a committed change of members that is not applied.
-    fn unapplied_change(&self) -> Option<u64> {
+    /// Returns the index of the last change of members up to `last`, if it is not applied.
+    pub fn unapplied_change(&self, last: u64) -> Option<u64> {
         let log = &self.node.raft.raft_log;
-        let unapplied = (log.applied + 1).max(log.first_index())..=log.committed;
+        let unapplied = (log.applied + 1).max(log.first_index())..=last;
         let image = log.store.image();
         let stored =
             image.entries.iter().map(|it| &**it).filter(|it| it.index < log.unstable.offset);
         let mut entries = stored.chain(log.unstable_entries());
-        entries.find(|it| is_change(it) && unapplied.contains(&it.index)).map(|it| it.index)
+        entries.rfind(|it| is_change(it) && unapplied.contains(&it.index)).map(|it| it.index)
     }
 
     fn check_vote(&self, done: &Completed) {
@@ -138,6 +139,42 @@ impl Peer {
             let result = self.members().election_result(&vote);
             require!(ELECTION_RESULT, result != Some(true), "it has won, but goes on");
             require!(ELECTION_RESULT, result != Some(false), "it has lost, but goes on");
+        }
+    }
+
+    fn check_commit_by_vote(&self, done: &Completed) {
+        let (log, before) = (&self.node.raft.raft_log, &done.before);
+        let is_request = |it: &Message| matches!(it.msg_type, MsgRequestVote | MsgRequestPreVote);
+        let is_refusal = |it: &Message| {
+            it.reject && matches!(it.msg_type, MsgRequestVoteResponse | MsgRequestPreVoteResponse)
+        };
+        if matches!(done.call, Call::Step(message) if message.term < before.term) {
+            return;
+        }
+        for sent in done.made.iter().filter(|it| is_request(it) || is_refusal(it)) {
+            let is_named =
+                sent.commit >= before.committed && log.match_term(sent.commit, sent.commit_term);
+            require!(
+                COMMIT_BY_VOTE,
+                is_named,
+                "{:?} lacks commit {}",
+                sent.msg_type,
+                before.committed
+            );
+        }
+        let Call::Step(message) = done.call else { return };
+        let is_awaited = message.term == before.term
+            && matches!(
+                (before.role, message.msg_type),
+                (Candidate, MsgRequestVoteResponse) | (PreCandidate, MsgRequestPreVoteResponse)
+            );
+        let (index, term) = (message.commit, message.commit_term);
+        if !self.leads() && (is_awaited || done.made.iter().any(is_refusal)) && term > 0 {
+            let is_adopted = log.committed >= index || !log.match_term(index, term);
+            require!(COMMIT_BY_VOTE, is_adopted, "entry {index} is not committed");
+            let may_go_on =
+                self.node.raft.state == Follower || self.unapplied_change(log.committed).is_none();
+            require!(CAMPAIGN, may_go_on, "it campaigns on with a committed change to apply");
         }
     }
 

@@ -17,7 +17,7 @@ impl Peer {
         }
         self.check_batches(done, waiting);
         if done.before.role != StateRole::Leader {
-            return;
+            return self.check_new_leader(done);
         }
         let mut in_flight = std::mem::take(&mut self.in_flight);
         let raft = &self.node.raft;
@@ -40,6 +40,29 @@ impl Peer {
         }
         self.in_flight = in_flight;
         self.check_commit(done);
+    }
+
+    fn check_new_leader(&self, done: &Completed) {
+        let (raft, last) = (&self.node.raft, done.before.last_index);
+        for (&id, now) in raft.prs().iter() {
+            let (state, matched) =
+                if id == raft.id { (Replicate, done.before.persisted) } else { (Probe, 0) };
+            let found =
+                (now.state, now.matched, now.pending_snapshot + now.pending_request_snapshot);
+            require_eq!(
+                NEW_PROGRESS,
+                found,
+                (state, matched, 0),
+                "(state, matched, snapshot) of server {id}"
+            );
+        }
+        if let Some(index) = self.unapplied_change(last) {
+            require!(
+                ONE_CHANGE,
+                raft.pending_conf_index >= index,
+                "the old change {index} is not pending"
+            );
+        }
     }
 
     fn check_batches(&self, done: &Completed, waiting: &[Message]) {
@@ -250,6 +273,7 @@ impl Follower<'_> {
             let first = self.peer.node.raft.raft_log.first_index();
             let is_needed = now.pending_request_snapshot != 0 || now.next_idx.min(old.next) < first;
             require!(SNAPSHOT_NEEDED, is_needed, "server {id} needs entry {}", now.next_idx);
+            require!(SNAPSHOT_NEEDED, now.recent_active, "server {id} is not active");
             let covers = *index >= now.pending_request_snapshot;
             require!(SNAPSHOT_REQUEST, covers, "server {id} asked for more than snapshot {index}");
         }

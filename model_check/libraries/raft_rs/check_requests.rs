@@ -16,7 +16,11 @@ impl Peer {
         let (msg_type, is_member) =
             (header.msg_type, self.node.raft.prs().get(header.from).is_some());
         let expected = match msg_type {
-            MsgPropose => return drop(self.submit(size, &mut |node| node.step(message.clone()))),
+            MsgPropose => {
+                return drop(
+                    self.submit(Call::Step(&header), size, &mut |node| node.step(message.clone())),
+                )
+            }
             MsgHup | MsgBeat | MsgUnreachable | MsgSnapStatus | MsgCheckQuorum => {
                 Err(Error::StepLocalMsg)
             }
@@ -38,6 +42,7 @@ impl Peer {
     /// Makes a proposal of `size` bytes, and checks the result.
     pub fn submit(
         &mut self,
+        call: Call,
         size: usize,
         propose: &mut dyn FnMut(&mut RawNode<Store>) -> Result<()>,
     ) -> Result<()> {
@@ -49,7 +54,7 @@ impl Peer {
         };
         let may_accept = must_accept || self.leads() && raft.prs().get(raft.id).is_some();
         let (last_index, waiting) = (raft.raft_log.last_index(), raft.msgs.len());
-        let result = self.call(Call::Other, propose);
+        let result = self.call(call, propose);
         let raft = &self.node.raft;
         let is_taken = raft.raft_log.last_index() > last_index
             || raft.msgs.iter().skip(waiting).any(|message| message.msg_type == MsgPropose);
@@ -70,7 +75,7 @@ impl Peer {
         self.check_reads(done);
         if !self.leads() {
             self.uncommitted_bytes = 0;
-            return;
+            return self.check_forwarding(done);
         }
         let (raft, limit) = (&self.node.raft, self.config().max_uncommitted_size);
         let newest = raft.raft_log.unstable_entries().iter().rev();
@@ -81,6 +86,17 @@ impl Peer {
             self.uncommitted_bytes = total;
             let is_noted = !is_change(entry) || raft.pending_conf_index >= index;
             require!(ONE_CHANGE, is_noted, "the new change {index} is not pending");
+        }
+    }
+
+    fn check_forwarding(&self, done: &Completed) {
+        let raft = &self.node.raft;
+        let origin = if let Call::Step(message) = done.call { message.from } else { raft.id };
+        if let Some(sent) = done.sent(MsgPropose).or(done.sent(MsgReadIndex)) {
+            let (found, expected) = ((sent.from, sent.to, sent.term), (origin, raft.leader_id, 0));
+            require_eq!(FORWARDING, found, expected, "(from, to, term) of {:?}", sent.msg_type);
+        } else if done.call == Call::Read || done.received(&[MsgReadIndex]).is_some() {
+            require!(FORWARDING, raft.leader_id == INVALID_ID, "a read is dropped");
         }
     }
 
