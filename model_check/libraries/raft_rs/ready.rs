@@ -199,6 +199,10 @@ impl Peer {
         if is_change(entry) {
             let result = self.apply_change(entry).map(|state| Members::of(&state));
             require_eq!(CHANGES, result, Ok(self.members()), "the result of change {index}");
+            if self.node.snap().is_none() {
+                // An application can go on without a change only if a snapshot replaces it.
+                result.expect("a valid change");
+            }
             if self.settings.application.step_down && self.leads() && !self.node.raft.promotable() {
                 let term = self.node.raft.term;
                 self.call(Call::Other, |node| node.raft.become_follower(term, INVALID_ID));

@@ -1,0 +1,31 @@
+"""The diagnoses of raft-rs's known findings are right: a small fix removes each, and no other."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.libraries.catalogue import choose
+from model_check.libraries.known_bugs import known_bugs_of
+from tests.support.edits import edited_release, read_edits
+from tests.support.libraries import played_on, report_on
+
+NAME = "raft-rs"
+KNOWN = {bug.name: bug for bug in known_bugs_of(choose(NAME).library)}
+FIXES = read_edits(NAME)
+ALSO_PREVENTS = {"requested-snapshot-never-comes": ["old-snapshot-meets-a-request"]}
+"""This fix refuses the request with which the other bug begins."""
+
+
+@pytest.mark.parametrize("name", KNOWN)
+def test_a_fix_removes_only_its_own_finding(name, tmp_path):
+    source = edited_release(NAME, tmp_path, [FIXES[name]])
+    for schedule in (name, *KNOWN[name].more_schedules):
+        assert played_on(NAME, schedule).replay.findings, schedule
+        assert not played_on(NAME, schedule, source).replay.findings, schedule
+    for other in KNOWN.keys() - {name, *ALSO_PREVENTS.get(name, ())}:
+        assert played_on(NAME, other, source).replay.findings, other
+
+
+def test_with_all_fixes_the_library_conforms(tmp_path):
+    source = edited_release(NAME, tmp_path, FIXES.values())
+    assert report_on(NAME, "conform", "--source", source, "--depth=quick")["verdict"] == "conforms"
