@@ -34,7 +34,7 @@ pub fn declared(has_snapshots: bool) -> Vec<CustomEvent> {
         event("compare_with_models", "parts of the library run alone, beside simple models"),
     ];
     if has_snapshots {
-        let race = event("compaction_race", "the next fetch of applied entries gets Compacted");
+        let race = event("compaction_race", "the next read of applied entries gets Compacted");
         events.extend([
             CustomEvent { weight: 2.0, ..event("request_snapshot", "it asks its leader for one") },
             with_server(event("report_snapshot_finish", "a snapshot for that server has left")),
@@ -184,6 +184,7 @@ impl Peer {
         self.report_unreachable(NON_MEMBER);
         self.report_snapshot(NON_MEMBER, SnapshotStatus::Failure);
         self.node.on_entries_fetched(GetEntriesContext::empty(true));
+        let _ = self.node.step(models::message(MsgReadIndexResp, NON_MEMBER, 0)); // it has no context
         if self.leads() {
             let mut unfit = ConfChangeV2::default();
             if !self.members().outgoing.is_empty() {

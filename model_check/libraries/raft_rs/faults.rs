@@ -13,7 +13,7 @@ pub struct Faults {
     pub fetches_later: bool,
     /// The fetches that have not returned, the oldest first.
     pub fetches: VecDeque<Fetch>,
-    /// Whether another thread compacts the log during the next fetch of applied entries.
+    /// Whether another thread compacts the log during the next read of applied entries.
     pub is_racing: bool,
     /// The last entry that this thread has discarded. The disk still has it.
     pub compacted: u64,
@@ -24,6 +24,15 @@ pub struct Faults {
 }
 
 impl Faults {
+    /// Returns whether a racing compaction discards the entry at `index` before it is read.
+    pub fn is_compacted_first(&mut self, index: u64, applied: u64) -> bool {
+        let strikes = self.is_racing && index <= applied;
+        if strikes {
+            (self.is_racing, self.compacted) = (false, applied);
+        }
+        strikes
+    }
+
     /// Returns the error of a fetch from the index `low`, or else its context.
     pub fn before_fetch(
         &mut self,
@@ -31,8 +40,7 @@ impl Faults {
         applied: u64,
         context: GetEntriesContext,
     ) -> Result<GetEntriesContext> {
-        if self.is_racing && low <= applied {
-            (self.is_racing, self.compacted) = (false, applied);
+        if self.is_compacted_first(low, applied) {
             return Err(StorageError::Compacted.into());
         }
         if !self.fetches_later || !context.can_async() {

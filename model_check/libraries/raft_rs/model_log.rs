@@ -7,6 +7,7 @@ use crate::protocol::Position;
 use crate::storage::{position_of, snapshot, Store};
 use raft::{prelude::*, storage::MemStorage, StorageError::*};
 use raft::{GetEntriesContext, Inflights, RaftLog, Result, NO_LIMIT};
+use std::collections::VecDeque;
 use std::panic::{self, AssertUnwindSafe};
 
 pub fn compare(random: &mut Random) {
@@ -19,7 +20,7 @@ pub fn compare(random: &mut Random) {
 }
 
 /// A log: the last discarded entry, and the entries after it.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Model {
     base: Position,
     entries: Vec<Entry>,
@@ -157,10 +158,11 @@ fn check_storage(storage: &MemStorage, log: &Model, state: &RaftState, random: &
 
 fn compare_raft_log(random: &mut Random) {
     let (mut node, mut model) = (node(3), Model::default());
-    for term in 1..16 {
+    let mut writes = VecDeque::new();
+    for term in 1..24 {
         let log = &mut node.raft.raft_log;
         let index = random.between(log.committed, model.last());
-        match random.between(0, 7) {
+        match random.between(0, 8) {
             0 => log.commit_to(index),
             1 => {
                 model = Model { base: Position { index: index + 1, term }, entries: Vec::new() };
@@ -168,7 +170,20 @@ fn compare_raft_log(random: &mut Random) {
                 let kept = log.snapshot(0, 2).ok().as_ref().and_then(position_of);
                 require_eq!(RAFT_LOG, kept, Some(model.base), "the unstable snapshot");
             }
-            2 | 3 => drop(flush(&mut node)),
+            2 | 3 => {
+                let (is_announced, mut ready) = (node.has_ready(), node.ready());
+                require!(HAS_READY, is_announced || !ready.must_sync(), "a write is not announced");
+                node.mut_store().save(&mut ready).expect("a Ready that can be stored");
+                writes.push_back((ready.number(), model.clone()));
+                node.advance_append_async(ready);
+            }
+            4 | 5 => {
+                let count = writes.len().min(random.pick(&[1, 2]));
+                if let Some((number, disk)) = writes.drain(..count).next_back() {
+                    node.on_persist_ready(number);
+                    check_persisted(node.raft.raft_log.persisted, &disk, &model);
+                }
+            }
             _ => {
                 let entries = model.append(index, term, random);
                 let result = log.maybe_append(index, model.term(index), 0, &entries);
@@ -177,6 +192,16 @@ fn compare_raft_log(random: &mut Random) {
         }
         check_raft_log(&mut node.raft.raft_log, &model, random);
     }
+}
+
+/// Checks the persisted index after a write, whose entries may have been replaced since.
+fn check_persisted(persisted: u64, disk: &Model, log: &Model) {
+    let is_shared =
+        |index| log.entries.iter().any(|it| it.index == index && disk.entries.contains(it));
+    let least = if is_shared(disk.last()) { disk.last() } else { disk.base.index };
+    require!(PERSISTED, persisted >= least, "it is {persisted} after a write up to {least}");
+    let is_written = persisted <= log.base.index || is_shared(persisted);
+    require!(PERSISTED, is_written, "entry {persisted} is not on the disk");
 }
 
 fn check_raft_log(log: &mut RaftLog<Store>, model: &Model, random: &mut Random) {

@@ -101,6 +101,9 @@ pub fn compare(random: &mut Random) {
             let result = node.apply_conf_change(&change).ok();
             let members = result.as_ref().map(Members::of);
             require_eq!(CHANGES, members, expected, "{model:?} after {change:?}");
+            if members != expected {
+                break;
+            }
             model = members.unwrap_or(model);
             let tracked = BTreeSet::from_iter(node.raft.prs().iter().map(|(&id, _)| id));
             require_eq!(CHANGES, tracked, model.all(), "the set of servers with a Progress");

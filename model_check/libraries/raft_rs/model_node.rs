@@ -33,6 +33,8 @@ pub fn compare(random: &mut Random) {
     }
     check_uninitialized();
     check_older_peers();
+    check_lease_reads();
+    check_regrouping();
     for count in 1..5 {
         let (later, at_once) = (catch_up(count, true), catch_up(count, false));
         require_eq!(FETCH, later, at_once, "the last entry that is sent");
@@ -169,6 +171,54 @@ fn check_older_peers() {
         require_eq!(PRIORITY, grants, old >= 2, "the vote for priority {priority}, formerly {old}");
         let sent = node.campaign().ok().and(node.raft.msgs.pop()).map(|it| it.deprecated_priority);
         require_eq!(PRIORITY, sent, Some(2), "deprecated_priority of a request");
+    }
+}
+
+/// Checks where lease reads are answered, and with which index. Runs do not draw that setting.
+fn check_lease_reads() {
+    let read_only_option = ReadOnlyOption::LeaseBased;
+    let config = Config { read_only_option, check_quorum: true, ..Config::new(1) };
+    let Ok(mut node) = try_node(&config, 3) else { return };
+    make_leader(&mut node);
+    node.read_index(b"early".into());
+    require!(
+        READ_STATE,
+        node.raft.read_states.is_empty(),
+        "a lease read precedes the first commit"
+    );
+    let _ = node.step(Message { index: 1, ..message(MsgAppendResponse, 2, 1) });
+    node.read_index(b"own".into());
+    let entries = vec![Entry { data: b"other".to_vec().into(), ..Entry::default() }].into();
+    let _ = node.step(Message { entries, ..message(MsgReadIndex, 3, 0) });
+    // A leader may ask a quorum, although it has a lease.
+    if let Some(heartbeat) = node.raft.msgs.iter().rfind(|it| it.msg_type == MsgHeartbeat) {
+        let context = heartbeat.context.clone();
+        let _ = node.step(Message { context, ..message(MsgHeartbeatResponse, 2, 1) });
+    }
+    let expected = ReadState { index: 1, request_ctx: b"own".into() };
+    require_eq!(READ_STATE, node.raft.read_states.last(), Some(&expected), "the last lease read");
+    let answer = node.raft.msgs.iter().find(|it| it.msg_type == MsgReadIndexResp);
+    require_eq!(
+        READ_STATE,
+        answer.map(|it| (it.to, it.index)),
+        Some((3, 1)),
+        "(to, index) of a lease read"
+    );
+}
+
+/// Checks that an entry which waits for a second group is committed once it needs none.
+fn check_regrouping() {
+    let ways: [fn(&mut Raft<Store>); 2] =
+        [|raft| raft.enable_group_commit(false), |raft| raft.assign_commit_groups(&[(2, 2)])];
+    for regroup in ways {
+        let mut node = node(3);
+        node.raft.enable_group_commit(true);
+        node.raft.assign_commit_groups(&[(1, 1), (2, 1), (3, 2)]);
+        make_leader(&mut node);
+        let _ = node.step(Message { index: 1, ..message(MsgAppendResponse, 2, 1) });
+        require_eq!(GROUP_COMMIT, node.raft.raft_log.committed, 0, "the commit index of one group");
+        regroup(&mut node.raft);
+        require_eq!(COMMITS, node.raft.raft_log.committed, 1, "the commit index with other groups");
     }
 }
 

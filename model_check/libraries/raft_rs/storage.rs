@@ -218,7 +218,9 @@ impl Storage for Store {
     }
 
     fn term(&self, index: u64) -> Result<u64> {
-        if index + 1 < self.first_index()? {
+        // The term of the last discarded entry stays.
+        let is_gone = index + 1 < self.first_index()?;
+        if is_gone || self.faults.borrow_mut().is_compacted_first(index + 1, self.applied) {
             return Err(StorageError::Compacted.into());
         }
         self.memory.term(index)
