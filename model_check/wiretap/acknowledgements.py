@@ -32,6 +32,7 @@ from model_check.wiretap.knowledge import ClusterKnowledge
 from model_check.wiretap.late_start import LateStart
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.origins import WireOrigins
+from model_check.wiretap.snapshots import AnsweredSnapshot, SnapshotReplies
 
 
 class RequiredEntry(NamedTuple):
@@ -58,6 +59,8 @@ class LogClaim(NamedTuple):
     newest_term: int
     lacks: int = NO_TERM
     """For a rejection, the lowest index at which the server lacks the leader's entry."""
+    answered: tuple[AnsweredSnapshot, ...] = ()
+    """The snapshots that the server has answered before it made the claim."""
 
 
 @dataclass(slots=True)
@@ -77,6 +80,8 @@ class TermActivity:
     """Its first pre-vote request for each life, lastLogIndex and lastLogTerm."""
     rejections: dict[int, LogClaim] = field(default_factory=dict)
     """By life, the one-way rejection of the lowest index."""
+    resumed_with: RequiredEntry | None = None
+    """The last entry that it had sent when it restarted, and then went on leading."""
 
 
 @dataclass(slots=True)
@@ -108,11 +113,13 @@ class ServerActivity:
     """The highest term of a leader's request that has reached it and may replace entries."""
     acknowledged_term: int = NO_TERM
 
-    def claim(self, request: TappedRequest, line: int) -> LogClaim:
+    def claim(
+        self, request: TappedRequest, line: int, answered: tuple[AnsweredSnapshot, ...] = ()
+    ) -> LogClaim:
         """Return the claim that the server makes in ``line``, by sending or answering
         ``request``."""
         context = self.snapshot, self.accepted, self.furthest, self.before_start, self.newest_term
-        return LogClaim(request, line, self.started, *context)
+        return LogClaim(request, line, self.started, *context, answered=answered)
 
 
 class AcknowledgementChecks:
@@ -123,6 +130,7 @@ class AcknowledgementChecks:
         origins: WireOrigins,
         tree: EntryTree,
         knowledge: ClusterKnowledge,
+        snapshots: SnapshotReplies,
         late_start: LateStart | None,
         findings: WireFindings,
         *,
@@ -130,6 +138,7 @@ class AcknowledgementChecks:
     ) -> None:
         self._origins, self._tree, self._knowledge = origins, tree, knowledge
         self._late_start, self._findings, self._is_one_way = late_start, findings, is_one_way
+        self._snapshots = snapshots
         self.servers: dict[ServerLabel, ServerActivity] = defaultdict(ServerActivity)
         self._checks_heartbeats = False
         """Whether a follower has rejected a heartbeat, and so compares heartbeats with its log."""
@@ -158,12 +167,19 @@ class AcknowledgementChecks:
     def vote(self, server: ServerLabel, request: TappedRequest, line: int) -> None:
         """Record a server's vote for the sender of ``request``, which may be itself, as a claim."""
         state, key = self.servers[server], (request.sender, request.index, request.index_term)
-        state.terms[request.term].votes.setdefault(key, state.claim(request, line))
+        claim = state.claim(request, line, self._snapshots.expected(server, request.term))
+        state.terms[request.term].votes.setdefault(key, claim)
 
     def pre_vote(self, request: TappedRequest) -> None:
         """Record a pre-vote request as a claim."""
         state, key = self.servers[request.sender], (request.life, request.index, request.index_term)
-        state.terms[request.term].pre_votes.setdefault(key, state.claim(request, request.line))
+        answered = self._snapshots.expected(request.sender, request.term - 1)
+        claim = state.claim(request, request.line, answered)
+        state.terms[request.term].pre_votes.setdefault(key, claim)
+
+    def resumes(self, request: TappedRequest, sent: RequiredEntry) -> None:
+        """Record an entry that a leader must have kept, since ``request`` resumes its term."""
+        self.servers[request.sender].terms[request.term].resumed_with = sent
 
     def deliver(self, call: TappedCall, *, is_stale: bool) -> None:
         """Record the entries that a leader's request brings its receiver. Unless the request
@@ -258,9 +274,9 @@ class AcknowledgementChecks:
     def required_entries(
         self, server: ServerLabel, term: int, *, is_final: bool
     ) -> list[RequiredEntry]:
-        """Return the last entries that a server acknowledged in a term, or committed by counting
-        its own copy. Whether heartbeats count is known only at the end of the recording:
-        ``is_final``."""
+        """Return the last entries that a server acknowledged in a term, committed by counting its
+        own copy, or sent before it resumed the term. Whether heartbeats count is known only at the
+        end of the recording: ``is_final``."""
         # Some followers accept every heartbeat, and their leaders do not count on those.
         counts_heartbeats = is_final and self._checks_heartbeats and not self.unchecked_heartbeat
         activity, found = self.servers[server].terms[term], []
@@ -276,6 +292,10 @@ class AcknowledgementChecks:
             position, line = progress.own_copy
             commits = line, "it commits, counting its own copy"
             found.append(RequiredEntry(position, (commits,), activity.unknown_log_line))
+        if activity.resumed_with:
+            found.append(
+                activity.resumed_with._replace(maybe_replaced_at=activity.unknown_log_line)
+            )
         return found
 
     def _keep_highest(

@@ -40,6 +40,8 @@ from model_check.wiretap.membership import Membership
 from model_check.wiretap.pre_votes import PreVoteChecks
 from model_check.wiretap.recording import WireRecording
 from model_check.wiretap.report import WireHint
+from model_check.wiretap.resumed_terms import ResumedTermChecks
+from model_check.wiretap.snapshots import SnapshotReplies
 
 
 class AllChecks:
@@ -55,12 +57,11 @@ class AllChecks:
         self.knowledge = knowledge = commits.knowledge
         self.signs = StallSigns(tree, knowledge)
         self._elections = ElectionChecks(members, late_start, findings, is_one_way=one_way)
-        transfers = wire.messages.transfers
-        self._pre_votes = PreVoteChecks(
-            members, late_start, transfers, findings, is_one_way=one_way
-        )
+        self._resumed_terms = ResumedTermChecks(self._elections, late_start, findings)
+        self._pre_votes = PreVoteChecks(wire.messages, members, late_start, findings)
+        self._snapshots = snapshots = SnapshotReplies(wire, tree)
         self._acks = AcknowledgementChecks(
-            origins, tree, knowledge, late_start, findings, is_one_way=one_way
+            origins, tree, knowledge, snapshots, late_start, findings, is_one_way=one_way
         )
         self._losses = LossChecks(origins, tree, self._acks, findings)
         self._last_terms: dict[tuple[ServerLabel, ServerLabel], int] = {}
@@ -81,6 +82,7 @@ class AllChecks:
                 self._started(event)
         check_completeness(wire, tree, knowledge, findings)
         self._losses.finish()
+        commits.replaced_voters.finish()
 
     def hints(self) -> Iterator[WireHint]:
         """Yield patterns that suggest a bug, but prove no violation."""
@@ -110,6 +112,10 @@ class AllChecks:
             self._elections.forget(start.server)
         self._elections.started(start)
         self._acks.started(start)
+        self._resumed_terms.started(start)
+        self._pre_votes.started(start)
+        self._snapshots.started(start)
+        self._commits.replaced_voters.started(start.server)
 
     def _sent(self, request: TappedRequest) -> None:
         """Dispatch a request or a one-way response that has been sent."""
@@ -120,6 +126,8 @@ class AllChecks:
             late_start.saw(request.sender, request.term)
         if kind in LEADER_REQUESTS:
             self._elections.send(request)
+            if sent := self._resumed_terms.send(request):
+                self._acks.resumes(request, sent)
             if late_start:
                 late_start.request(request)
             self._commits.send(request)
@@ -128,6 +136,7 @@ class AllChecks:
                 self._pre_votes.campaign(request, self._elections.terms[request.sender].shown[0])
             self._elections.send(request)
             self._acks.vote(request.sender, request, request.line)
+            self._snapshots.campaign(request)
             self.signs.campaign(request)
         elif kind == "pre-vote":
             self._elections.pre_vote(request)
@@ -200,6 +209,8 @@ class AllChecks:
                 self.late_start.saw(request.receiver, request.term if reply.success else reply.term)
             acknowledges = request.kind == "append" and self._acks.handled(reply)
             self._elections.handled(reply, acknowledges=acknowledges)
+            if request.kind == "snapshot":
+                self._snapshots.handled(reply, self._elections.terms[request.receiver].shown[0])
             if request.kind != "vote":
                 self.signs.handled(reply)
             elif reply.success:

@@ -70,6 +70,8 @@ class TappedRequest(_Tapped, tag=6):
     end_term: int
     hint: int | None = None
     """In a one-way rejection, the highest index at which the two logs may match."""
+    is_last_chunk: bool = False
+    """In a snapshot, whether a flag such as ``done`` is set."""
 
 
 class TappedCall(_Tapped, tag=0):
@@ -99,6 +101,8 @@ class TappedReply(_Tapped, tag=1):
     commit: int | None
     stated: int
     """The highest number in the reply that may be an index in the server's log, or `NO_TERM`."""
+    has_success_flag: bool = True
+    """False if `success` is inferred, as from the term in the reply to a snapshot."""
 
 
 class TappedApply(_Tapped, tag=3):
@@ -123,6 +127,8 @@ class TappedStart(_Tapped, tag=4):
     life: int
     line: int
     has_async_disk: bool
+    has_async_snapshots: bool | None
+    keeps_role: bool | None
 
 
 class MemberChange(Struct, array_like=True, gc=False, frozen=True):

@@ -26,6 +26,9 @@ REASONS: Mapping[str, str] = {
     "A former leader that builds a request with its new term overwrites the real leader's entries.",
     "ELECT-QUORUM": "A candidate leads only with the votes of a majority, granted for its current "
     "term (§5.2). With fewer, or with votes of an earlier term, two servers can win one term.",
+    "ELECT-CANDIDATE": "A server starts as a follower, and leads only after a new election (§5.2, "
+    "Figure 4). If it resumes its term without an entry that it has sent, it can create another "
+    "with the same index and term.",
     "PREVOTE-QUORUM": "A server that asks for pre-votes starts an election only once a majority "
     "has granted them, or its leader has told it to (dissertation §9.6). Otherwise it can depose "
     "a working leader, although no data is at risk (§5.2).",
@@ -79,9 +82,12 @@ REASONS: Mapping[str, str] = {
 """The explanation that users see with a violation, by the name of the rule or property: what it
 requires, and what goes wrong without it."""
 
-WithheldTopic: TypeAlias = Literal["quorums", "hidden-change", "replaced-entry", "start"]
+WithheldTopic: TypeAlias = Literal[
+    "quorums", "hidden-change", "replaced-entry", "start", "snapshot", "resumed-term", "pre-votes"
+]
 """The kind of evidence that a check lacks: who the voters are, whether they have changed without a
-message that shows it, whether an acknowledged entry was replaced, or what preceded the wire."""
+message that shows it, whether an acknowledged entry was replaced, what preceded the wire, whether a
+snapshot was installed, what a restarted leader has kept, or which round a pre-vote belongs to."""
 
 
 class WireViolation(NamedTuple):
@@ -104,7 +110,7 @@ class WireFindings:
         self.violations: dict[str, WireViolation] = {}
         self.withheld: dict[WithheldTopic, str] = {}
         """By topic, the first reason why a possible violation could not be decided."""
-        self.notes: dict[str, None] = {}
+        self.notes: dict[str, str] = {}
 
     def add(
         self,
@@ -131,7 +137,8 @@ class WireFindings:
         proved."""
         self.withheld.setdefault(topic, reason)
 
-    def note(self, text: str) -> None:
-        """Record a remark for the user that does not affect the verdict."""
+    def note(self, text: str, *, topic: str = "") -> None:
+        """Record a remark for the user that does not affect the verdict. Only the first
+        remark on a ``topic`` is kept."""
         if len(self.notes) < _MOST_NOTES:
-            self.notes[text] = None
+            self.notes.setdefault(topic or text, text)

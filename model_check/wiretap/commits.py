@@ -24,6 +24,7 @@ from model_check.wiretap.late_start import LateStart
 from model_check.wiretap.logs import EntryTree
 from model_check.wiretap.membership import Membership
 from model_check.wiretap.recording import WireRecording
+from model_check.wiretap.replaced_voters import ReplacedVoterChecks
 from model_check.wiretap.storage import BLOCK_BITS, PackedTable
 from model_check.wiretap.voters import ANY_INDEX, HALF, MAJORITY, Matches
 from raft_ref.files.text import shortened
@@ -50,10 +51,11 @@ class CommitChecks:
         findings: WireFindings,
     ) -> None:
         self._origins, self._tree, self._members = wire.origins, tree, members
-        self._servers, self._late_start, self._findings = wire.servers, late_start, findings
+        self._late_start, self._findings = late_start, findings
         self._is_one_way = wire.messages.is_one_way
         self.knowledge = knowledge = ClusterKnowledge(wire, tree, members, late_start)
         self._known, self._progress = knowledge.known, knowledge.progress
+        self.replaced_voters = ReplacedVoterChecks(wire.origins, members, knowledge, findings)
         self._may_be_half = members.share == HALF and len(members.at(0, 0).everyone) % 2 == 0
         """Whether exactly half of the voters may commit, and the user has not been told of such a
         commit yet."""
@@ -72,6 +74,8 @@ class CommitChecks:
         if request.kind == "snapshot":
             index = request.index + origins.snapshot.least
             self._check_commit(request.sender, request.term, index, request.line, "snapshot")
+        if self._members.changes:
+            self.replaced_voters.send(request)
 
     def acknowledges(self, ack: TappedRequest) -> bool:
         """Check a one-way acknowledgement, such as etcd's MsgAppResp. Return whether it is
@@ -130,6 +134,8 @@ class CommitChecks:
             and index > self.knowledge.confirmed(known)
         ):
             self._report_early_apply(known, applied, index, terms.started)
+        if self._members.changes:
+            self.replaced_voters.apply(applied, known.led)
 
     def _quorum_index(self, term: int, matches: Matches) -> int:
         """Return the highest index that a quorum holds, given these match indexes in ``term``."""
@@ -164,7 +170,9 @@ class CommitChecks:
                     self._report_early_commit(server, term, index, line, sign)
                 return
         if found and found[0] == term and not members.inconclusive_reason:
-            matches = self._highest_possible_matches(server, term)
+            if members.changes and not self._may_have_learnt(known, term, index, line):
+                self.replaced_voters.commit(server, term, index, line)
+            matches = self.knowledge.highest_possible_matches(server, term)
             if members.quorum_index(term, matches | {server: NO_TERM}, members.least_share) < index:
                 progress.own_copy = (index, term), line
             may_need_note = self._may_be_half and index > known.told
@@ -175,16 +183,14 @@ class CommitChecks:
                     "while the members never change"
                 )
 
-    def _highest_possible_matches(self, leader: ServerLabel, term: int) -> dict[ServerLabel, int]:
-        """Return a leader's match indexes, raised by what may have been acknowledged before the
-        recording began."""
-        matches, late_start = self._progress[leader, term].matches, self._late_start
-        if late_start is None or not late_start.may_be_led_before_start(term):
-            return matches
-        unseen = late_start.unrecorded_matches(term, self._servers)
-        return matches | {
-            server: max(most, matches.get(server, most)) for server, most in unseen.items()
-        }
+    def _may_have_learnt(self, known: CommitKnowledge, term: int, index: int, line: int) -> bool:
+        """Return whether the leader of ``term`` may know of a commit without a recorded quorum:
+        from before the recording, or from a later leader's request or read index."""
+        if index <= known.told or (self._late_start and index <= self._late_start.index):
+            return True
+        return index <= self.knowledge.known_to_all and any(
+            later > term and log.first.line < line for later, log in self._tree.leaders.items()
+        )
 
     def _lacks_evidence(self, term: int, index: int, line: int) -> bool:
         """Return whether the recording cannot tell if the leader of ``term`` could commit
@@ -224,7 +230,7 @@ class CommitChecks:
         if late_start is None:
             return False
         if log and is_own_term:
-            best_matches = self._highest_possible_matches(log.first.sender, term)
+            best_matches = self.knowledge.highest_possible_matches(log.first.sender, term)
             if self._quorum_index(term, best_matches) < index:
                 return False
         return late_start.may_predate_recording(term, index, line)

@@ -35,6 +35,11 @@ class UpRecord(_WireRecord, tag="up", kw_only=True):
     """False if it has no vote at its first start: it is a learner, or no member yet."""
     running: bool = False
     """Whether it was already running when the recording began."""
+    async_snapshots: bool | None = None
+    """Whether it may answer an InstallSnapshot before it has installed and stored the snapshot."""
+    keeps_role: bool | None = None
+    """Whether it may resume its role after a restart. If so, it stores its entries before it sends
+    them."""
 
 
 class ClusterRecord(_WireRecord, tag="cluster", kw_only=True):

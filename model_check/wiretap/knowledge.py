@@ -107,7 +107,7 @@ class ClusterKnowledge:
             lambda: CommitKnowledge(start, start, start)
         )
         self._has_read_indexes = any(READ_INDEX.search(name) for name, _ in wire.shapes.reading)
-        self.known_to_all = start
+        self._servers, self.known_to_all = wire.servers, start
         self.progress = _AllProgress()
         self.highest, self.highest_line = start, 0
         """The highest index that any leader has called committed, and the first line that does
@@ -215,6 +215,17 @@ class ClusterKnowledge:
             for request in known.open_calls.values()
         ]
         return max(known.confirmed, known.justified, *ends)
+
+    def highest_possible_matches(self, leader: ServerLabel, term: int) -> dict[ServerLabel, int]:
+        """Return a leader's match indexes, raised by what may have been acknowledged before the
+        recording began."""
+        matches, late_start = self.progress[leader, term].matches, self._late_start
+        if late_start is None or not late_start.may_be_led_before_start(term):
+            return matches
+        unseen = late_start.unrecorded_matches(term, self._servers)
+        return matches | {
+            server: max(most, matches.get(server, most)) for server, most in unseen.items()
+        }
 
     def _highest_match(self, known: CommitKnowledge, term: int) -> int:
         """Return how far a server's log may match the leader of ``term``, counting its open

@@ -63,6 +63,7 @@ class LossChecks:
                 has_heard_leader = 0 < activity.leader_request_line < vote.line
                 for required in kept if has_heard_leader else due[-1]:
                     self._compare_vote(server, required, vote)
+                self._compare_snapshots(server, vote)
             for claim in activity.rejections.values():
                 for required in (*kept, *claim.before_start.get(term, ())):
                     self._compare_rejection(server, required, claim)
@@ -70,6 +71,32 @@ class LossChecks:
         for term in terms:
             for claim in activities[term].pre_votes.values():
                 self._compare_pre_vote(server, claim, terms, due[bisect_right(terms, term - 2)])
+                self._compare_snapshots(server, claim)
+
+    def _compare_snapshots(self, server: ServerLabel, claim: LogClaim) -> None:
+        """Check a vote or a pre-vote request against the snapshots that the server has answered."""
+        for snapshot in claim.answered:
+            if snapshot.is_proved:
+                required = RequiredEntry(snapshot.position, snapshot.citations)
+                self._compare_vote(server, required, claim)
+            elif self._is_behind(claim.request, *snapshot.position):
+                lacks = (
+                    f"in line {claim.line}, server {server} acts as if it lacked the snapshot that "
+                    f"it has answered in line {snapshot.citations[-1][0]}"
+                )
+                if snapshot.start.has_async_snapshots:
+                    self._findings.note(lacks, topic="snapshot")
+                    continue
+                reason = f"{lacks}, but that reply does not prove that it was installed"
+                if snapshot.start.has_async_snapshots is None:
+                    reason += '; say in its line "up" if it has "async_snapshots"'
+                self._findings.withhold("snapshot", reason)
+
+    def _is_behind(self, request: TappedRequest, index: int, term: int) -> bool:
+        """Return whether a candidate's log is less up-to-date than this entry."""
+        if request.index_term == NO_TERM and request.index > self._origins.empty + 1:
+            return False  # it does not state the term
+        return (request.index_term, request.index + self._origins.last.most) < (term, index)
 
     def _compare_pre_vote(
         self, server: ServerLabel, claim: LogClaim, terms: list[int], due: list[RequiredEntry]
@@ -123,13 +150,11 @@ class LossChecks:
         (index, term), request = required.position, claim.request
         if term == NO_TERM and request.sender == server:
             term = request.index_term  # only the length is known
-        if (request.index_term, request.index + self._origins.last.most) >= (term, index):
+        if not self._is_behind(request, index, term):
             return
         stale = self._findings.violations.get("FOLLOWER-CURRENT-TERM")
         if stale and claim.line < stale.line <= required.citations[-1][0]:
             return  # it has accepted the entry too late, rather than lost it
-        if request.index_term == NO_TERM and request.index > self._origins.empty + 1:
-            return  # it does not state the term
         ends = f"a log that ends with entry {request.index} of term {request.index_term}"
         if request.sender == server:
             votes = "pre-votes" if request.kind == "pre-vote" else "votes"
@@ -145,7 +170,7 @@ class LossChecks:
                 "VOTE-UP-TO-DATE",
                 claim.line,
                 f"{_must_hold(server, required, request)} it votes for {ends}",
-                *required.citations,
+                *required.citations[-2:],
                 _restart_between(required, claim),
                 (request.line, ends),
                 (claim.line, "it grants its vote"),

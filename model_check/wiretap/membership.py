@@ -6,8 +6,9 @@ paper, or *on apply*, as in etcd. Messages show neither moment. So a quorum of a
 accepted which the server can have used, and which is safe to use.
 
 For example, entry 5 adds d to the voters a, b and c. On append, entry 6 needs three of the four. On
-apply, a and b suffice, since the leader may not have applied entry 5 yet. If the voters cannot be
-determined, a missing quorum makes the verdict inconclusive, and is no violation.
+apply, a and b suffice, since the leader may not have applied entry 5 yet; `replaced_voters` checks
+whether it has. If the voters cannot be determined, a missing quorum makes the verdict inconclusive,
+and is no violation.
 """
 
 from __future__ import annotations
@@ -55,9 +56,9 @@ class Membership:
         entries = sorted(filter(self._is_after_start, entries), key=lambda entry: entry.index_term)
         has_steps = any(entry.change.voters is None for entry in entries)
         is_etcd = has_steps or wire.messages.is_one_way
-        self._is_on_apply = cluster.changes == "on_apply" if cluster.changes else is_etcd
+        self.is_on_apply = cluster.changes == "on_apply" if cluster.changes else is_etcd
         self._may_change = bool(entries or cluster.changes or is_etcd)
-        self._may_have_unsent_change = self._may_change and not self._is_on_apply
+        self._may_have_unsent_change = self._may_change and not self.is_on_apply
         """Whether a leader may already count by a change that no message has shown."""
         is_plain = not (self._may_change or wire.roster.has_non_voters)
         self.share = HALF if is_plain else MAJORITY
@@ -149,6 +150,21 @@ class Membership:
         """Return the voters at ``index`` in the log of the leader of ``term``."""
         return [config for config in self._configurations(term) if config.since <= index][-1].voters
 
+    def last_change(self, term: int, index: int) -> int:
+        """Return the index of the last change up to ``index`` in the log of the leader of ``term``;
+        `NO_TERM` if there is none."""
+        changes = (config.since for config in reversed(self._configurations(term)))
+        return next((since for since in changes if since <= index), NO_TERM)
+
+    def held_since(self, term: int, matches: Matches, since: int) -> int:
+        """Return the highest index that a majority holds, of the voters at index ``since`` or of
+        any later voters of the leader of ``term``."""
+        first = self.last_change(term, since)
+        usable = [config.voters for config in self._configurations(term) if config.since >= first]
+        if self._may_have_unsent_change:
+            usable.append(Voters(usable[-1].incoming))
+        return max(voters.quorum_index(matches, MAJORITY) for voters in usable)
+
     def elects(
         self, votes: Collection[ServerLabel], request: TappedRequest | None, term: int
     ) -> bool:
@@ -173,7 +189,7 @@ class Membership:
             held_by_previous = NO_TERM
             if position > 0:
                 held_by_previous = configs[position - 1].voters.quorum_index(matches, majority)
-            if self._is_on_apply:
+            if self.is_on_apply:
                 index = held_by_previous
                 if index >= since or change_term < term:  # only then can it have applied the change
                     index = max(index, voters.quorum_index(matches, majority))
@@ -190,7 +206,7 @@ class Membership:
     def _usable_voters(self, request: TappedRequest | None, term: int) -> Iterator[Voters]:
         """Yield the voters by which a candidate may count: its last configuration, and on apply
         also the one before. Each possible numbering of its lastLogIndex is tried."""
-        count = 2 if self._is_on_apply else 1
+        count = 2 if self.is_on_apply else 1
         for shift in set(self._wire.origins.last):
             for config in self._candidate_configurations(request, term, shift)[-count:]:
                 yield config.voters

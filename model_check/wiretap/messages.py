@@ -27,11 +27,17 @@ from model_check.wiretap.configurations import configuration_in
 from model_check.wiretap.corrections import FieldCorrections
 from model_check.wiretap.entries import EntryTable
 from model_check.wiretap.format import SendRecord, ServerLabel, out_of_range
-from model_check.wiretap.names import REFUSING_FLAG, TRANSFER, TRANSFER_FLAG
+from model_check.wiretap.names import (
+    CHUNK_FIELD,
+    LAST_CHUNK_FLAG,
+    REFUSING_FLAG,
+    TRANSFER,
+    TRANSFER_FLAG,
+)
 from model_check.wiretap.one_way import OneWayShape, one_way_kind, one_way_shape
 from model_check.wiretap.origins import OriginEvidence
 from model_check.wiretap.roster import WireRoster
-from model_check.wiretap.shapes import ShapeTable, ValueShape
+from model_check.wiretap.shapes import ShapeTable, ValueShape, leaf_fields
 from raft_ref.files.loggers import plain
 
 _MOST_NOTES = 20
@@ -56,6 +62,10 @@ class MessageReader:
         """The configuration and the line of snapshots, by their last entry. A snapshot with the
         same term and configuration as the one before is left out."""
         self._last_snapshot: tuple[int, MemberChange] | None = None
+        self.may_have_chunks = False
+        """Whether some InstallSnapshot has a field by which it may be only part of a snapshot."""
+        self.marks_last_chunk = False
+        """Whether some InstallSnapshot has a flag such as ``done``."""
 
     def request(self, line: int, record: SendRecord, sender: ServerLabel) -> TappedRequest | None:
         """Parse the message of a ``send`` record. Return None if no check needs it.
@@ -120,10 +130,21 @@ class MessageReader:
         is_plain = not shape.flags or all(value[name] == usual for name, usual in shape.flags)
         if shape.limits and request.runs and success and is_plain:
             is_plain = not shape.may_be_partial(value, request.index, request.end)
-        if success is None:
+        has_flag = success is not None
+        if not has_flag:
             success = kind == "snapshot" and term <= request.term
         return TappedReply(
-            call, line, is_binding, term, success, is_plain, match, next_index, commit, stated
+            call,
+            line,
+            is_binding,
+            term,
+            success,
+            is_plain,
+            match,
+            next_index,
+            commit,
+            stated,
+            has_flag,
         )
 
     def missing_roles(self) -> Iterator[tuple[str, str]]:
@@ -235,15 +256,25 @@ class MessageReader:
     def _note_extra_fields(
         self, request: TappedRequest, shape: ValueShape, value: dict[str, Any]
     ) -> None:
-        """Record the configuration in a snapshot, or the flag of a leadership transfer in a
-        RequestVote."""
+        """Record the configuration and the chunking of a snapshot, or the flag of a leadership
+        transfer in a RequestVote."""
         if request.kind == "snapshot":
             for name in shape.membership_fields:
                 self._note_snapshot(request, configuration_in(value[name]))
+            self._note_chunk(request, value)
         elif any(
             flag is True and TRANSFER_FLAG.fullmatch(plain(name)) for name, flag in value.items()
         ):
             self.transfers.add((request.sender, request.term))
+
+    def _note_chunk(self, request: TappedRequest, value: dict[str, Any]) -> None:
+        for path, content in leaf_fields(value):
+            if self.shapes.ignored.isdisjoint(path):
+                name, is_flag = plain(path[-1]), type(content) is bool
+                self.may_have_chunks |= is_flag or CHUNK_FIELD.search(name) is not None
+                # A nested flag may belong to the state machine.
+                if is_flag and len(path) == 1 and LAST_CHUNK_FLAG.fullmatch(name):
+                    self.marks_last_chunk, request.is_last_chunk = True, content
 
     def _note_snapshot(self, request: TappedRequest, members: MemberChange | None) -> None:
         if members and members.voters and (request.index_term, members) != self._last_snapshot:

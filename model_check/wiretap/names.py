@@ -57,6 +57,10 @@ TRANSFER_FLAG = re.compile(r".*(transfer|force|disrupt).*")
 """A flag of a vote request that marks a leadership transfer, and so does not make it a pre-vote."""
 MAY_MARK_PRE_VOTE = re.compile(r".*(type|kind|phase|stage|mode|pre(vote|elect).*)")
 """A number or a text in a vote request that may tell a pre-vote from a vote."""
+LAST_CHUNK_FLAG = re.compile(r"(is)?(done|last|final|finished|completed?|eof)(chunk|part)?")
+"""A flag of an InstallSnapshot that marks the last chunk."""
+CHUNK_FIELD = re.compile(r"offset|chunk|part|piece|segment|fragment|seq|total")
+"""Part of a field name which suggests that an InstallSnapshot carries only a chunk."""
 AFFIRMING_FLAG = re.compile(
     r"(?!.*(mis|in(?=cons)|un|no|need)).*(match|consist|append|accept|ok).*"
 )
@@ -128,6 +132,11 @@ _REPLY = {
     "term": _optional(_term_role("follower|voter|receiver|reply|rply|resp|response|res|ret|f|v")),
     "commit": _optional(_COMMIT),
 }
+_SUCCESS = FieldRole(
+    bool,
+    (r"success", r"(?!un).*suc+e?.*", r"(is)?(ok|accept(ed)?|appended|ack|agreed?|result)"),
+    False,
+)
 _PROGRESS = {
     "match_index": FieldRole(
         int,
@@ -196,16 +205,8 @@ ROLES: Mapping[str, Mapping[str, FieldRole]] = {
             False,
         ),
     },
-    "append reply": {
-        **_REPLY,
-        **_PROGRESS,
-        "success": FieldRole(
-            bool,
-            (r"success", r"(?!un).*suc+e?.*", r"(is)?(ok|accept(ed)?|appended|ack|agreed?|result)"),
-            False,
-        ),
-    },
-    "snapshot reply": {**_REPLY, **_PROGRESS},
+    "append reply": {**_REPLY, **_PROGRESS, "success": _SUCCESS},
+    "snapshot reply": {**_REPLY, **_PROGRESS, "success": _SUCCESS._replace(may_be_unread=True)},
     "heartbeat reply": _REPLY,
     "entry": {
         "term": FieldRole(int, (_TERM, f"(?!.*(snap|includ|pre|commit)).*{_TERM}.*")),

@@ -43,6 +43,8 @@ FieldGetter: TypeAlias = Callable[[Mapping[str, Any]], Any]
 
 _MOST_SHAPES = 4096
 _NUMBER = re.compile(r"0|-?[1-9][0-9]{0,19}")
+_QUALIFIER_TYPES = {"append reply": (bool, int), "snapshot reply": (bool,)}
+"""By kind of reply, the types of the further fields that may restrict an acknowledgement."""
 _SERVER_ID_FIELD = r"(?!.*(last|log|pre)).*id|me|from|to|leader|candidate|.*version"
 
 
@@ -168,7 +170,7 @@ class ShapeTable:
                 shapes.clear()
         whole = key
         if dict in key:
-            whole = (*key, *((path, type(content)) for path, content in _leaves(value)))
+            whole = (*key, *((path, type(content)) for path, content in leaf_fields(value)))
         found = self._earlier.get(whole)
         if found is None:
             found = self._assign_roles(kind, value) if kind else self._request_shape(method, value)
@@ -187,7 +189,7 @@ class ShapeTable:
             return ValueShape(kind)
         if given:
             return self._assign_roles(given, value)
-        names = [plain(path[-1]) for path, _ in _leaves(value)]
+        names = [plain(path[-1]) for path, _ in leaf_fields(value)]
         if kind is None and not any(map(RAFT_FIELD.search, names)):
             return ValueShape("other")
         if kind is None:
@@ -209,7 +211,9 @@ class ShapeTable:
 
     def _assign_roles(self, kind: str, value: Mapping[str, Any]) -> ValueShape:
         found, ignored = ValueShape(kind), self.ignored
-        unassigned = {path: content for path, content in _leaves(value) if ignored.isdisjoint(path)}
+        unassigned = {
+            path: content for path, content in leaf_fields(value) if ignored.isdisjoint(path)
+        }
         fields = self._corrections.fields
         given = fields.get(kind) or fields.get(kind.removeprefix("pre-"), {})
         try:
@@ -317,7 +321,7 @@ def _note_others(shape: ValueShape, others: Mapping[str, Any]) -> None:
     """Classify the fields without a role by how they may change the meaning of the value."""
     is_request = shape.kind in ("vote", "append", "heartbeat", "snapshot")
     for name, value in others.items():
-        if type(value) in (bool, int) and shape.kind == "append reply":
+        if type(value) in _QUALIFIER_TYPES.get(shape.kind, ()):
             _note_qualifier(shape, name, value)
         elif type(value) is bool and shape.kind == "vote":
             if not TRANSFER_FLAG.fullmatch(plain(name)):
@@ -335,7 +339,7 @@ def _note_others(shape: ValueShape, others: Mapping[str, Any]) -> None:
 
 
 def _note_qualifier(shape: ValueShape, name: str, value: int) -> None:
-    """Classify an extra flag or number in the reply to an AppendEntries."""
+    """Classify an extra flag or number in the reply to a leader."""
     if type(value) is bool:
         shape.flags.append((name, bool(AFFIRMING_FLAG.fullmatch(plain(name)))))
         return
@@ -345,7 +349,7 @@ def _note_qualifier(shape: ValueShape, name: str, value: int) -> None:
         shape.limits.append((name, bool(MAY_COUNT.fullmatch(plain(name)))))
 
 
-def _leaves(value: Mapping[str, Any]) -> Iterator[tuple[FieldPath, Any]]:
+def leaf_fields(value: Mapping[str, Any]) -> Iterator[tuple[FieldPath, Any]]:
     """Yield the path and the content of each field of a value, and of the objects directly in
     it."""
     for name, content in value.items():

@@ -79,7 +79,11 @@ def check_recording(wire: WireRecording) -> WireVerdict:
             for violation in violations
             if violation.rule in _DESPITE_GAPS or violation.citations[-1][0] < line
         ]
-    notes = [*wire.notes, *checks.findings.notes, *_notes_on_unused_input(wire, wire.corrections)]
+    notes = [
+        *wire.notes,
+        *checks.findings.notes.values(),
+        *_notes_on_unused_input(wire, wire.corrections),
+    ]
     if checks.late_start and not problems:
         notes.insert(0, checks.late_start.note(has_origins=_has_origins(wire)))
     hidden_change = checks.findings.withheld.get("hidden-change")

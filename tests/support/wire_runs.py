@@ -24,6 +24,7 @@ from raft_ref import (
     ClientRequest,
     Compact,
     ElectionTimeout,
+    Follower,
     HeartbeatTimeout,
     InstallSnapshot,
     Leader,
@@ -71,7 +72,8 @@ class Call:
     step: int
     reply: object = None
     answered: int = 0
-    returns: list = field(default_factory=list)
+    returns: dict = field(default_factory=dict)
+    """The step of the reply's first arrival in each life of the sender."""
 
 
 @cache
@@ -83,6 +85,10 @@ def end_of(request):
     if isinstance(request, InstallSnapshot):
         return request.last_included_index
     return request.prev_log_index + len(request.entries)
+
+
+def _is_snapshot_since(call, term):
+    return isinstance(call.sent.message, InstallSnapshot) and call.sent.message.term >= term
 
 
 class Run:
@@ -98,6 +104,7 @@ class Run:
         """By life: its server and its first step."""
         self.sent, self.applied, self.flying = [], [], []
         self.calls = defaultdict(list)
+        self.keeps_role = False
 
     def step(self, server, event, random, carried=None):
         outcomes = self.node.outcomes(server, self.states[server], event)
@@ -107,11 +114,12 @@ class Run:
         if self.node.is_restart(event):
             self.life[server] = len(self.lives) + 1
             self.lives[self.life[server]] = server, self.now
+            self.keeps_role |= not isinstance(outcome.state.role, Follower)
         direct = None
         if isinstance(carried, Sent):
             direct = self._call(carried)
         elif carried:
-            carried.returns.append(self.now)
+            carried.returns.setdefault(self.life[server], self.now)
         self.states[server] = outcome.state
         life = self.life[server]
         self.applied += [
@@ -156,6 +164,8 @@ class Run:
             fitting = [
                 each for each in fitting if each.sent.message.term == reply.term or not is_yes
             ]
+            if not is_yes:  # any reply in the term of a snapshot would accept it
+                fitting = [each for each in fitting if not _is_snapshot_since(each, reply.term)]
             if getattr(reply, "success", False):
                 exact = [each for each in fitting if end_of(each.sent.message) == reply.match_index]
                 fitting = exact or (fitting if self.is_async else [])
@@ -211,15 +221,15 @@ class Run:
             chance = 1 - random.random() if lag else 1
             return -lag * log(2 * chance) if chance < 0.5 else 0
 
+        declared = {
+            "async_disk": self.is_async,
+            "async_snapshots": False,
+            "keeps_role": self.keeps_role,
+        }
         for life, (server, step) in self.lives.items():
             name = dialect.server(server)
             timed.append((step - 0.45, {"e": "down", "server": name}))
-            timed.append(
-                (
-                    step - 0.44,
-                    {"e": "up", "server": name, "life": life, "async_disk": self.is_async},
-                )
-            )
+            timed.append((step - 0.44, {"e": "up", "server": name, "life": life} | declared))
         for sent in self.sent:
             number, message = next(numbers), sent.message
             first = min((call.step for call in sent.calls), default=self.now + 9)
@@ -245,7 +255,7 @@ class Run:
                 timed.append((max(call.step - 0.1 - drift(), earliest), arrival))
                 if call.reply is None:
                     continue
-                back = min(call.returns, default=self.now + 9)
+                back = min(call.returns.values(), default=self.now + 9)
                 done = min(call.answered + 0.1 + drift(), back - 0.3)
                 timed.append(
                     (
@@ -257,9 +267,10 @@ class Run:
                         },
                     )
                 )
-                if call.returns:
+                for life, step in call.returns.items():
+                    earliest = max(done, self.lives[life][1] - 0.44) + 0.01
                     timed.append(
-                        (max(back - 0.1 - drift(), done + 0.01), {"e": "return", "call": key})
+                        (max(step - 0.1 - drift(), earliest), {"e": "return", "call": key})
                     )
         latest = defaultdict(float)
         for step, life, applied in self.applied:
@@ -290,6 +301,7 @@ class GeneralRun(Run):
     def __init__(self, node, *, asks_freely=False):
         super().__init__(node)
         self.asks_freely, self.stood_in = asks_freely, {}
+        self.keeps_role = True  # even as a follower, it may resume a candidacy
 
     def outcome(self, outcomes, random):
         """Mostly one that gets on: by chance alone, hardly anything would be committed."""

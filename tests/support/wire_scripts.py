@@ -74,9 +74,10 @@ class Script:
         call = self.deliver(self.offer(source, target, term, *rest))
         self.reply(call, returns=returns, Term=term, Success=success, **more)
 
-    def snapshot(self, source, target, term, last):
+    def snapshot(self, source, target, term, last, reply=None, **more):
         fields = {"Term": term, "LastIncludedIndex": last[0], "LastIncludedTerm": last[1]}
-        self.reply(self.deliver(self.send(source, target, "InstallSnapshot", **fields)), Term=term)
+        call = self.deliver(self.send(source, target, "InstallSnapshot", **fields, **more))
+        self.reply(call, **{"Term": term} | (reply or {}))
 
     def apply(self, server, index, command="x"):
         self.add("apply", life=self.life[server], v={"Command": command, "CommandIndex": index})
@@ -88,6 +89,12 @@ class Script:
 def _entry(entry):
     term, rest = entry if isinstance(entry, tuple) else (entry, "x")
     return {"Term": term} | (rest if isinstance(rest, dict) else {"Command": rest})
+
+
+def outcome(script):
+    """The broken rules, or else the verdict."""
+    found = script.verdict()
+    return " ".join(finding.rule for finding in found.findings) or found.verdict
 
 
 def led():

@@ -16,6 +16,7 @@ BREACHES = {
     "ElectionSafety": lambda s: s.offer(2, 1, 1),
     "APPEND-LEADER": lambda s: s.offer(0, 1, 2),
     "ELECT-QUORUM": lambda s: (s.vote(1, 2, 2, (2, 1), returns=False), s.offer(1, 2, 2)),
+    "ELECT-CANDIDATE": lambda s: (s.restart(0, keeps_role=False), s.offer(0, 1, 1)),
     "PREVOTE-QUORUM": lambda s: (s.pre_vote(2, 1, 2, granted=False), s.stand(2, 1, 2)),
     "ACK-CONFIRMED": lambda s: s.send(1, 0, "MsgAppResp", Term=1, Index=3),
     "VOTE-ONCE": lambda s: s.vote(2, 1, 1),

@@ -4,13 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.wire_scripts import Script, led
-
-
-def outcome(script):
-    """The broken rules, or else the verdict."""
-    found = script.verdict()
-    return " ".join(finding.rule for finding in found.findings) or found.verdict
+from tests.support.wire_scripts import Script, led, outcome
 
 
 def after_a_late_request(prev, entries=()):

@@ -145,12 +145,14 @@ func (c *cluster) newLife(server int) *life {
 
 // start begins a life of a server, which is bootstrapped if there are members.
 func (c *cluster) start(server int, members raft.Configuration) {
+	// The library installs a snapshot before it replies, and always starts as a follower.
+	const declared = `"async_snapshots":false,"keeps_role":false`
 	var node *life
 	locked(func() {
 		if node = c.newLife(server); c.lives[server] == nil && server >= c.voters {
-			record("up", `"server":%d,"life":%d,"voter":false`, server, node.number)
+			record("up", `"server":%d,"life":%d,"voter":false,`+declared, server, node.number)
 		} else {
-			record("up", `"server":%d,"life":%d`, server, node.number)
+			record("up", `"server":%d,"life":%d,`+declared, server, node.number)
 		}
 		node.remember("up", "starts")
 		c.lives[server], node.isBootstrapping = node, len(members.Servers) > 0 && c.bootstrapKind == "live"

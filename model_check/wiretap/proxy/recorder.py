@@ -186,6 +186,7 @@ class EtcdRecorder:
                     life=server.life,
                     voter=False if joins else None,
                     running=running,
+                    keeps_role=None if is_first else False,
                     t=self._now,
                 )
             )

@@ -202,7 +202,7 @@ def test_a_kill_is_noticed_without_any_traffic(cluster):
     play(cluster, scene)
     assert cluster.records("up", "down")[2:] == [
         {"e": "down", "server": "a"},
-        {"e": "up", "server": "a", "life": 3},
+        {"e": "up", "server": "a", "life": 3, "keeps_role": False},
     ]
     assert [each["life"] for each in cluster.records("send")] == [1, 3]
 

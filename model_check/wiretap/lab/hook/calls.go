@@ -77,7 +77,8 @@ func recordStart(server int, ends reflect.Value, persister interface{}) *life {
 	for to := 0; to < ends.Len(); to++ {
 		links[ends.Index(to).Interface()] = link{node, to}
 	}
-	record("up", `"server":%d,"life":%d`, server, node.number)
+	// The lab lets a solution install a snapshot after its reply, and persist its role.
+	record("up", `"server":%d,"life":%d,"async_snapshots":true,"keeps_role":true`, server, node.number)
 	return node
 }
 
