@@ -253,10 +253,15 @@ def _may_be_harm(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) 
     """Return whether ``later`` can count as a consequence of the finding ``of``.
 
     The harness or a client must have observed it. A stall has no consequence but itself. And an
-    unusual condition between the two, such as a torn write, may be the real cause.
+    unusual condition between the two, such as a torn write, may be the real cause. A promise, and a
+    finding with a symptom, have causes of their own.
     """
     further = later.signature.needs - of.signature.needs
-    is_seen = later.rule in CONSEQUENCES and later.judge != "wire" and not later.promise
+    is_seen = (
+        later.rule in CONSEQUENCES
+        and later.judge != "wire"
+        and not (later.promise or later.symptom)
+    )
     return is_seen and of.rule != PROGRESS and further.isdisjoint(unusual)
 
 
