@@ -12,8 +12,9 @@ VERSION = "1.7.3"
 RELEASE = f"{NAME}@{VERSION}"
 FIXES = read_edits(NAME)
 MUTANTS = read_edits(NAME, "mutants.toml")
+BROKEN_PROMISES = read_edits(NAME, "broken_promises.toml")
 
 
 def edited_copy(directory: Path, names: Iterable[str]) -> Path:
     """Write the release to ``directory``, with these fixes and mutants."""
-    return edited_release(RELEASE, directory, ((MUTANTS | FIXES)[name] for name in names))
+    return edited_release(RELEASE, directory, ((MUTANTS | BROKEN_PROMISES | FIXES)[name] for name in names))

@@ -185,6 +185,11 @@ def test_the_findings_after_an_unusual_condition_are_one_cause(checked):
     assert len([*Path("found").glob("*.ndjson")]) == 3
 
 
+def test_a_run_counts_once_for_its_cause(checked):
+    notes = finding("SNAPSHOT-KEEPS"), finding("COMMIT-STABLE", line=9)
+    assert [each["runs"] for each in checked(1, given(*notes, after=[RACE]))["causes"]] == [1]
+
+
 def test_a_graver_finding_is_not_merged_into_a_milder_cause(checked):
     mild = given(finding("Progress"), after=[RACE])
     report = checked(1, mild, given(after=[RACE, SNAPSHOT], script=two_leaders))

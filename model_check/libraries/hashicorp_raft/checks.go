@@ -37,6 +37,13 @@ func (node *life) checkSent(sent *exchange) {
 		}
 	}
 	if request, isAppend := sent.request.(*raft.AppendEntriesRequest); isAppend {
+		previous := sent.previous
+		for _, log := range request.Entries {
+			if known := node.created[positionOf(log)]; known != nil && (known.command != commandOf(log) || known.previous.position != previous) {
+				node.report("APPEND-TRUTHFUL", "sends-from-other-log", "sends %v in term %d, in which its log was another", known.position, sent.term)
+			}
+			previous = positionOf(log)
+		}
 		if claimed, known := request.LeaderCommitIndex, node.commitIn[sent.term]; claimed > known {
 			node.report("APPEND-COMMIT", "sends-later-commit", "sends commit index %d in a request of term %d, in which it has committed only index %d",
 				claimed, sent.term, known)

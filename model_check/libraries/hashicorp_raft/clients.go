@@ -174,17 +174,22 @@ func (node *life) put() error {
 		case node.isDown:
 		case err == nil:
 			node.respond(op, "OK")
-			if index := future.Index(); future.Response() != command {
-				node.report("ClientAnswers", "no-response", "answers the command at index %d without the response of its state machine", index)
-			} else if index >= uint64(len(node.committed)) || node.committed[index].command != command {
-				node.report("ClientAnswers", "answered-index", "answers a command with index %d, where it is not committed", index)
-			}
+			node.checkWritten(command, future.Index(), future.Response())
 		case slices.Contains([]error{raft.ErrNotLeader, raft.ErrEnqueueTimeout, raft.ErrLeadershipTransferInProgress}, err):
 			op.refusal, node.hasClients = err, node.hasClients && err != raft.ErrNotLeader
 			node.checkRefusal(op)
 		}
 	})
 	return err
+}
+
+// checkWritten checks the index and the response of a successful write.
+func (node *life) checkWritten(command string, index uint64, response any) {
+	if response != command {
+		node.report("ClientAnswers", "no-response", "answers the command at index %d without the response of its state machine", index)
+	} else if index >= uint64(len(node.committed)) || node.committed[index].command != command {
+		node.report("ClientAnswers", "answered-index", "answers a command with index %d, where it is not committed", index)
+	}
 }
 
 // noteApplied marks the write with this command as applied.

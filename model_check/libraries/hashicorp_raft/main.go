@@ -16,7 +16,7 @@
 //	clients.go    writes and reads; operator.go has the other calls, futures.go awaits them all
 //	messages.go   writes the wire, and steps.go the steps that the specification checks
 //	checks.go     the rules that neither shows; entries.go has all entries of the run
-//	promises.go   the library's own promises; status.go, timers.go and contracts.go check many
+//	promises.go   the library's own promises; see status.go, timers.go, refusals.go, contracts.go
 //	recovery.go   progress after the faults; stalls.go and stacks.go explain a lack of it
 //	disasters.go  Restore and RecoverCluster
 //	findings.go   reports violations

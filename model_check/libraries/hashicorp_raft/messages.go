@@ -7,6 +7,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/hashicorp/raft"
@@ -113,6 +114,10 @@ func (sent *exchange) replyFields(response raft.RPCResponse) string {
 	default:
 		return fmt.Sprintf(`{"Term":%d,"Success":%t}`, term, isAccepted)
 	}
+}
+
+func (m message) header() *raft.RPCHeader {
+	return reflect.ValueOf(m.request).Elem().FieldByName("RPCHeader").Addr().Interface().(*raft.RPCHeader)
 }
 
 func (m message) String() string {

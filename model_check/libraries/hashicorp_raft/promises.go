@@ -24,6 +24,8 @@ var (
 		"Shutdown stops the background routines, and its future then ends."}
 	shutdownWaits = promise{"shutdown-waits", "minor", "api.go, Raft.Shutdown; transport.go, WithClose",
 		"When the future of Shutdown ends, the background routines have exited, and the transport is closed."}
+	shutdownIgnores = promise{"shutdown-ignores-requests", "minor", "raft.go, Raft.processHeartbeat",
+		"A server that is shut down ignores heartbeats."}
 	shutdownIsFinal = promise{"shutdown-is-final", "minor", "state.go, Shutdown",
 		"A server never leaves the state Shutdown."}
 	shutdownOnRemove = promise{"shutdown-on-remove", "minor", "config.go, Config.ShutdownOnRemove",
@@ -84,6 +86,18 @@ var (
 		"A request and a batch have at most MaxAppendEntries entries."}
 	namesSender = promise{"rpc-header", "minor", "commands.go, RPCHeader and the requests",
 		"A request has its sender's protocol version, ID and address, the last also in the deprecated field."}
+	grantsVotes = promise{"grants-votes", "minor", "raft.go, Raft.requestVote and Raft.requestPreVote; Figure 2 of the paper",
+		"Unless it knows another leader, a server takes a later term from a member's RequestVote, and grants a free vote or a pre-vote to an up-to-date voter."}
+	takesEntries = promise{"takes-entries", "minor", "raft.go, Raft.appendEntries; Figure 2 of the paper",
+		"A server accepts a request of the current leader if it has the previous entry."}
+	reportsErrors = promise{"rpc-errors", "minor", "transport.go, RPCResponse; config.go, ProtocolVersion and SnapshotVersion",
+		"The response to a request of an unsupported version, or to a snapshot that cannot be installed, has an error."}
+	nonVoterWaits = promise{"non-voter-waits", "minor", "api.go, Raft.AddNonvoter and Raft.DemoteVoter",
+		"A non-voter takes no part in elections."}
+	stopsReplication = promise{"stops-replication", "minor", "replication.go, followerReplication.stopCh and Raft.replicateTo",
+		"A leader that has stepped down stops replicating."}
+	validRanges = promise{"delete-range", "minor", "log.go, LogStore.DeleteRange",
+		"DeleteRange gets a range from its least index to its greatest."}
 	preVoteDisabled = promise{"pre-vote-disabled", "minor", "config.go, Config.PreVoteDisabled",
 		"With PreVoteDisabled, a server asks for no pre-votes."}
 	drainsSnapshot = promise{"drains-snapshot", "minor", "raft.go, Raft.installSnapshot",

@@ -23,14 +23,16 @@ const maxQueued = 256
 // A delivery is a request that has arrived.
 type delivery struct {
 	*exchange
-	call      int64 // its number in the recording
-	responses chan raft.RPCResponse
-	answer    chan reply
-	data      *bytes.Reader // of a snapshot
-	stored    *snapshot     // the snapshot that the server has stored for it
-	arrived   time.Time
-	takenAt   time.Time
-	failures  int // of the server, at that time
+	call          int64 // its number in the recording
+	responses     chan raft.RPCResponse
+	answer        chan reply
+	data          *bytes.Reader // of a snapshot
+	stored        *snapshot     // the snapshot that the server has stored for it
+	arrived       time.Time
+	takenAt       time.Time
+	failures      int                // of the server, at that time
+	leader        raft.ServerAddress // whom the server has named then
+	isUnsupported bool               // it has arrived with a version that the server must refuse
 	// isOvertaken: a fast heartbeat and the main loop have worked at once, so the reply may be of an
 	// earlier state.
 	isOvertaken bool
@@ -112,6 +114,14 @@ func (node *life) arrive(sent *exchange) (*delivery, raft.RPC) {
 			}
 		}
 	}
+	if sent.method != heartbeat && sent.method != timeoutNow && chance(node.loss/20) {
+		request.isUnsupported = true
+		if snapshot, isSnapshot := sent.request.(*raft.InstallSnapshotRequest); isSnapshot {
+			snapshot.SnapshotVersion = raft.SnapshotVersionMax + 1
+		} else {
+			sent.header().ProtocolVersion = raft.ProtocolVersion(pick(raft.ProtocolVersionMax+1, float64(node.config.ProtocolVersion-2)))
+		}
+	}
 	if !node.isFaultFree && node.role == raft.Leader && sent.term > node.term && chance(0.5) {
 		node.serve(1) // calls race with the end of its term
 	}
@@ -130,7 +140,7 @@ func (node *life) followRequests() {
 	for {
 		if request := node.handling; request != nil {
 			commit := node.raft.CommitIndex()
-			if request.method == appendEntries && node.role != raft.Leader && max(node.commitIndex, request.last.index) < commit && commit <= node.disk.end().index {
+			if request.method == appendEntries && node.role != raft.Leader && max(node.commitIndex, node.shown.commit, request.last.index) < commit && commit <= node.disk.end().index {
 				noteCondition("commit beyond a request")
 			}
 			if len(request.responses) == 0 {
@@ -150,7 +160,7 @@ func (node *life) followRequests() {
 			node.recordChange()
 		}
 		node.handling, node.queued = request, node.queued[1:]
-		request.takenAt, request.failures = time.Now(), node.failures
+		request.takenAt, request.failures, request.leader = time.Now(), node.failures, node.raft.Leader()
 		node.noteLeader(request)
 	}
 }
@@ -165,7 +175,7 @@ func (node *life) noteLeader(request *delivery) {
 func (node *life) finish(request *delivery) {
 	response := <-request.responses
 	answer := reply{call: request.call, RPCResponse: response, sent: response}
-	if request.method == requestPreVote && node.isOld() {
+	if request.method == requestPreVote && node.isOld() && !request.isUnsupported {
 		// The library counts this error as a grant, so that a cluster of mixed releases works.
 		answer.RPCResponse = raft.RPCResponse{Response: &raft.RequestPreVoteResponse{Term: request.term, Granted: true}}
 		answer.isAccepted = true
@@ -183,7 +193,12 @@ func (node *life) finish(request *delivery) {
 	if request.isSnapshot && request.data.Len() > 0 {
 		node.breaks(drainsSnapshot, "", "answers InstallSnapshot with %d bytes unread", request.data.Len())
 	}
-	if request.method == requestVote {
+	if request.isUnsupported && response.Error == nil {
+		node.breaks(reportsErrors, "version", "answers %v of an unsupported version without an error", request.method)
+	} else if node.handling == request && !answer.isAccepted && response.Error == nil && request.method != timeoutNow {
+		node.checkRefused(request)
+	}
+	if request.method == requestVote && response.Error == nil {
 		node.expected["RequestVoteRequest"]++
 	}
 	node.noteContact(request, answer.isAccepted)
@@ -196,14 +211,15 @@ func (node *life) finish(request *delivery) {
 // handleConcurrently runs the library's heartbeat handler on this goroutine, beside the server's
 // main loop, and notes if the two may race.
 func (node *life) handleConcurrently(request *delivery, rpc raft.RPC) {
-	raises := 0
+	raises, isShutDown := 0, false
 	locked(func() {
-		if request.term >= node.term && node.role != raft.Follower || request.term > node.term && node.delayed > 0 {
+		isShutDown = node.isStopping
+		if !isShutDown && (request.term >= node.term && node.role != raft.Follower || request.term > node.term && node.delayed > 0) {
 			noteCondition("concurrent heartbeat")
 			// The main loop notices its new role only when its next timer fires.
 			node.disturb(2 * node.highest.ElectionTimeout)
 		}
-		if node.noteLeader(request); request.term > node.term {
+		if node.noteLeader(request); request.term > node.term && !isShutDown {
 			raises, node.callsDuringRaise, node.termSources[request.term] = 1, 0, request.asRequest()
 		}
 		node.termRaisers += raises
@@ -213,7 +229,9 @@ func (node *life) handleConcurrently(request *delivery, rpc raft.RPC) {
 		node.termRaisers -= raises
 		if node.observe(); len(request.responses) > 0 && !node.isDown {
 			request.isOvertaken = time.Since(request.arrived) > 0
-			node.finish(request)
+			if node.finish(request); isShutDown && !node.contactAt.Before(request.arrived) {
+				node.breaksAlways(shutdownIgnores, "", "accepts %v that arrives after Shutdown", request.message)
+			}
 		}
 	})
 }

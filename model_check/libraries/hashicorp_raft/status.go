@@ -103,6 +103,7 @@ func (node *life) noteRole(before raft.RaftState) {
 		}
 	case node.role == raft.Candidate && node.timeoutNow == "":
 		node.checkTimedOut()
+		node.checkMayStand()
 	case node.role == raft.Leader:
 		clear(node.observedPeers)
 		node.ledAt = time.Now()

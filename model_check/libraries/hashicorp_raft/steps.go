@@ -12,6 +12,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -51,6 +52,8 @@ func (node *life) observe() {
 	node.followRequests()
 	if node.checkCommit(node.raft.CommitIndex()); node.role != before {
 		node.noteRole(before)
+	} else if node.role == raft.Follower && latest(node.roleSince, node.calmSince).Before(time.Now()) {
+		node.leftTerm = node.term
 	}
 }
 

@@ -122,7 +122,9 @@ func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 func (s logStore) DeleteRange(first, last uint64) (err error) {
 	node, d := s.node, s.node.disk
 	node.write("DeleteRange", func() {
-		node.checkRunning("DeleteRange")
+		if node.checkRunning("DeleteRange"); first > last {
+			node.breaks(validRanges, "", "calls DeleteRange(%d, %d)", first, last)
+		}
 		// A compaction that fails may have taken effect.
 		if err = node.failure("DeleteRange", false); err != nil && (last >= d.last || chance(0.5)) {
 			return

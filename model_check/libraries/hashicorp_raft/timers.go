@@ -39,6 +39,9 @@ type stream struct {
 type link struct {
 	heartbeats, appends stream
 	heardAt             time.Time
+	// lateAppends counts the exchanges of lateTerm after the server has stepped down.
+	lateTerm    uint64
+	lateAppends int
 }
 
 // streamOf returns the stream to which a request belongs, or a dummy.

@@ -51,6 +51,7 @@ type traffic struct {
 	// failing has the routines whose last heartbeat has failed, by the request that each reuses.
 	failing                            map[*raft.AppendEntriesRequest]bool
 	blocked                            *pipeline // one whose replies the library has ceased to read
+	leftTerm                           uint64    // the last term in which its main loop is known to lead no more
 	snapshotsInFlight, transportCloses int
 }
 
@@ -95,7 +96,11 @@ func (t transport) SetHeartbeatHandler(handler func(raft.RPC)) {
 func (t transport) AppendEntries(id raft.ServerID, address raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
 	node := t.node
 	if request.Entries != nil || request.PrevLogEntry > 0 || request.LeaderCommitIndex > 0 {
-		return node.call(id, request, nil, response)
+		err := node.call(id, request, nil, response)
+		if err == nil {
+			locked(func() { node.checkStopped(serverOf(id), request.Term) })
+		}
+		return err
 	}
 	locked(func() { node.checkAddress(id, address, request.Term) })
 	err := node.call(id, request, nil, response)
@@ -108,6 +113,21 @@ func (t transport) AppendEntries(id raft.ServerID, address raft.ServerAddress, r
 		node.failing[request] = err != nil
 	})
 	return err
+}
+
+// checkStopped counts an exchange of entries in a term whose leadership the main loop has certainly
+// given up. The one that was under way may end, and so may that of an earlier routine for the peer.
+func (node *life) checkStopped(peer int, term uint64) {
+	if node.leftTerm < term {
+		return
+	}
+	its := &node.links[peer]
+	if its.lateTerm != term {
+		its.lateTerm, its.lateAppends = term, 0
+	}
+	if its.lateAppends++; its.lateAppends > 2 {
+		node.breaks(stopsReplication, "", "keeps sending entries of term %d to server %d after it has stepped down", term, peer)
+	}
 }
 
 // checkAddress checks the address of a heartbeat, unless the peer was removed in this term: its old
@@ -236,8 +256,8 @@ func (node *life) send(id raft.ServerID, request any, snapshot []byte) (sent *ex
 // checkPromised checks a request against the sender's settings. It then takes the newer fields out
 // of the header of an old server.
 func (node *life) checkPromised(sent *exchange) {
-	fields, address := reflect.ValueOf(sent.request).Elem(), string(addressOf(node.server))
-	header, deprecated := fields.FieldByName("RPCHeader").Addr().Interface().(*raft.RPCHeader), address
+	address := string(addressOf(node.server))
+	header, deprecated := sent.header(), address
 	switch request := sent.request.(type) {
 	case *raft.AppendEntriesRequest:
 		if deprecated = string(request.Leader); len(request.Entries) > node.config.MaxAppendEntries {

@@ -39,8 +39,8 @@ class FoundCause:
 
     run: HarnessRun
     finding: RunFinding
-    runs: int
-    """The number of runs with such a finding."""
+    run_bits: int
+    """The runs with such a finding, as one bit for each run of the plan."""
     needs: frozenset[str]
     """The conditions that all findings of the group have."""
     also: frozenset[str] = frozenset()
@@ -52,6 +52,11 @@ class FoundCause:
     known: tuple[KnownMatch, ...] = ()
     why_new: str = ""
     """The evidence that the base of ``--against`` lacks it."""
+
+    @property
+    def runs(self) -> int:
+        """The number of runs with such a finding."""
+        return self.run_bits.bit_count()
 
     @property
     def order(self) -> tuple[int, ...]:
@@ -87,7 +92,7 @@ class FoundCause:
         """Return the union of both groups, with the example of this group."""
         return replace(
             self,
-            runs=self.runs + other.runs,
+            run_bits=self.run_bits | other.run_bits,
             needs=self.needs & other.needs,
             common_settings=self.common_settings & other.common_settings,
         )
@@ -132,6 +137,7 @@ class FindingTally:
 
     def add(self, run: HarnessRun) -> None:
         """Count the findings of a run."""
+        bit = 1 << self._runs.total()
         self._runs[frozenset(finding.signature for finding in run.findings)] += 1
         earlier, known = self._examples(), dict[int, FoundCause]()
         for finding in run.findings:
@@ -139,7 +145,7 @@ class FindingTally:
             cause = FoundCause(
                 run=run,
                 finding=finding,
-                runs=1,
+                run_bits=bit,
                 needs=found.needs,
                 common_settings=run.changed_options,
             )

@@ -136,7 +136,8 @@ def carry_out(
         if unjudged:
             reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
         causes = _new_causes(tally, comparison)
-        if is_complete and progress.done > 1:  # a single run is a replay, and stays as it is
+        is_replay = progress.done == 1 and not (plan.base or plan.baseline)
+        if is_complete and not is_replay:
             with suppress(KeyboardInterrupt):  # the causes are complete without it
                 on_progress("reducing the settings of the findings")
                 _reduce_settings(causes, plan, Path(name), deadline)
