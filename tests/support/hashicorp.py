@@ -17,4 +17,6 @@ BROKEN_PROMISES = read_edits(NAME, "broken_promises.toml")
 
 def edited_copy(directory: Path, names: Iterable[str]) -> Path:
     """Write the release to ``directory``, with these fixes and mutants."""
-    return edited_release(RELEASE, directory, ((MUTANTS | BROKEN_PROMISES | FIXES)[name] for name in names))
+    return edited_release(
+        RELEASE, directory, ((MUTANTS | BROKEN_PROMISES | FIXES)[name] for name in names)
+    )

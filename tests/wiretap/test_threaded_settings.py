@@ -35,7 +35,11 @@ def reduced(findings_of, pinned=()):
 
     run = make_run(0, ALL)
     cause = FoundCause(
-        run=run, finding=run.findings[0], run_bits=1, needs=frozenset(), common_settings=frozenset(ALL)
+        run=run,
+        finding=run.findings[0],
+        run_bits=1,
+        needs=frozenset(),
+        common_settings=frozenset(ALL),
     )
     *_, last = cause, *simpler_examples(cause, dict(pinned), make_run, 100)
     return "".join(sorted(last.run.changed_options))

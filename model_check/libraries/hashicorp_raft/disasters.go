@@ -53,7 +53,7 @@ func (node *life) restoreBackup() {
 			return result{node.restore(raft.SnapshotMeta{Version: meta.Version, Size: 1})}
 		})
 	})
-	if !node.awaitOpenCalls() {
+	if time.Sleep(unit / 10); !node.awaitOpenCalls() {
 		return
 	}
 	locked(func() {

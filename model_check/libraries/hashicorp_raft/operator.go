@@ -218,7 +218,7 @@ func (node *life) changeMembers(server int) {
 	add := change{"AddVoter", func() raft.IndexFuture { return r.AddVoter(id, address, after, timeout) },
 		map[memberStatus]memberStatus{absent: voter, learner: voter, voter: voter}}
 	changes := []change{
-		add, add, add,
+		add,
 		{"AddNonvoter", func() raft.IndexFuture { return r.AddNonvoter(id, address, after, timeout) },
 			map[memberStatus]memberStatus{absent: learner, learner: learner, voter: voter}},
 		{"DemoteVoter", func() raft.IndexFuture { return r.DemoteVoter(id, after, timeout) },
@@ -227,6 +227,9 @@ func (node *life) changeMembers(server int) {
 			map[memberStatus]memberStatus{absent: absent, learner: absent, voter: absent}},
 	}
 	chosen := changes[random.Intn(len(changes))]
+	if statusOf(server, node.members()) != voter && chance(0.5) { // or the cluster would shrink
+		chosen = add
+	}
 	if node.config.ProtocolVersion < 3 && chance(0.7) {
 		after, timeout = 0, 0
 		chosen = []change{

@@ -3,9 +3,9 @@
 //
 // Once the faults have ended, the cluster must reach a series of goals: a majority works while the
 // others stay down, all members catch up, a leader stays in office, all calls return, each voter can
-// lead, an isolated leader is replaced, and the cluster survives a restart. The first goals find the
-// logs, terms and timers as the faults have left them. A missed goal is reported as a finding. A
-// life is one server from a start to its next crash.
+// lead, an isolated leader is replaced, and the cluster survives membership changes and a restart.
+// The first goals find the logs, terms and timers as the faults have left them. A missed goal is
+// reported as a finding. A life is one server from a start to its next crash.
 
 package main
 
@@ -27,7 +27,7 @@ const progress = "Progress"
 // recover checks one goal after the other, and reports whether all are reached.
 func (c *cluster) recover() bool {
 	isRecovered := c.surviveOutage() && c.awaitShutdowns() && c.catchUp() && c.keepLeader() && c.awaitOpenCalls() &&
-		c.leadInTurn() && c.replaceLeader() && c.awaitOpenCalls() && c.restartAll()
+		c.leadInTurn() && c.replaceLeader() && c.changeMember() && c.changeMember() && c.awaitOpenCalls() && c.restartAll()
 	if isRecovered {
 		locked(func() { note("recovered", "") })
 	}
@@ -316,6 +316,27 @@ func (c *cluster) replaceLeader() bool {
 	) && c.writeAtLeader()
 	locked(c.reconnect)
 	return isReplaced && c.catchUp()
+}
+
+// changeMember asks for a change, and awaits a stable cluster after it. The server that it concerns
+// is often cut off meanwhile, and returns without knowing of it.
+func (c *cluster) changeMember() bool {
+	if !c.hasChanges {
+		return true
+	}
+	rest := unit / 10
+	locked(func() {
+		if leader, server := c.soleLeader(), random.Intn(len(c.lives)); leader != nil {
+			if server != leader.server && chance(0.6) {
+				c.keepMinorityAway([]int{server})
+				rest = c.units(2, 6)
+			}
+			leader.changeMembers(server)
+		}
+	})
+	time.Sleep(rest)
+	locked(c.reconnect)
+	return c.awaitOpenCalls() && c.catchUp()
 }
 
 // awaitOpenCalls waits until all calls of the library's API have returned.

@@ -21,7 +21,8 @@ import (
 var errNoSnapshot = errors.New("there is no such snapshot")
 
 // A snapshotStore behaves as FileSnapshotStore does: a snapshot exists once its sink is closed, the
-// list is ordered by term, index and age, and only the first few are retained.
+// list is ordered by term, index and age, and only the first few are retained. Unlike there, one
+// that is being installed can be opened even if newer ones have displaced it.
 type snapshotStore struct{ node *life }
 
 // A snapshot is a stored snapshot, and also the raft.SnapshotSink through which it is written.
@@ -77,8 +78,9 @@ func (s snapshotStore) Open(id string) (meta *raft.SnapshotMeta, data io.ReadClo
 	node := s.node
 	err = errNoSnapshot
 	node.enter("Open", 0, func() {
-		for _, stored := range node.retainedSnapshots() {
-			if stored.meta.ID == id {
+		for place, stored := range node.disk.snapshots {
+			isNew := node.handling != nil && node.handling.stored == stored
+			if stored.meta.ID == id && (place < node.retained || isNew) {
 				node.opened = stored
 				if err = node.loadFailure("Open"); err == nil {
 					node.openReaders++
