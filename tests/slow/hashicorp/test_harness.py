@@ -30,7 +30,7 @@ def test_each_clause_that_it_checks_itself(tmp_path):
     mirror({**files, **read_files(LIBRARIES / "hashicorp_raft" / "harness")}, tmp_path)
     records = dict.fromkeys(["RAFT_REF_LAB_WIRE", "RAFT_REF_LAB_NOTES"], os.devnull)
     command = ["go", "test", "-mod=mod", "-trimpath", "-vet=all", "."]
-    subprocess.run(command, cwd=tmp_path, env=os.environ | records, check=True)
+    subprocess.run(command, cwd=tmp_path, env=os.environ | records, check=True)  # noqa: S603
 
 
 def test_each_broken_promise_is_reported_under_its_key(tmp_path):

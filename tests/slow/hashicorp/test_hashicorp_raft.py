@@ -9,15 +9,12 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.libraries.catalogue import choose
-from tests.support.hashicorp import FIXES, MUTANTS, NAME, RELEASE, edited_copy
+from model_check.libraries.known_bugs import known_bugs_of
+from tests.support.hashicorp import FIXES, MUTANTS, NAME, RELEASE, VERSION, edited_copy
 from tests.support.libraries import report_on, run_on
 
-REPORTED = {
-    "concurrent-heartbeat": "ElectionSafety (concurrent heartbeat)",
-    "stuck-transfer": "Progress (stuck transfer)",
-    "conflicting-snapshot": "Progress (snapshot loop)",
-}
-"""Issues 695 to 697, by their fix."""
+REPORTED = "concurrent-heartbeat", "stuck-transfer", "conflicting-snapshot"
+"""Issues 695 to 697."""
 MISSED = "vote-ignores-snapshot", "follower-commits-members-early", "cache-keeps-deleted-entries"
 """The planted bugs that 500 runs do not show."""
 
@@ -30,6 +27,10 @@ def names(report):
     return {each["name"] for each in report["causes"]}
 
 
+def known_names(report):
+    return {match["name"] for cause in report["causes"] for match in cause["known"]}
+
+
 @pytest.fixture(scope="module")
 def baseline(tmp_path_factory):
     place = tmp_path_factory.mktemp("baseline")
@@ -40,7 +41,7 @@ def baseline(tmp_path_factory):
 @pytest.mark.parametrize("version", choose(NAME).library.versions)
 def test_the_reported_bugs_are_found_and_each_cause_replays(version, tmp_path, capsys):
     report = conform(f"{NAME}@{version}", tmp_path, "--seed=1")
-    assert names(report) >= {*REPORTED.values()}
+    assert known_names(report) >= {*REPORTED}
     assert report["doubts"] == []
     for cause in report["causes"]:
         _, command, *words = cause["replay"]
@@ -48,15 +49,22 @@ def test_the_reported_bugs_are_found_and_each_cause_replays(version, tmp_path, c
         assert run([command, *words, *more, "--json", "-"]) == 1
         again = json.loads(capsys.readouterr().out)
         if command == "conform":
-            (same,) = (it for it in again["causes"] if it["summary"] == cause["summary"])
+            same = next(it for it in again["causes"] if it["summary"] == cause["summary"])
             assert Path(same["recording"]).read_bytes() == Path(cause["recording"]).read_bytes()
+
+
+@pytest.mark.parametrize("bug", known_bugs_of(choose(NAME).library), ids=lambda bug: bug.name)
+def test_a_known_bug_has_a_fix_and_replays_by_name(bug):
+    assert (bug.name in FIXES) == (VERSION in bug.versions)
+    for version in bug.seeds:
+        assert run(["conform", "replay", bug.name, "--library", f"{NAME}@{version}"]) == 1
 
 
 def test_the_findings_of_the_reported_bugs_go_with_their_fixes(tmp_path):
     source = edited_copy(tmp_path / "fixed", REPORTED)
-    found = names(conform(NAME, tmp_path, "--source", source))
+    found = known_names(conform(NAME, tmp_path, "--source", source))
     assert found
-    assert found.isdisjoint(REPORTED.values())
+    assert found.isdisjoint(REPORTED)
 
 
 def test_with_all_fixes_it_conforms(tmp_path):
