@@ -278,8 +278,8 @@ impl Peer {
     fn propose(&mut self, command: String) {
         let (index, term) = (self.node.raft.raft_log.last_index() + 1, self.node.raft.term);
         let data = command.as_bytes();
-        let result =
-            self.submit(Call::Other, data.len(), &mut |node| node.propose(Vec::new(), data.into()));
+        let result = self
+            .submit(Call::Other, data.len(), &mut |node| node.propose(Vec::new(), data.to_vec()));
         if result == Err(raft::Error::ProposalDropped) {
             self.effects.answers.push(Answer::Refused { command });
         } else if result.is_ok() && self.node.raft.raft_log.last_index() >= index {

@@ -180,14 +180,14 @@ fn check_lease_reads() {
     let config = Config { read_only_option, check_quorum: true, ..Config::new(1) };
     let Ok(mut node) = try_node(&config, 3) else { return };
     make_leader(&mut node);
-    node.read_index(b"early".into());
+    node.read_index(b"early".to_vec());
     require!(
         READ_STATE,
         node.raft.read_states.is_empty(),
         "a lease read precedes the first commit"
     );
     let _ = node.step(Message { index: 1, ..message(MsgAppendResponse, 2, 1) });
-    node.read_index(b"own".into());
+    node.read_index(b"own".to_vec());
     let entries = vec![Entry { data: b"other".to_vec().into(), ..Entry::default() }].into();
     let _ = node.step(Message { entries, ..message(MsgReadIndex, 3, 0) });
     // A leader may ask a quorum, although it has a lease.
@@ -195,7 +195,7 @@ fn check_lease_reads() {
         let context = heartbeat.context.clone();
         let _ = node.step(Message { context, ..message(MsgHeartbeatResponse, 2, 1) });
     }
-    let expected = ReadState { index: 1, request_ctx: b"own".into() };
+    let expected = ReadState { index: 1, request_ctx: b"own".to_vec() };
     require_eq!(READ_STATE, node.raft.read_states.last(), Some(&expected), "the last lease read");
     let answer = node.raft.msgs.iter().find(|it| it.msg_type == MsgReadIndexResp);
     require_eq!(
