@@ -120,6 +120,8 @@ class Goals(RunningCluster, Generic[MessageT]):
         self._transfer.notice(step)
         if isinstance(step.after.role, ShutDown):
             self.up -= {node}
+        elif isinstance(step.before.role, ShutDown):  # the application owed it a restart
+            self.up |= {node}
         for output in step.outputs:
             if isinstance(output, Apply):
                 self._applied[node] = max(self._applied[node], output.index)

@@ -1,20 +1,19 @@
-import io.microraft.MembershipChangeMode;
 import io.microraft.Ordered;
-import io.microraft.QueryPolicy;
+import io.microraft.RaftEndpoint;
 import io.microraft.RaftNode;
 import io.microraft.RaftNodeStatus;
 import io.microraft.exception.CannotReplicateException;
 import io.microraft.exception.NotLeaderException;
 import io.microraft.impl.RaftNodeImpl;
 import io.microraft.impl.state.RaftState;
+import io.microraft.impl.task.RaftStateSummaryPublishTask;
 import io.microraft.model.log.LogEntry;
 import io.microraft.model.message.RaftMessage;
+import io.microraft.report.RaftNodeReport.RaftNodeReportReason;
 import java.io.IOException;
-import java.util.LinkedHashSet;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
-import java.util.Set;
 
 /**
  * The adapter for MicroRaft: the program through which the checker raft-ref drives the library and
@@ -43,71 +42,160 @@ final class Adapter implements Protocol.Server {
   private final Endpoint self;
   private final Settings settings;
   private final Store store = new Store();
-  private final Set<Long> pendingReads = new LinkedHashSet<>();
   private SteppedExecutor executor;
+  private Messages transport;
+  private Machine machine;
+  private Reports reports;
   private Timers timers;
+  private Futures futures;
+  private Requests requests;
+  private Queries queries;
+  private StepChecks checks;
   private Fingerprint fingerprint;
   private RaftNodeImpl node;
   /**
    * The outputs of the current event. Messages before the first event, the node's first pre-votes,
-   * are lost.
+   * are lost. An election timeout sends the same ones again.
    */
   private Protocol.Outputs out = new Protocol.Outputs();
 
   private Adapter(int id, Settings settings, Protocol.Position snapshot) {
     self = new Endpoint(id);
     this.settings = settings;
-    if (snapshot.term() > 0) OldCluster.fill(store, self, settings.voters, snapshot);
-    TaskFailures.rethrowAfter(this::start);
+    if (snapshot.term() > 0) OldCluster.fill(store, self, settings, snapshot);
+    TaskFailures.rethrowAfter(() -> {
+      start();
+      checkStep(null);
+    });
   }
 
   @Override
   public void handle(Protocol.Event event, Protocol.Outputs out) {
     this.out = out;
-    TaskFailures.rethrowAfter(() -> {
-      if (event.type.equals("restart")) start();
-      else if (event.type.equals("persist")) persist();
-      else if (!isShutDown()) dispatch(event);
-      timers.afterEvent();
-      while (!settings.slowDisk && isWriting()) persist();
-    });
+    out.broken.addAll(Promise.brokenBy(() -> TaskFailures.rethrowAfter(() -> step(event))));
+  }
+
+  private void step(Protocol.Event event) {
+    RaftMessage received = event.type.equals("deliver") ? Codec.decode(event.payload) : null;
+    String type = event.like == null ? event.type : event.like.type;
+    boolean hadFailed = store.hasFailed();
+    if (OwnEvent.terminate.name().equals(event.name)) terminate();
+    if (type.equals("restart")) start();
+    else if (type.equals("persist")) persist();
+    else if (!isShutDown()) dispatch(event, received);
+    else if (received != null) node.handle(received); // it must ignore the message
+    timers.afterEvent();
+    while (!settings.slowDisk && isWriting()) persist();
+    if (store.hasFailed() && !hadFailed) {
+      Promise.STORE_FAILURE.check(
+          isShutDown() && reports.hasPublished(RaftNodeReportReason.FATAL_FAILURE),
+          "no fatal failure is reported, and the status is %s", node.getStatus());
+    }
+    checkStep(received);
+  }
+
+  private void checkStep(RaftMessage received) {
+    reports.afterStep(node);
+    queries.afterStep(received);
+    if (isShutDown()) futures.checkAllEnded();
+    else checks.afterStep(received);
+    for (Component component : List.of(store, transport, machine, reports)) {
+      Promise.LIFECYCLE.checkEqual(
+          "the termination of a component", component.isTerminated(), isShutDown());
+    }
+  }
+
+  /** Terminates the node. As in the default executor, its remaining tasks and timers still run. */
+  private void terminate() {
+    SeparateNodes.terminate(node);
+    executor.runSubmitted();
+    executor.fireAll();
+    checkStep(null);
   }
 
   /** Starts a new node from the durable content of the store, as after a crash. */
   private void start() {
-    pendingReads.clear();
+    transport = new Messages(this::send);
+    machine = new Machine(settings.snapshotChunks, this::applied, this::restored);
+    reports = new Reports();
     executor = new SteppedExecutor();
     var clock = new ManualClock();
     var builder = RaftNode.newBuilder().setGroupId("g").setConfig(settings.config(self.id()))
         .setExecutor(executor).setClock(clock).setRandom(new Random(0)).setStore(store)
-        .setTransport(new Messages(settings.membership, message -> out.messages.add(message)))
-        .setStateMachine(new Machine(this::applied, this::restored));
+        .setTransport(transport).setStateMachine(machine).setRaftNodeReportListener(reports);
     store.recover().ifPresentOrElse(builder::setRestoredState,
         () -> builder.setLocalEndpoint(self).setInitialGroupMembers(settings.voters));
     node = (RaftNodeImpl) builder.build();
     timers = new Timers(node, executor, clock);
     fingerprint = new Fingerprint(node);
-    node.start();
+    futures = new Futures(node);
+    requests = new Requests(node, futures);
+    queries = new Queries(node, futures);
+    checks = new StepChecks(node);
+    futures.call("start", Promise.LIFECYCLE).check(node.start(), done -> {});
+    machine.forgetInstalled();
     timers.afterEvent();
     out.restored = null; // only a leader's snapshot is reported
   }
 
-  private void dispatch(Protocol.Event event) {
+  private void dispatch(Protocol.Event event, RaftMessage received) {
     switch (event.type) {
-      case "deliver" -> deliver(Codec.decode(event.payload));
+      case "deliver" -> deliver(received);
+      case "custom" -> cause(OwnEvent.valueOf(event.name), event.argument);
       case "propose" -> propose(event.command);
-      case "read" -> read(event.read);
-      case "change" -> change(event.members);
-      case "compact" -> node.takeSnapshot();
-      case "transfer" -> node.transferLeadership(new Endpoint(event.target));
+      case "read" -> queries.read(
+          event.read, index -> out.readReady.add(new Protocol.AnsweredRead(event.read, index)));
+      case "change" -> requests.change(event.members, settings.nodes);
+      case "compact" -> requests.takeSnapshot();
+      case "transfer" -> requests.transfer(new Endpoint(event.target));
       case "election_timeout" -> timers.electionTimeout();
       case "heartbeat_timeout" -> timers.heartbeatTimeout();
       case "contact_lost" -> timers.contactLost();
-      case "quorum_check" -> timers.quorumCheck();
+      case "quorum_check" -> timers.quorumCheck(() -> {});
       case "transfer_timeout" -> abandonTransfer();
       default -> throw new Protocol.Failure(
           Protocol.Failure.NOT_SUPPORTED, "no request " + event.type);
     }
+  }
+
+  private void cause(OwnEvent event, long argument) {
+    switch (event) {
+      case queryEventual -> queries.eventual(argument);
+      case queryLease -> queries.lease();
+      case queryLeaseLate -> timers.quorumCheck(queries::lease);
+      case waitFor -> queries.waitFor(argument);
+      case waitTimeout -> {
+        executor.fire(RaftNodeImpl.class);
+        queries.checkWaits(true);
+      }
+      case getReport -> {
+        executor.fire(RaftStateSummaryPublishTask.class);
+        reports.checkCurrent(node, machine);
+      }
+      case invalidRequests -> {
+        requests.makeInvalid();
+        queries.makeInvalid();
+      }
+      case idleTimers -> {
+        timers.fireIdle();
+        Promise.TIMERS.check(out.messages.isEmpty(), "a timer with nothing to do sends a message");
+      }
+      case chunkTimeout -> timers.chunkTimeout();
+      case unreachable -> transport.unreachable = (int) argument;
+      case storeFails -> {
+        // Otherwise the flush task shares a step with the request, which no rule could judge.
+        if (settings.slowDisk) store.failAfter(argument);
+      }
+      case storeRecovers -> store.cancelFailure();
+      case checkSeparateNodes -> SeparateNodes.checkAll();
+      case terminate, replaceFailedNode -> throw new Protocol.Failure(
+          Protocol.Failure.MALFORMED, event + " must be like restart");
+    }
+  }
+
+  private void send(RaftEndpoint target, RaftMessage message) {
+    checks.onSend(target, message);
+    out.messages.add(Messages.view(target, message, settings.membership));
   }
 
   private void deliver(RaftMessage message) {
@@ -117,7 +205,8 @@ final class Adapter implements Protocol.Server {
 
   /**
    * Lets a leadership transfer time out. That uses up its remaining attempts, whose TimeoutNow
-   * messages are dropped, since they would appear to be sent after the timeout.
+   * messages are dropped, since they would appear to be sent after the timeout. Heartbeats make the
+   * same attempts, and their messages may arrive at any later time.
    */
   private void abandonTransfer() {
     timers.transferTimeout();
@@ -126,9 +215,9 @@ final class Adapter implements Protocol.Server {
 
   /** Submits a client's command, and reports the leader that an immediate refusal names. */
   private void propose(String command) {
-    var future = node.replicate(command);
+    var future = requests.replicate(command);
     future.whenComplete((result, failure) -> answer(command, result, failure));
-    Throwable refusal = future.handle((result, failure) -> failure).getNow(null);
+    Throwable refusal = Futures.failureOf(future);
     if (refusal instanceof NotLeaderException hint) out.redirect = Endpoint.idOf(hint.getLeader());
   }
 
@@ -145,44 +234,12 @@ final class Adapter implements Protocol.Server {
     }
   }
 
-  /** Begins a linearizable read, which raft-ref knows by its number. */
-  private void read(long number) {
-    pendingReads.add(number);
-    node.<Long>query(Machine.QUERY, QueryPolicy.LINEARIZABLE, Optional.empty(), Optional.empty())
-        .whenComplete((answer, failure) -> {
-          pendingReads.remove(number);
-          if (failure != null) return;
-          out.readReady.add(new Protocol.AnsweredRead(number, answer.getResult()));
-        });
-  }
-
-  /**
-   * Proposes a configuration that differs from the current one in one server. The API cannot
-   * express a change of several servers, or the demotion of a voter.
-   */
-  private void change(Protocol.Members wanted) {
-    Protocol.Members current = Views.members(node.getEffectiveMembers());
-    var changed =
-        settings.nodes.stream().filter(id -> mode(id, wanted) != mode(id, current)).toList();
-    if (changed.size() != 1 || !wanted.outgoing().isEmpty()) return;
-    int id = changed.get(0);
-    long expectedIndex = node.getCommittedMembers().getLogIndex();
-    node.changeMembership(new Endpoint(id), mode(id, wanted), expectedIndex);
-  }
-
-  /** Returns the change that makes a server what it is in members: a voter, a learner or absent. */
-  private static MembershipChangeMode mode(int id, Protocol.Members members) {
-    if (members.voters().contains(id)) return MembershipChangeMode.ADD_OR_PROMOTE_TO_FOLLOWER;
-    if (members.learners().contains(id)) return MembershipChangeMode.ADD_LEARNER;
-    return MembershipChangeMode.REMOVE_MEMBER;
-  }
-
   /**
    * Completes the pending write: runs the node's flush task, or else flushes the store directly.
    */
   private void persist() {
     if (hasFlushTask()) executor.runSubmitted();
-    else store.flush();
+    else store.commit();
   }
 
   private boolean hasFlushTask() {
@@ -212,22 +269,36 @@ final class Adapter implements Protocol.Server {
   @Override
   public Protocol.State state() {
     RaftState raft = node.state();
-    var stored = Views.stored(raft, store.lastDiscarded());
-    var state = new Protocol.State(stored, Views.role(raft), raft.commitIndex());
-    state.members = Views.members(node.getEffectiveMembers());
+    // A fatal failure leaves the memory half updated, and only the store has a future.
+    boolean hasFailed = isShutDown() && store.hasFailed();
+    var stored = hasFailed ? store.buffered() : Views.stored(raft, store.lastDiscarded());
+    long commit = Math.max(raft.commitIndex(), hasFailed ? stored.base().index() : 0);
+    var state = new Protocol.State(stored, Views.role(raft), commit);
+    state.members = hasFailed ? Views.members(stored) : Views.members(node.getEffectiveMembers());
     state.shutDown = isShutDown();
     state.inContact = state.role.equals("follower") && !node.isLeaderHeartbeatTimeoutElapsed();
     var transfer = raft.leadershipTransferState();
     state.transferee = transfer == null ? null : Endpoint.idOf(transfer.endpoint());
     long round = raft.leaderState() == null ? 0 : raft.leaderState().querySequenceNumber(true);
-    state.reads = new Protocol.Reads(List.copyOf(pendingReads), round, 0);
+    state.reads = new Protocol.Reads(queries.pendingReads(), round, 0);
     state.disk = new Protocol.Disk(store.durable(),
         isWriting() ? List.of(new Protocol.Write(store.buffered(), List.of())) : List.of());
+    if (hasFailed) state.due = List.of(OwnEvent.replaceFailedNode.listed());
+    if (!isShutDown()) listOwnEvents(state);
+    state.openCalls = futures.openCalls();
     return state;
+  }
+
+  private void listOwnEvents(Protocol.State state) {
+    if (store.willFail()) state.due = List.of(OwnEvent.storeRecovers.listed());
+    state.offered = new ArrayList<>();
+    if (queries.isWaiting()) state.offered.add(OwnEvent.waitTimeout.listed());
+    if (timers.awaitsChunks()) state.offered.add(OwnEvent.chunkTimeout.listed());
   }
 
   @Override
   public String fingerprint() {
-    return fingerprint.with(pendingReads, store.isDirty());
+    return fingerprint.with(queries.fingerprint(), futures.fingerprint(), store.isDirty(),
+        transport.unreachable);
   }
 }

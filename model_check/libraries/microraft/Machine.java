@@ -1,5 +1,6 @@
 import io.microraft.impl.statemachine.InternalCommitAware;
 import io.microraft.statemachine.StateMachine;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -10,22 +11,27 @@ import java.util.function.LongConsumer;
  * one event at a time. Its only state is the last applied index, which a query returns. It passes
  * applied entries and installed snapshots to callbacks, so that raft-ref can check them.
  */
-final class Machine implements StateMachine, InternalCommitAware {
+final class Machine extends Component implements StateMachine, InternalCommitAware {
   /** A new leader's no-op, and a read. Commands are strings, so none equals these operations. */
   static final Object NEW_TERM = Boolean.TRUE, QUERY = Boolean.FALSE;
 
   private final transient BiConsumer<Long, Object> onApply;
   private final transient LongConsumer onRestore;
+  private final transient int chunkCount;
+  private transient int taken, installed;
+  private boolean failsSnapshots;
   private long lastApplied;
 
   /** Takes the callbacks. For a membership change, onApply gets null as the operation. */
-  Machine(BiConsumer<Long, Object> onApply, LongConsumer onRestore) {
+  Machine(int chunkCount, BiConsumer<Long, Object> onApply, LongConsumer onRestore) {
+    this.chunkCount = chunkCount;
     this.onApply = onApply;
     this.onRestore = onRestore;
   }
 
   @Override
   public Object runOperation(long index, Object operation) {
+    checkRunning("StateMachine.runOperation");
     if (!QUERY.equals(operation)) {
       lastApplied = index;
       onApply.accept(index, operation);
@@ -40,12 +46,17 @@ final class Machine implements StateMachine, InternalCommitAware {
 
   @Override
   public void takeSnapshot(long index, Consumer<Object> consumer) {
-    chunks(lastApplied).forEach(consumer);
+    checkRunning("StateMachine.takeSnapshot");
+    if (failsSnapshots) throw new IllegalStateException(new TaskFailures.Injected());
+    taken++;
+    chunks(lastApplied, chunkCount).forEach(consumer);
   }
 
   @Override
   public void installSnapshot(long index, List<Object> chunks) {
-    if (!chunks.equals(chunks(index))) {
+    checkRunning("StateMachine.installSnapshot");
+    installed++;
+    if (!chunks.equals(chunks(index, chunkCount))) {
       throw new IllegalStateException("the snapshot at " + index + " has wrong chunks: " + chunks);
     }
     lastApplied = index;
@@ -57,11 +68,23 @@ final class Machine implements StateMachine, InternalCommitAware {
     return NEW_TERM;
   }
 
-  /**
-   * Returns the content of the snapshot at an index. It has two chunks, so that a follower can
-   * fetch a chunk from another follower.
-   */
-  static List<Object> chunks(long index) {
-    return List.of(index + "a", index + "b");
+  void failSnapshots() {
+    failsSnapshots = true;
+  }
+
+  /** Resets the number of installed snapshots: a node does not count the one from its store. */
+  void forgetInstalled() {
+    installed = 0;
+  }
+
+  boolean hasCounts(int takenSnapshots, int installedSnapshots) {
+    return taken == takenSnapshots && installed == installedSnapshots;
+  }
+
+  /** Returns the content of the snapshot at an index, such as 7a and 7b. */
+  static List<Object> chunks(long index, int count) {
+    List<Object> chunks = new ArrayList<>();
+    for (int i = 0; i < count; i++) chunks.add(index + Integer.toString(10 + i, 36));
+    return chunks;
   }
 }

@@ -11,43 +11,49 @@ import io.microraft.model.message.TriggerLeaderElectionRequest;
 import io.microraft.model.message.VoteRequest;
 import io.microraft.model.message.VoteResponse;
 import io.microraft.transport.Transport;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 
 /**
  * The transport of the adapter, the program through which the checker raft-ref drives MicroRaft one
  * event at a time.
  *
- * <p>raft-ref acts as the network. Each message goes to an outbox in two forms: a description in
+ * <p>raft-ref acts as the network. Each message reaches it in two forms: a description in
  * the terms of the Raft paper, which raft-ref checks, and an opaque payload, which it hands back on
  * delivery. The field "round" is MicroRaft's query sequence number, which shows that a reply was
  * sent after a read began.
  */
-final class Messages implements Transport {
+final class Messages extends Component implements Transport {
   /** The kind of a message, and its fields as alternating names and values. */
   private record Content(String kind, Object... namesAndValues) {}
 
-  private final boolean withMembers;
-  private final Consumer<Protocol.Message> outbox;
+  private final BiConsumer<RaftEndpoint, RaftMessage> outbox;
+  /** The server that is said to be unreachable, or 0. The answer need not be true. */
+  int unreachable;
 
-  Messages(boolean withMembers, Consumer<Protocol.Message> outbox) {
-    this.withMembers = withMembers;
+  Messages(BiConsumer<RaftEndpoint, RaftMessage> outbox) {
     this.outbox = outbox;
   }
 
   @Override
   public void send(RaftEndpoint target, RaftMessage message) {
     if (target == null) throw new NullPointerException("Transport.send got no target");
+    checkRunning("Transport.send");
+    if (!isTerminated()) outbox.accept(target, message);
+  }
+
+  /** Returns a message in raft-ref's form. */
+  static Protocol.Message view(RaftEndpoint target, RaftMessage message, boolean withMembers) {
     Content content = describe(message);
     var fields = Protocol.fields(content.namesAndValues);
     fields.put("term", message.getTerm());
     if (!withMembers) fields.remove("members");
     int from = Endpoint.idOf(message.getSender()), to = Endpoint.idOf(target);
-    outbox.accept(new Protocol.Message(from, to, content.kind, fields, Codec.encode(message)));
+    return new Protocol.Message(from, to, content.kind, fields, Codec.encode(message));
   }
 
   @Override
   public boolean isReachable(RaftEndpoint endpoint) {
-    return true;
+    return Endpoint.idOf(endpoint) != unreachable;
   }
 
   /** Returns a message in the terms of the paper. */

@@ -1,4 +1,6 @@
 import io.microraft.RaftEndpoint;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.List;
 
 /**
@@ -12,11 +14,21 @@ final class OldCluster {
   private OldCluster() {}
 
   /** Stores the server's identity, the voters, the term of last, and a snapshot up to last. */
-  static void fill(Store store, Endpoint self, List<RaftEndpoint> voters, Protocol.Position last) {
+  static void fill(Store store, Endpoint self, Settings settings, Protocol.Position last) {
     if (last.term() > LAST_TERM) {
       throw new Protocol.Failure(
           Protocol.Failure.NOT_SUPPORTED, "the initial term must be at most " + LAST_TERM);
     }
+    try {
+      write(store, self, settings, last);
+    } catch (IOException cause) {
+      throw new UncheckedIOException(cause);
+    }
+  }
+
+  private static void write(Store store, Endpoint self, Settings settings, Protocol.Position last)
+      throws IOException {
+    List<RaftEndpoint> voters = settings.voters;
     int term = (int) last.term();
     var models = Store.MODELS;
     var members = models.createRaftGroupMembersViewBuilder()
@@ -24,7 +36,8 @@ final class OldCluster {
     store.persistAndFlushLocalEndpoint(models.createRaftEndpointPersistentStateBuilder()
         .setLocalEndpoint(self).setVoting(voters.contains(self)).build());
     store.persistAndFlushInitialGroupMembers(members);
-    List<Object> chunks = last.index() == 0 ? List.of() : Machine.chunks(last.index());
+    List<Object> chunks =
+        Machine.chunks(last.index(), last.index() == 0 ? 0 : settings.snapshotChunks);
     for (int i = 0; i < chunks.size(); i++) {
       store.persistSnapshotChunk(models.createSnapshotChunkBuilder().setIndex(last.index())
           .setTerm(term).setGroupMembersView(members).setOperation(chunks.get(i))

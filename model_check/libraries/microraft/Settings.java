@@ -5,34 +5,29 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BiFunction;
 
 /**
  * The options of the adapter, the program through which the checker raft-ref drives MicroRaft one
  * event at a time. From them follow each server's RaftConfig, and the capabilities that the adapter
- * declares. library.toml describes the options.
+ * declares. Settings are the options that raft-ref draws for each run; library.toml has the others.
  */
 final class Settings {
-  /**
-   * Default limits. The servers take the values of an array in turn, so that one cluster tests
-   * several. A tenth of commitsPerSnapshot stays in the log, so with large values no snapshot is
-   * sent.
-   */
-  private record Limits(int[] batchSize, int[] commitsPerSnapshot, int pendingEntries) {}
-
-  /** The two sets of defaults: a short run reaches NARROW, and thousands of commands WIDE. */
-  private static final Limits
-      NARROW = new Limits(new int[] {1000, 1, 2}, new int[] {16, 30, 4}, 500),
-      WIDE = new Limits(new int[] {8192, 1000, 300}, new int[] {5000, 1000, 300}, 5000);
+  private static final RaftConfig DEFAULTS = RaftConfig.DEFAULT_RAFT_CONFIG;
 
   final List<Integer> nodes;
   final List<RaftEndpoint> voters = new ArrayList<>();
   final boolean membership, slowDisk, assertions;
-  private final boolean transfer, snapshots, reads, snapshotsFromFollowers;
-  private final int[] batchSize, commitsPerSnapshot, maxPendingEntries;
+  final int snapshotChunks;
+  private final boolean transfer, snapshots, reads;
+  private final Protocol.Cluster cluster;
+  private final List<Protocol.Setting> declared = new ArrayList<>();
+  private final Map<Integer, RaftConfig> configs = new TreeMap<>();
   /** The given options that have not been read yet. Any that remain are unknown. */
   private final Map<String, String> unread;
 
   Settings(Protocol.Cluster cluster) {
+    this.cluster = cluster;
     nodes = cluster.nodes();
     for (int id : cluster.voters()) voters.add(new Endpoint(id));
     unread = new TreeMap<>(cluster.options());
@@ -40,14 +35,58 @@ final class Settings {
     snapshots = flag("snapshots", true);
     membership = flag("membership", true);
     reads = flag("reads", true);
-    slowDisk = flag("slow_disk", true);
-    snapshotsFromFollowers = flag("snapshots_from_followers", true);
     assertions = flag("assertions", false);
-    Limits limits = flag("wide_limits", false) ? WIDE : NARROW;
-    batchSize = numbers("batch_size", limits.batchSize);
-    commitsPerSnapshot = numbers("commits_per_snapshot", limits.commitsPerSnapshot);
-    maxPendingEntries = numbers("max_pending_entries", limits.pendingEntries);
+    slowDisk = common(setting("slow_disk", false).fixed(true).draw(true, true, true, true, false)
+        .about("other tasks overtake the flush task, and a crash loses unflushed writes"),
+        Settings::parseFlag);
+    snapshotChunks = common(setting("snapshot_chunks", 2).draw(1, 2, 2, 3)
+        .about("the number of chunks in a snapshot"), Settings::parseNumber);
+    readConfigs(flag("wide_limits", false));
+    unread.remove("settings");
     if (!unread.isEmpty()) throw refusal("unknown options: " + String.join(", ", unread.keySet()));
+  }
+
+  /** Builds each server's RaftConfig. Only thousands of commands reach wide limits. */
+  private void readConfigs(boolean wide) {
+    var batch = setting("batch_size", DEFAULTS.getAppendEntriesRequestBatchSize())
+        .name("appendEntriesRequestBatchSize").perServer();
+    // These two give the capacity of the log, and a follower needs room for its leader's entries.
+    // So all servers draw the same. A tenth of the commits stays in the log after a snapshot.
+    var commits = setting("commits_per_snapshot", DEFAULTS.getCommitCountToTakeSnapshot())
+        .name("commitCountToTakeSnapshot");
+    var pending = setting("max_pending_entries", DEFAULTS.getMaxPendingLogEntryCount())
+        .name("maxPendingLogEntryCount");
+    if (wide) {
+      batch.fixed(8192, 1000, 300).draw(8192, 1000, 300);
+      commits.fixed(5000, 1000, 300).draw(5000, 1000, 300);
+    } else {
+      batch.fixed(1000, 1, 2).draw(1, 2, 1000, 1000);
+      commits.fixed(16, 30, 4).draw(3, 4, 4, 16, 16, 30, 50000);
+      pending.fixed(500).draw(4, 12, 500, 500, 500, 5000);
+    }
+    if (!snapshots) declared.remove(commits);
+    var fromFollowers =
+        setting("snapshots_from_followers", DEFAULTS.isTransferSnapshotsFromFollowersEnabled())
+            .name("transferSnapshotsFromFollowersEnabled").draw(true, true, false).perServer();
+    var period = setting("heartbeat_period", DEFAULTS.getLeaderHeartbeatPeriodSecs())
+        .name("leaderHeartbeatPeriodSecs").draw(1, 2, 2, 2);
+    var timeout = setting("heartbeat_timeout", DEFAULTS.getLeaderHeartbeatTimeoutSecs())
+        .name("leaderHeartbeatTimeoutSecs").draw(5, 10, 10, 10);
+    for (int id : nodes) {
+      if (number(timeout, id) <= number(period, id)) {
+        throw refusal("option heartbeat_timeout must be greater than heartbeat_period");
+      }
+      var config = RaftConfig.newBuilder()
+          .setAppendEntriesRequestBatchSize(number(batch, id))
+          .setMaxPendingLogEntryCount(number(pending, id))
+          .setLeaderHeartbeatPeriodSecs(number(period, id))
+          .setLeaderHeartbeatTimeoutSecs(number(timeout, id))
+          .setTransferSnapshotsFromFollowersEnabled(
+              parseFlag(fromFollowers.option, cluster.value(fromFollowers, id)));
+      int interval = number(commits, id);
+      if (snapshots) config.setCommitCountToTakeSnapshot(interval);
+      configs.put(id, config.build());
+    }
   }
 
   /**
@@ -55,6 +94,9 @@ final class Settings {
    * the optional events and fields that the adapter supports.
    */
   void declare(Protocol.Description adapter) {
+    adapter.settings.addAll(declared);
+    for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
+    for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);
     Collections.addAll(adapter.features, "noop", "pre_vote", "sticky", "check_quorum");
     Collections.addAll(
         adapter.reports, "applied", "redirect", "contact_lost", "in_contact", "quorum_check");
@@ -75,30 +117,39 @@ final class Settings {
   }
 
   RaftConfig config(int id) {
-    var config = RaftConfig.newBuilder()
-        .setAppendEntriesRequestBatchSize(pick(batchSize, id))
-        .setMaxPendingLogEntryCount(pick(maxPendingEntries, id))
-        .setTransferSnapshotsFromFollowersEnabled(snapshotsFromFollowers);
-    if (snapshots) config.setCommitCountToTakeSnapshot(pick(commitsPerSnapshot, id));
-    return config.build();
+    return configs.get(id);
   }
 
-  private static int pick(int[] values, int id) {
-    return values[(id - 1) % values.length];
+  private Protocol.Setting setting(String option, Object defaultValue) {
+    var setting = new Protocol.Setting(option, defaultValue);
+    declared.add(setting);
+    unread.remove(option);
+    return setting;
+  }
+
+  /** Returns the value of a setting in which the servers cannot differ. */
+  private <T> T common(Protocol.Setting setting, BiFunction<String, String, T> parse) {
+    var values = nodes.stream().map(id -> cluster.value(setting, id)).distinct().toList();
+    if (values.size() == 1) return parse.apply(setting.option, values.get(0));
+    throw refusal("option " + setting.option + " must be the same at all servers");
+  }
+
+  private int number(Protocol.Setting setting, int id) {
+    return parseNumber(setting.option, cluster.value(setting, id));
   }
 
   private boolean flag(String name, boolean otherwise) {
     String value = unread.remove(name);
-    if (value == null) return otherwise;
+    return value == null ? otherwise : parseFlag(name, value);
+  }
+
+  private static boolean parseFlag(String name, String value) {
     if (value.equals("true") || value.equals("false")) return value.equals("true");
     throw refusal("option " + name + " must be true or false, not " + value);
   }
 
-  /** Returns the values that the servers take in turn: the given number, or else the defaults. */
-  private int[] numbers(String name, int... otherwise) {
-    String value = unread.remove(name);
-    if (value == null) return otherwise;
-    if (value.matches("[1-9][0-9]{0,5}")) return new int[] {Integer.parseInt(value)};
+  private static int parseNumber(String name, String value) {
+    if (value.matches("[1-9][0-9]{0,5}")) return Integer.parseInt(value);
     throw refusal("option " + name + " must be a number from 1 to 999999, not " + value);
   }
 

@@ -1,6 +1,7 @@
 import io.microraft.executor.RaftNodeExecutor;
 import io.microraft.impl.task.RaftNodeStatusAwareTask;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -15,15 +16,12 @@ final class SteppedExecutor implements RaftNodeExecutor {
   private final List<Runnable> submitted = new ArrayList<>();
   /** The timer tasks, by the name of their class, or of the class that has made the lambda. */
   private final Map<String, List<Runnable>> scheduled = new TreeMap<>();
+  private final transient Map<Class<?>, Long> lastDelays = new HashMap<>();
 
   /** Runs a task at once. As in the default executor, an exception does not reach the caller. */
   @Override
   public void execute(Runnable task) {
-    try {
-      task.run();
-    } catch (RuntimeException | AssertionError thrown) {
-      TaskFailures.add(thrown);
-    }
+    TaskFailures.catching(task);
   }
 
   /** Queues a task. MicroRaft submits only the tasks that flush its store. */
@@ -39,6 +37,15 @@ final class SteppedExecutor implements RaftNodeExecutor {
     // The timer of an earlier election or leadership can only do what the new one does.
     if (task instanceof RaftNodeStatusAwareTask) tasks.clear();
     tasks.add(task);
+    lastDelays.put(kind, unit.toMillis(delay));
+  }
+
+  boolean isScheduled(Class<?> kind) {
+    return scheduled.containsKey(kind.getSimpleName());
+  }
+
+  long lastDelayMillis(Class<?> kind) {
+    return lastDelays.getOrDefault(kind, 0L);
   }
 
   boolean hasSubmitted() {
@@ -48,6 +55,13 @@ final class SteppedExecutor implements RaftNodeExecutor {
   void runSubmitted() {
     var tasks = List.copyOf(submitted);
     submitted.clear();
+    tasks.forEach(this::execute);
+  }
+
+  /** Runs each scheduled task once. */
+  void fireAll() {
+    var tasks = scheduled.values().stream().flatMap(List::stream).toList();
+    scheduled.clear();
     tasks.forEach(this::execute);
   }
 

@@ -8,6 +8,7 @@ import io.microraft.model.persistence.RaftEndpointPersistentState;
 import io.microraft.model.persistence.RaftTermPersistentState;
 import io.microraft.persistence.RaftStore;
 import io.microraft.persistence.RestoredRaftState;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -21,9 +22,9 @@ import java.util.TreeMap;
  *
  * <p>Writes go to a buffered copy of the tables. A flush makes that copy durable, and a crash loses
  * it. As in MicroRaft's SQLite store, all writes share one transaction, which each flushing method
- * commits.
+ * commits. A call that fails has no effect.
  */
-final class Store implements RaftStore {
+final class Store extends Component implements RaftStore {
   static final RaftModelFactory MODELS = new DefaultRaftModelFactory();
 
   /** The log and the sorted snapshot chunks: the part of the store whose writes are buffered. */
@@ -56,9 +57,15 @@ final class Store implements RaftStore {
    * before its snapshot, but not the term of this entry.
    */
   private Protocol.Base lastDiscarded;
+  /** The number of calls that succeed before one fails, or -1 if none will fail. */
+  private long callsBeforeFailure = -1;
+  private boolean hasFailed;
 
   /** Simulates a crash: drops the unflushed writes, and returns the rest, if a term was stored. */
   Optional<RestoredRaftState> recover() {
+    reopen();
+    cancelFailure();
+    hasFailed = false;
     buffered = durable;
     if (term == null) return Optional.empty();
     lastDiscarded = base(durable);
@@ -68,31 +75,42 @@ final class Store implements RaftStore {
   }
 
   @Override
-  public void persistAndFlushLocalEndpoint(RaftEndpointPersistentState endpoint) {
+  public void persistAndFlushLocalEndpoint(RaftEndpointPersistentState endpoint)
+      throws IOException {
+    begin("RaftStore.persistAndFlushLocalEndpoint");
     this.endpoint = endpoint;
-    flush();
+    commit();
   }
 
   @Override
-  public void persistAndFlushInitialGroupMembers(RaftGroupMembersView members) {
+  public void persistAndFlushInitialGroupMembers(RaftGroupMembersView members) throws IOException {
+    begin("RaftStore.persistAndFlushInitialGroupMembers");
     initialMembers = members;
     if (lastDiscarded == null) lastDiscarded = base(buffered);
-    flush();
+    commit();
   }
 
   @Override
-  public void persistAndFlushTerm(RaftTermPersistentState term) {
+  public void persistAndFlushTerm(RaftTermPersistentState term) throws IOException {
+    begin("RaftStore.persistAndFlushTerm");
     this.term = term;
-    flush();
+    commit();
   }
 
   @Override
-  public void persistLogEntries(List<LogEntry> entries) {
-    for (LogEntry entry : entries) writable().entries.putIfAbsent(entry.getIndex(), entry);
+  public void persistLogEntries(List<LogEntry> entries) throws IOException {
+    begin("RaftStore.persistLogEntries");
+    long last = buffered.entries.isEmpty() ? 0 : buffered.entries.lastKey();
+    last = Math.max(last, lastDiscarded.index());
+    for (LogEntry entry : entries) {
+      Promise.STORE_APPENDS.checkEqual("the next index", entry.getIndex(), ++last);
+      writable().entries.putIfAbsent(entry.getIndex(), entry);
+    }
   }
 
   @Override
-  public void persistSnapshotChunk(SnapshotChunk chunk) {
+  public void persistSnapshotChunk(SnapshotChunk chunk) throws IOException {
+    begin("RaftStore.persistSnapshotChunk");
     var order = Comparator.comparingLong(SnapshotChunk::getIndex)
         .thenComparingInt(SnapshotChunk::getSnapshotChunkIndex);
     int place = Collections.binarySearch(buffered.chunks, chunk, order);
@@ -100,29 +118,60 @@ final class Store implements RaftStore {
   }
 
   @Override
-  public void truncateLogEntriesFrom(long index) {
+  public void truncateLogEntriesFrom(long index) throws IOException {
+    begin("RaftStore.truncateLogEntriesFrom");
     writable().entries.tailMap(index, true).clear();
   }
 
   @Override
-  public void truncateLogEntriesUntil(long index) {
+  public void truncateLogEntriesUntil(long index) throws IOException {
+    checkRunning("RaftStore.truncateLogEntriesUntil");
+    Promise.STORE_COMPACTION.check(index <= base(durable).index(), "none covers index %s", index);
     var discarded = writable().entries.headMap(index, true);
     for (LogEntry entry : discarded.values()) {
       if (entry.getIndex() > lastDiscarded.index()) lastDiscarded = Views.base(lastDiscarded, entry);
     }
     if (base(buffered).index() == index) lastDiscarded = base(buffered);
+    if (failsNow()) throw new TaskFailures.Injected(); // only an optimization, so not fatal
     discarded.clear();
     writable().chunks.removeIf(chunk -> chunk.getIndex() < index);
   }
 
   @Override
-  public void deleteSnapshotChunks(long index, int count) {
+  public void deleteSnapshotChunks(long index, int count) throws IOException {
+    begin("RaftStore.deleteSnapshotChunks");
+    Promise.STORE_CHUNKS.check(
+        index != base(buffered).index(), "the latest complete snapshot, at %s, is deleted", index);
     writable().chunks.removeIf(chunk -> chunk.getIndex() == index);
   }
 
   @Override
-  public void flush() {
+  public void flush() throws IOException {
+    begin("RaftStore.flush");
+    commit();
+  }
+
+  /** Makes the buffered writes durable. */
+  void commit() {
     durable = buffered;
+  }
+
+  /** Lets one call fail, after that many others. */
+  void failAfter(long calls) {
+    callsBeforeFailure = calls;
+  }
+
+  void cancelFailure() {
+    callsBeforeFailure = -1;
+  }
+
+  boolean willFail() {
+    return callsBeforeFailure >= 0;
+  }
+
+  /** Returns whether a call has failed that the current node cannot do without. */
+  boolean hasFailed() {
+    return hasFailed;
   }
 
   boolean isDirty() {
@@ -139,6 +188,17 @@ final class Store implements RaftStore {
 
   Protocol.Stored buffered() {
     return view(buffered);
+  }
+
+  private void begin(String method) throws IOException {
+    checkRunning(method);
+    if (!failsNow()) return;
+    hasFailed = true;
+    throw new TaskFailures.Injected();
+  }
+
+  private boolean failsNow() {
+    return willFail() && callsBeforeFailure-- == 0;
   }
 
   /** Returns the buffered tables, which are copied at the first write after a flush. */

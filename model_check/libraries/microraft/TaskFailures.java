@@ -1,4 +1,5 @@
 import io.microraft.exception.RaftNodeFatalException;
+import java.io.IOException;
 import java.util.logging.Handler;
 import java.util.logging.Level;
 import java.util.logging.LogRecord;
@@ -13,6 +14,11 @@ final class TaskFailures extends Handler {
   private static final Logger LIBRARY = Logger.getLogger("io.microraft");
   private static Throwable first;
 
+  /** A fault that the adapter causes on purpose. Exceptions with this cause are no crash. */
+  static final class Injected extends IOException {
+    private static final long serialVersionUID = 1;
+  }
+
   /** Routes the library's error log to this class. */
   static void install() {
     LIBRARY.setLevel(Level.SEVERE);
@@ -23,14 +29,30 @@ final class TaskFailures extends Handler {
   /** Runs a step, and then throws if any task has failed during it. */
   static void rethrowAfter(Runnable step) {
     first = null;
-    step.run();
+    try {
+      step.run();
+    } catch (RaftNodeFatalException ofBuilder) {
+      first = ofBuilder;
+    }
     if (first == null) return;
     if (first instanceof Protocol.Failure ofAdapter) throw ofAdapter;
     first.printStackTrace();
     throw new Protocol.Failure(Protocol.Failure.CRASH, describe(first));
   }
 
-  static void add(Throwable thrown) {
+  /** Runs a task, and keeps its exception for the end of the step. */
+  static void catching(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException | AssertionError thrown) {
+      add(thrown);
+    }
+  }
+
+  private static void add(Throwable thrown) {
+    for (Throwable cause = thrown; cause != null; cause = cause.getCause()) {
+      if (cause instanceof Injected) return;
+    }
     if (first == null) first = thrown;
   }
 

@@ -54,7 +54,8 @@ final class Timers {
   void heartbeatTimeout() {
     // HeartbeatTask's check comes first, or one step would both send as leader and step down.
     if (!leads || node.demoteToFollowerIfQuorumHeartbeatTimeoutElapsed()) return;
-    for (int round = 0; round < periodSeconds * BACKOFF_ROUNDS_PER_SECOND; round++) {
+    long longestBackoff = Math.max(periodSeconds, 2);
+    for (int round = 0; round < longestBackoff * BACKOFF_ROUNDS_PER_SECOND; round++) {
       executor.fire(LeaderBackoffResetTask.class);
     }
     executor.fire(HeartbeatTask.class);
@@ -68,12 +69,35 @@ final class Timers {
 
   /**
    * Makes a leader check that a majority still answers. Half a timeout passes, so only the answers
-   * since the previous check are recent enough.
+   * since the previous check are recent enough. A client's call may come just before the check.
    */
-  void quorumCheck() {
+  void quorumCheck(Runnable call) {
     if (!leads) return;
     passHalfTimeout();
-    executor.fire(HeartbeatTask.class);
+    call.run();
+    if (state.role() == RaftRole.LEADER) executor.fire(HeartbeatTask.class);
+  }
+
+  /** Fires the timers of earlier roles, and the periodic one if it has no reason to campaign. */
+  void fireIdle() {
+    boolean isCandidate = state.role() == RaftRole.CANDIDATE;
+    if (!isCandidate) executor.fire(LeaderElectionTimeoutTask.class);
+    if (isCandidate || state.leader() != null) executor.fire(PreVoteTimeoutTask.class);
+    if (leads) return;
+    executor.fire(LeaderBackoffResetTask.class);
+    boolean hasLeader = !node.isLeaderHeartbeatTimeoutElapsed()
+        && node.getCommittedMembers().isKnownMember(state.leader());
+    if (hasLeader || isCandidate || state.preCandidateState() != null) {
+      executor.fire(HeartbeatTask.class);
+    }
+  }
+
+  boolean awaitsChunks() {
+    return executor.isScheduled(InstallSnapshotRequestHandler.class);
+  }
+
+  void chunkTimeout() {
+    executor.fire(InstallSnapshotRequestHandler.class);
   }
 
   /** Adjusts the timers if the last event has begun or ended a leadership or a transfer. */
@@ -97,7 +121,7 @@ final class Timers {
   void beforeDelivery(RaftMessage message) {
     if (message instanceof InstallSnapshotRequest offer
         && offer.getSnapshotChunk() == null && offer.getTerm() == state.term()) {
-      executor.fire(InstallSnapshotRequestHandler.class);
+      chunkTimeout();
     }
   }
 

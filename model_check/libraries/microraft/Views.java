@@ -57,6 +57,22 @@ final class Views {
     return new Protocol.Entry(term, operation instanceof String command ? command : null, null);
   }
 
+  static boolean hasCommittedInTerm(RaftState state) {
+    var log = state.log();
+    long commit = state.commitIndex();
+    var last = commit > log.snapshotIndex() ? log.getLogEntry(commit) : log.snapshotEntry();
+    return last != null && last.getTerm() == state.term();
+  }
+
+  /** Returns the last configuration of a log. */
+  static Protocol.Members members(Protocol.Stored stored) {
+    Protocol.Members last = stored.base().members();
+    for (Protocol.Entry entry : stored.log()) {
+      if (entry.members() != null) last = entry.members();
+    }
+    return last;
+  }
+
   static Protocol.Members members(RaftGroupMembers group) {
     return members(group.getMembers(), group.getVotingMembers());
   }

@@ -1,0 +1,97 @@
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * The guarantees of MicroRaft's Javadoc that go beyond the rules of Raft. The adapter checks them,
+ * and reports the first breach of each in a step to the checker raft-ref. Baselines store the
+ * names.
+ */
+enum Promise {
+  FUTURES_END("progress", "RaftNode, the returned futures",
+      "Every future completes, at the latest when its node terminates."),
+  RESULTS("safety", "Ordered; RaftNode.replicate, query and changeMembership",
+      "A future has the result of its own operation, and the index at which that ran."),
+  EXCEPTIONS("RaftNode, the returned futures",
+      "A call that was accepted fails only with a documented exception."),
+  REPLICATE_REFUSALS("RaftNode.replicate and transferLeadership; CannotReplicateException",
+      "A command is refused by a non-leader, at the limit of pending entries, and in a transfer."),
+  CHANGE_REFUSALS("RaftNode.changeMembership",
+      "A change is refused for the documented reasons, each with its exception."),
+  TRANSFER_REFUSALS("RaftNode.transferLeadership",
+      "A transfer is refused for the documented reasons, each with its exception."),
+  QUERY_REFUSALS("RaftNode.query; CannotReplicateException; LaggingStateMachineException",
+      "A query is refused for the documented reasons, each with its exception."),
+  TRANSFER_COMPLETES("RaftNode.transferLeadership",
+      "A transfer to another server succeeds only once the node has become a follower."),
+  MIN_COMMIT_INDEX("safety", "RaftNode.query",
+      "A query does not run before its minimum commit index is applied."),
+  WAIT_ENDS("RaftNode.waitFor", "A wait ends when its index is applied, or else at its timeout."),
+  LEASE_BEGINS("QueryPolicy.LEADER_LEASE",
+      "A leader runs a lease query only after a majority has answered its appends."),
+  LEASE_EXPIRES("QueryPolicy.LEADER_LEASE",
+      "The answers that allow a lease query are younger than the heartbeat timeout."),
+  BATCH_SIZE("RaftConfig.appendEntriesRequestBatchSize",
+      "An append has at most appendEntriesRequestBatchSize entries."),
+  BACKOFF("FollowerState.setRequestBackoff",
+      "After sending entries, a leader waits for the answer or the end of its backoff."),
+  SNAPSHOT_INTERVAL("RaftStore.persistSnapshotChunk",
+      "A node takes a snapshot at each multiple of commitCountToTakeSnapshot."),
+  SNAPSHOT_ON_REQUEST("RaftNode.takeSnapshot",
+      "takeSnapshot leaves a snapshot at the commit index, and returns a report if it is new."),
+  SNAPSHOT_SOURCES("RaftConfig.transferSnapshotsFromFollowersEnabled",
+      "Followers are sources of a snapshot only if that is enabled."),
+  LEARNERS_ARE_PASSIVE("RaftRole.LEARNER", "A learner sends no requests of its own."),
+  LEARNERS_ARE_NOT_ASKED("RaftRole.LEARNER", "A candidate asks only voters for their votes."),
+  NAMED_LEADER("RaftTerm.getLeaderEndpoint", "A node names the leader that it knows in its term."),
+  STATUS("RaftNodeStatus; RaftNode.getCommittedMembers",
+      "The status and the committed members show whether a change is still uncommitted."),
+  LISTENER("RaftNodeReportListener",
+      "The listener learns of each new term, role, status, leader and member list."),
+  REPORT("RaftNodeReport; RaftLogStats", "A report describes the node's current state."),
+  TIMERS("RaftConfig, the durations",
+      "Timers have the configured durations, and start no election without a timeout."),
+  STORE_APPENDS("RaftStore.persistLogEntries", "Entries are stored with consecutive indexes."),
+  STORE_COMPACTION("RaftStore.truncateLogEntriesUntil",
+      "Old entries are deleted only after their snapshot is flushed."),
+  STORE_CHUNKS("RaftStore.deleteSnapshotChunks", "Only a partial snapshot is abandoned."),
+  STORE_FAILURE("RaftStoreException; RaftNodeReportReason.FATAL_FAILURE",
+      "A node that cannot persist its state terminates, and reports a fatal failure."),
+  LIFECYCLE("RaftNode.start and terminate; RaftNodeLifecycleAware",
+      "A node starts and terminates once, tells its components, and serves only in between."),
+  SILENT_AFTER_TERMINATION("RaftNodeLifecycleAware.onRaftNodeTerminate",
+      "A component gets no call after onRaftNodeTerminate."),
+  VALIDATION("RaftConfigBuilder; RaftNodeBuilder; RaftNode.handle",
+      "Valid settings are kept, and invalid settings and messages are refused.");
+
+  private static final Map<Promise, Protocol.BrokenPromise> BREACHES = new EnumMap<>(Promise.class);
+
+  final Protocol.Promise declaration;
+
+  Promise(String source, String text) {
+    this("minor", source, text);
+  }
+
+  Promise(String harm, String source, String text) {
+    String key = name().toLowerCase(Locale.ROOT).replace('_', '-');
+    declaration = new Protocol.Promise(key, text, source, harm);
+  }
+
+  /** Runs a step, and returns its breaches. */
+  static List<Protocol.BrokenPromise> brokenBy(Runnable step) {
+    BREACHES.clear();
+    step.run();
+    return List.copyOf(BREACHES.values());
+  }
+
+  /** Records a breach unless the condition holds. The details are a format with %s. */
+  void check(boolean holds, String details, Object... values) {
+    if (holds || BREACHES.containsKey(this)) return;
+    BREACHES.put(this, new Protocol.BrokenPromise(declaration.name(), details.formatted(values)));
+  }
+
+  void checkEqual(String what, Object actual, Object expected) {
+    check(expected.equals(actual), "%s is %s, not %s", what, actual, expected);
+  }
+}

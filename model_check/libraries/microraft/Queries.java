@@ -1,0 +1,164 @@
+import static io.microraft.QueryPolicy.EVENTUAL_CONSISTENCY;
+import static io.microraft.QueryPolicy.LEADER_LEASE;
+import static io.microraft.QueryPolicy.LINEARIZABLE;
+
+import io.microraft.Ordered;
+import io.microraft.QueryPolicy;
+import io.microraft.RaftEndpoint;
+import io.microraft.RaftNodeStatus;
+import io.microraft.RaftRole;
+import io.microraft.exception.CannotReplicateException;
+import io.microraft.exception.LaggingCommitIndexException;
+import io.microraft.exception.NotLeaderException;
+import io.microraft.impl.RaftNodeImpl;
+import io.microraft.impl.state.RaftState;
+import io.microraft.model.message.AppendEntriesFailureResponse;
+import io.microraft.model.message.AppendEntriesSuccessResponse;
+import io.microraft.model.message.InstallSnapshotResponse;
+import io.microraft.model.message.RaftMessage;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongConsumer;
+
+/**
+ * Queries a running MicroRaft node with each policy, and checks the documented outcomes. A query
+ * returns the last applied index. The checker raft-ref itself judges linearizability.
+ */
+final class Queries {
+  private record Wait(long index, CompletableFuture<Ordered<Object>> future) {}
+
+  /** A follower's last answer to this leader. Fingerprint hashes the timestamp by its age. */
+  private record Answer(long arrivalTimestamp) {}
+
+  private final RaftNodeImpl node;
+  private final RaftState state;
+  private final Futures futures;
+  private final Set<Long> pendingReads = new LinkedHashSet<>();
+  private final List<Wait> waits = new ArrayList<>();
+  private final Map<Integer, Answer> answers = new TreeMap<>();
+
+  Queries(RaftNodeImpl node, Futures futures) {
+    this.node = node;
+    this.futures = futures;
+    state = node.state();
+  }
+
+  /** Begins a linearizable read, which raft-ref knows by its number. */
+  void read(long number, LongConsumer onResult) {
+    var future = query(LINEARIZABLE, 0, onResult);
+    pendingReads.add(number);
+    future.whenComplete((result, failure) -> pendingReads.remove(number));
+  }
+
+  void eventual(long ahead) {
+    query(EVENTUAL_CONSISTENCY, state.commitIndex() + ahead, result -> {});
+  }
+
+  void lease() {
+    query(LEADER_LEASE, state.commitIndex(), result -> {
+      int ever = votersHeardWithin(Long.MAX_VALUE), all = state.votingMemberCount();
+      int recent = votersHeardWithin(1000 * node.getConfig().getLeaderHeartbeatTimeoutSecs());
+      Promise promise = 2 * ever > all ? Promise.LEASE_EXPIRES : Promise.LEASE_BEGINS;
+      promise.check(2 * recent > all,
+          "the query runs at index %s, confirmed by %s of %s voters", result, recent, all);
+    });
+  }
+
+  /** Asks with each policy for an index that is not committed. */
+  void makeInvalid() {
+    for (var policy : QueryPolicy.values()) query(policy, state.commitIndex() + 1, result -> {});
+  }
+
+  private CompletableFuture<?> query(QueryPolicy policy, long minIndex, LongConsumer onResult) {
+    boolean leads = state.role() == RaftRole.LEADER && state.isVotingMember(state.localEndpoint());
+    var call = futures.call("query(" + policy + ")", Promise.QUERY_REFUSALS)
+        .refusedIf(minIndex > state.commitIndex(), LaggingCommitIndexException.class)
+        .refusedIf(policy != EVENTUAL_CONSISTENCY && !leads, NotLeaderException.class);
+    if (policy == LINEARIZABLE) {
+      boolean isFull = pendingReads.size() >= node.getConfig().getMaxPendingLogEntryCount();
+      call.refusedIf(isFull, CannotReplicateException.class).mayFailLater(NotLeaderException.class);
+    }
+    call.maybeRefusedIf(policy != EVENTUAL_CONSISTENCY && !Views.hasCommittedInTerm(state),
+        CannotReplicateException.class);
+    var minimum = Optional.of(minIndex).filter(index -> index > 0);
+    var future = node.<Long>query(Machine.QUERY, policy, minimum, Optional.empty());
+    // A leader whose lease has expired steps down in the call.
+    call.maybeRefusedIf(
+        policy == LEADER_LEASE && state.role() != RaftRole.LEADER, NotLeaderException.class);
+    return call.check(future, done -> {
+      Promise.RESULTS.checkEqual("the index of a query", done.getCommitIndex(), done.getResult());
+      checkMinimum(done.getResult(), minIndex);
+      onResult.accept(done.getResult());
+    });
+  }
+
+  void waitFor(long ahead) {
+    long index = state.commitIndex() + ahead;
+    waits.add(new Wait(index, node.waitFor(index, Duration.ofMinutes(1))));
+  }
+
+  boolean isWaiting() {
+    return !waits.isEmpty();
+  }
+
+  /** Checks that exactly those waits have ended that should, and forgets them. */
+  void checkWaits(boolean haveTimedOut) {
+    boolean isTerminated = RaftNodeStatus.isTerminal(node.getStatus());
+    for (Wait wait : waits) {
+      Throwable failure = Futures.failureOf(wait.future);
+      if (!wait.future.isDone()) {
+        Promise.WAIT_ENDS.check(!haveTimedOut && !isTerminated && state.lastApplied() < wait.index,
+            "the wait for index %s goes on at index %s", wait.index, state.lastApplied());
+      } else if (failure == null) {
+        checkMinimum(Math.min(wait.future.join().getCommitIndex(), state.lastApplied()), wait.index);
+      } else if (!isTerminated) {
+        Promise.WAIT_ENDS.check(haveTimedOut && failure instanceof LaggingCommitIndexException,
+            "the wait for index %s fails with %s", wait.index, failure);
+      }
+    }
+    waits.removeIf(wait -> haveTimedOut || wait.future.isDone());
+  }
+
+  /** Updates the record of a leader's answers. The message is null if the step received none. */
+  void afterStep(RaftMessage received) {
+    boolean isAnswer = received instanceof AppendEntriesSuccessResponse
+        || received instanceof AppendEntriesFailureResponse
+        || received instanceof InstallSnapshotResponse;
+    if (state.role() != RaftRole.LEADER) {
+      answers.clear();
+    } else if (isAnswer && received.getTerm() == state.term()) {
+      answers.put(Endpoint.idOf(received.getSender()), new Answer(node.getClock().millis()));
+    }
+    checkWaits(false);
+  }
+
+  List<Long> pendingReads() {
+    return List.copyOf(pendingReads);
+  }
+
+  Object fingerprint() {
+    return List.of(pendingReads, waits, answers);
+  }
+
+  private static void checkMinimum(long index, long minimum) {
+    Promise.MIN_COMMIT_INDEX.check(index >= minimum, "it runs at %s, before %s", index, minimum);
+  }
+
+  /** Returns the number of voters that have answered within a time, including the leader. */
+  private int votersHeardWithin(long millis) {
+    int count = 0;
+    for (RaftEndpoint voter : state.votingMembers()) {
+      Answer last = answers.get(Endpoint.idOf(voter));
+      boolean isRecent = last != null && node.getClock().millis() - last.arrivalTimestamp < millis;
+      if (isRecent || voter.equals(state.localEndpoint())) count++;
+    }
+    return count;
+  }
+}
