@@ -11,7 +11,8 @@ import pytest
 from model_check.libraries.catalogue import choose
 from model_check.libraries.known_bugs import shipped_schedules
 from model_check.libraries.maven import Maven
-from tests.support.libraries import LIBRARIES, adapter_command, answers_of, report_on, run_on
+from spec.observation.observed_step import ShutDown
+from tests.support.libraries import LIBRARIES, adapter_command, answers_of, played_on, report_on, run_on
 
 NAME = "microraft"
 FILES = LIBRARIES / NAME
@@ -45,7 +46,7 @@ def test_half_of_the_voters_may_commit_only_if_they_never_change(
     (schedule := tmp_path / "run.txt").write_text("servers 4\ntimeout 1\nsettle\n")
     done = run_on(NAME, "conform", "replay", schedule, f"--option=membership={membership}")
     assert done.stdout.startswith(start), done.stdout + done.stderr
-    assert "COMMIT-QUORUM" in done.stdout.splitlines()[0]
+    assert ("COMMIT-QUORUM" in done.stdout.splitlines()[0]) == (start == "violates")
 
 
 def test_no_step_both_sends_as_leader_and_steps_down() -> None:
@@ -56,6 +57,26 @@ def test_no_step_both_sends_as_leader_and_steps_down() -> None:
 def test_an_overwritten_write_is_not_refused() -> None:
     run = FILES / "safe/commits-an-overwritten-write.txt"
     assert report_on(NAME, "conform", "replay", run)["verdict"] == "played"
+
+
+def test_the_adapters_own_events_break_no_promise() -> None:
+    assert played_on(NAME, FILES / "safe/makes-every-call.txt").verdict == "played"
+
+
+@pytest.mark.parametrize("calls", range(4))
+@pytest.mark.parametrize("node", [1, 2])
+def test_a_node_whose_store_fails_is_restarted_and_catches_up(
+    node: int, calls: int, tmp_path: Path
+) -> None:
+    (schedule := tmp_path / "run.txt").write_text(
+        "servers 2\noption batch_size=1000\ntimeout 1\nsettle\n"
+        f"custom {node} storeFails {calls}\nrequest 1\ndeliver all 1 -> 2\ncompact {node} 1\n"
+        "heal\nexpect commit 1 > 2\nexpect commit 2 > 2\n"
+    )
+    played = played_on(NAME, schedule)
+    assert played.verdict == "played", played.reason
+    roles = (moment.outcome.state.role for moment in played.replay.run.moments)
+    assert any(isinstance(role, ShutDown) for role in roles)
 
 
 def output_of(tool: str, *arguments: str | Path) -> str:
