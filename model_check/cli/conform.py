@@ -122,7 +122,7 @@ class JudgeOptions:
         """The implementation that the options name, and what to check of it."""
         space = completed_setup(self.space, bounds, mutant=mutant)
         adapter = self.adapter.with_servers(bounds.servers)
-        profile = first_profile(self.profile, self.adapter.library)
+        profile = first_profile(self.profile, self.adapter.library, adapter.options)
         return ForeignSetup(adapter=adapter, space=space, profile=profile)
 
 

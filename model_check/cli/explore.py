@@ -251,7 +251,8 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
     if subject.replay is not None:
         schedule = read_schedule(subject.replay)
     schedule = replace(schedule, options=schedule.options | dict(subject.option))
-    setup = setup_for(schedule, subject.command, first_profile(subject.profile, subject.library))
+    profile = first_profile(subject.profile, subject.library, schedule.options.items())
+    setup = setup_for(schedule, subject.command, profile)
     if subject.library is not None:
         setup = replace(setup, adapter=library_adapter(subject.library, setup.adapter))
     learner = click.get_current_context().with_resource(Learner(setup.adapter, workers=1))

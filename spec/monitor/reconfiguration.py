@@ -1,7 +1,8 @@
 """Steps in which a leader acts under more than one configuration (§6).
 
 One acknowledgement may commit a joint configuration, after which the leader appends the new one,
-commits that, and steps down. Each of these is judged by the members in force at its moment.
+commits that, and steps down. Each of these is judged by the members in force at its moment. A
+leader that shuts down in a step, as after a failed write, also acts as leader until then.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from dataclasses import replace
 from raft_ref.events import ClientRequest, HeartbeatTimeout, Output, Send
 from raft_ref.messages import AppendEntries, TimeoutNow
 from raft_ref.types import Index, Leader, Log, NodeState
-from spec.observation.observed_step import ObservedStep, observe
+from spec.observation.observed_step import ObservedStep, ShutDown, observe
 
 
 def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
@@ -20,7 +21,7 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     if not isinstance(before.role, Leader):
         return ()
     has_committed = after.commit_index > before.commit_index
-    if step.steps_down and not step.is_restart and not step.after.members.is_voter(step.after.id):
+    if step.steps_down and not step.is_restart and _leaves(step):
         has_acted = has_committed or any(step.applied) or any(step.sent(AppendEntries))
         if isinstance(step.event, HeartbeatTimeout):
             step = replace(step, event=ClientRequest(""))  # or the first part breaks REMOVED-LEADER
@@ -39,6 +40,12 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
         appended = after.with_log(after.log.truncate_from(new[0] + 1))
         return _split(step, replace(appended, commit_index=before.commit_index), ())
     return ()
+
+
+def _leaves(step: ObservedStep) -> bool:
+    """Whether the server has shut down, or has no vote, after the step."""
+    after = step.after
+    return isinstance(after.state.role, ShutDown) or not after.members.is_voter(after.id)
 
 
 def _committed_first(step: ObservedStep, log: Log) -> Index:

@@ -18,7 +18,7 @@ from model_check.raft.check import Setup
 from raft_ref import ChangeRequest, ClientRequest, ElectionTimeout, Members
 from spec.observation.observed_step import ShutDown
 from tests.spec.test_feature_rules import violations
-from tests.support.observed_steps import append, server
+from tests.support.observed_steps import LEADER, A, append, server, success
 from tests.support.schedules import played
 
 REMOVED = "timeout 1; settle; request 1; settle; change 1 voters 2 3; settle; "
@@ -53,6 +53,14 @@ def test_only_a_running_server_owes_an_answer(is_down: bool) -> None:
     state = replace(server(2), role=ShutDown()) if is_down else server(2)
     found = violations((state, append(term=1)), Bounds(pre_vote=True).checker)
     assert [each.rule.id for each in found] == ([] if is_down else ["REJOIN"])
+
+
+@pytest.mark.parametrize(("acknowledged", "broken"), [(1, []), (0, ["COMMIT-QUORUM"])])
+def test_a_leader_may_commit_as_it_shuts_down(acknowledged: int, broken: list[str]) -> None:
+    leader = server(vote=1, role=LEADER, log=(A,))
+    stopped = replace(leader, role=ShutDown(), commit_index=1)
+    found = violations((leader, success(acknowledged), stopped), Bounds().checker)
+    assert [each.rule.id for each in found] == broken
 
 
 @pytest.mark.parametrize("option", ["mutant=removed-server-shuts-down", "membership=single"])

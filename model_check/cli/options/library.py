@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 import time
+from collections.abc import Iterable
 from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -107,9 +108,16 @@ class LibraryOptions:
         return bool(self.command or self.library)
 
 
-def first_profile(given: Profile | None, choice: LibraryChoice | None) -> Profile:
-    """The profile with which a check begins: the user's, or else the library's."""
-    return given or (PAPER if choice is None else profile_named(choice.library.profile))
+def first_profile(
+    given: Profile | None, choice: LibraryChoice | None, options: Iterable[tuple[str, str]] = ()
+) -> Profile:
+    """The profile with which a check begins: the user's, or else the library's for the adapter's
+    ``options``."""
+    if given or choice is None:
+        return given or PAPER
+    library = choice.library
+    special = (library.profile_with.get("=".join(option)) for option in options)
+    return profile_named(next(filter(None, special), library.profile))
 
 
 def limiting_profile(given: Profile | None, choice: LibraryChoice | None) -> Profile | None:

@@ -23,10 +23,8 @@ enum OwnEvent {
     e.argument = "server";
     e.roles = List.of("leader");
   }),
-  storeFails("after that many more calls, the store throws an IOException", upTo(4).andThen(e -> {
-    e.arms = true;
-    e.weight = 3;
-  })),
+  storeFails("after that many more calls, the store throws an IOException",
+      upTo(4).andThen(e -> e.arms = true)),
   storeRecovers("the store will not throw after all", e -> e.listedOnly = true),
   replaceFailedNode("the application restarts a node whose store has failed", e -> {
     e.like = "restart";

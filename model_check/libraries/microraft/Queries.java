@@ -65,7 +65,8 @@ final class Queries {
     query(LEADER_LEASE, state.commitIndex(), result -> {
       int ever = votersHeardWithin(Long.MAX_VALUE), all = state.votingMemberCount();
       int recent = votersHeardWithin(1000 * node.getConfig().getLeaderHeartbeatTimeoutSecs());
-      Promise promise = 2 * ever > all ? Promise.LEASE_EXPIRES : Promise.LEASE_BEGINS;
+      int expired = ever - recent;
+      Promise promise = 2 * expired >= all ? Promise.LEASE_EXPIRES : Promise.LEASE_BEGINS;
       promise.check(2 * recent > all,
           "the query runs at index %s, confirmed by %s of %s voters", result, recent, all);
     });

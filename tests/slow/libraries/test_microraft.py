@@ -12,7 +12,14 @@ from model_check.libraries.catalogue import choose
 from model_check.libraries.known_bugs import shipped_schedules
 from model_check.libraries.maven import Maven
 from spec.observation.observed_step import ShutDown
-from tests.support.libraries import LIBRARIES, adapter_command, answers_of, played_on, report_on, run_on
+from tests.support.libraries import (
+    LIBRARIES,
+    adapter_command,
+    answers_of,
+    played_on,
+    report_on,
+    run_on,
+)
 
 NAME = "microraft"
 FILES = LIBRARIES / NAME
