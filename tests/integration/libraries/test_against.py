@@ -2,12 +2,14 @@
 
 import json
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from model_check.cli.main import run
 from model_check.drive.against import nearby
+from model_check.ladder.plan import RUNGS
 from model_check.libraries import catalogue
 from model_check.libraries.catalogue import LibraryError
 from model_check.oracle.adapter.cluster import Adapter
@@ -138,6 +140,14 @@ def test_a_new_stall_or_a_new_way_to_an_old_assertion_fails(
     code, _, report = conform([old], [new], AGAINST, "--stop-at-first")
     assert (code, report["findings"][0]["property"]) == (1, violates)
     assert (violates in old_in(report)) == (old is STALL)
+
+
+def test_an_exploration_says_that_it_has_compared_only_one_run(conform, monkeypatch):
+    rung = next(rung for rung in RUNGS["adapter"] if rung.name == "restarts")
+    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [replace(rung, max_states=50)])
+    _, out, report = conform([forgets_vote(1, 2, 3)], [SMALL_BATCHES], AGAINST, "--verbose")
+    assert report["findings"] == []
+    assert "only one run to each old violation was compared" in out
 
 
 def test_a_known_crash_does_not_hide_a_new_message_that_causes_it(conform):
