@@ -10,7 +10,8 @@ from model_check.findings.signature import Signature
 from model_check.present.text.answer import AnswerCause
 from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.reduce import simpler_examples
-from model_check.wiretap.threaded.runs import HarnessRun, RefusedSettings, RunFinding
+from model_check.wiretap.threaded.runs import HarnessRun, RefusedSettings
+from model_check.wiretap.threaded.sources import RunFinding
 
 ALL = dict.fromkeys("abcdefgh", "on")
 FINDING = RunFinding(

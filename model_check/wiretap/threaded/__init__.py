@@ -6,6 +6,7 @@ the messages, the history of the clients' operations, the steps of each server, 
 that it finds itself.
 
 - `runs`: makes one run, and checks its records. `steps` checks those of single servers by `spec`.
+- `sources`: turns each record into findings.
 - `causes`: groups the findings of all runs, and compares them with the user's known findings.
 - `against`: compares the findings with those of an earlier build.
 - `reduce`: finds a run with fewer non-default settings for each group.

@@ -28,7 +28,8 @@ from model_check.findings.races import accepts
 from model_check.findings.rates import exceeds, max_rate
 from model_check.findings.severity import severity_class
 from model_check.findings.signature import MIN_SAMPLES, Baseline, Signature
-from model_check.wiretap.threaded.runs import HarnessRun, RunFinding
+from model_check.wiretap.threaded.runs import HarnessRun
+from model_check.wiretap.threaded.sources import RunFinding
 
 _KeyT = TypeVar("_KeyT")
 

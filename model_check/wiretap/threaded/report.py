@@ -24,7 +24,7 @@ from model_check.present.text.against import nothing_new
 from model_check.present.text.summary import count
 from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.plan import ThreadedOutcome
-from model_check.wiretap.threaded.runs import FindingSource
+from model_check.wiretap.threaded.sources import FindingSource
 
 
 class ThreadedCause(ReportPart, frozen=True, kw_only=True):
