@@ -18,6 +18,7 @@ from model_check.drive.consequences.guides import known_guides
 from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.core import CoreServers, Swarm
 from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, Cost
+from model_check.findings.promises import PROGRESS_PROMISE, SAFETY_PROMISE
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.ladder import costs
@@ -309,8 +310,9 @@ def test_a_rule_that_is_violated_is_not_called_unjudged():
 
 
 def test_every_property_has_a_consequence():
-    assert CONSEQUENCES.keys() - RULES_BY_ID.keys() == STATEMENTS.keys()
-    assert DATA_DAMAGE.keys() - STATEMENTS.keys() <= RULES_BY_ID.keys()
+    properties = {*STATEMENTS, SAFETY_PROMISE, PROGRESS_PROMISE}
+    assert CONSEQUENCES.keys() - RULES_BY_ID.keys() == properties
+    assert DATA_DAMAGE.keys() - properties <= RULES_BY_ID.keys()
 
 
 def test_nine_of_ten_known_bugs_are_recorded_with_their_consequence():

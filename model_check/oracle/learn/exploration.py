@@ -217,10 +217,10 @@ class _ConformanceCheck:
             for kind in list(self._node.failures)[:MOST_FAILURES]:
                 if not is_known(failure_label(kind), space.ignored):
                     self._find_failure(kind)
-        with deadline.phase("looking for runs that break promises"):
-            known = {entry.key for entry in self._setup.baseline if is_promise(entry.violates)}
-            for label, promise in [*self._node.broken.items()] if space.rules else ():
-                if label not in space.ignored and promise.name not in known:
+        known = {entry.key for entry in self._setup.baseline if is_promise(entry.violates)}
+        for label, promise in [*self._node.broken.items()] if space.rules else ():
+            if label not in space.ignored and promise.name not in known:
+                with deadline.phase(f"looking for a run that breaks {promise.name}"):
                     self._find_broken_promise(promise)
         if not self._runs_in_order():
             with deadline.phase("confirming what was learnt"):
@@ -289,17 +289,12 @@ class _ConformanceCheck:
 
     def _findings(self, *, confirmed: bool) -> tuple[Finding, ...]:
         """The findings that are confirmed, or those that are not."""
-        rules = self._space.rules
-        return tuple(
-            Finding(
-                run,
-                first_rule_violation(run, self._checker)
-                if rules and run not in self._promise_runs
-                else None,
-            )
-            for run in self._runs_in_order()
-            if (run in self._confirmed) == confirmed
-        )
+        runs = (run for run in self._runs_in_order() if (run in self._confirmed) == confirmed)
+        return tuple(map(self._finding, runs))
+
+    def _finding(self, run: ForeignReplay) -> Finding:
+        rules = self._space.rules and run not in self._promise_runs
+        return Finding(run, first_rule_violation(run, self._checker) if rules else None)
 
     def _conformance(self) -> Conformance:
         findings, unconfirmed = self._findings(confirmed=True), self._findings(confirmed=False)
