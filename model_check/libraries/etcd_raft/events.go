@@ -22,7 +22,12 @@ type customEvent struct {
 
 var atLeader = []string{"leader"}
 
-var customEvents = []customEvent{
+// customEvents is set by init, since one of the events causes others.
+var customEvents []customEvent
+
+func init() { customEvents = eventTable }
+
+var eventTable = []customEvent{
 	{CustomEvent{Name: "Campaign", Like: "election_timeout", Description: "the application asks for an election"},
 		"", func(s *server, _ Event) { s.campaign() }},
 	{CustomEvent{Name: "ForgetLeader", Description: "the application takes the leader for dead"},
@@ -81,6 +86,8 @@ var customEvents = []customEvent{
 		"", func(s *server, _ Event) { s.checkSeparateNodes() }},
 	{CustomEvent{Name: "MemoryStorage", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate storage gets random calls from this seed"},
 		"", func(s *server, e Event) { withSeed(e.Argument, s.checkMemoryStorage) }},
+	{CustomEvent{Name: "Progress", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate leader gets replies in a random order from this seed"},
+		"change", func(s *server, e Event) { withSeed(e.Argument, s.checkSeparateCluster) }},
 	{CustomEvent{Name: "Changer", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate configuration gets random changes from this seed"},
 		"change", func(s *server, e Event) { withSeed(e.Argument, s.checkChanger) }},
 }
