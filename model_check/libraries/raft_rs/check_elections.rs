@@ -59,6 +59,8 @@ impl Peer {
             return;
         }
         let campaigns = raft.term > before.term || done.sent(MsgRequestPreVote).is_some();
+        let has_old_votes = campaigns && raft.prs().votes().keys().any(|&id| id != raft.id);
+        require!(ELECTION_RESULT, !has_old_votes, "a new election counts earlier answers");
         let (is_tick, ticks) = (done.call == Call::Tick, before.elapsed + 1);
         if before.role == Leader {
             require!(CAMPAIGN, !campaigns, "the leader campaigns");

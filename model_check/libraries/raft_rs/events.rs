@@ -184,7 +184,8 @@ impl Peer {
         self.report_unreachable(NON_MEMBER);
         self.report_snapshot(NON_MEMBER, SnapshotStatus::Failure);
         self.node.on_entries_fetched(GetEntriesContext::empty(true));
-        let _ = self.node.step(models::message(MsgReadIndexResp, NON_MEMBER, 0)); // it has no context
+        let without_context = models::message(MsgReadIndexResp, NON_MEMBER, 0);
+        let _ = self.node.step(without_context);
         if self.leads() {
             let mut unfit = ConfChangeV2::default();
             if !self.members().outgoing.is_empty() {
