@@ -85,7 +85,7 @@ class AgainstOptions:
             raise click.ClickException(str(error)) from None
         own = library_command(checked)  # first, since a missing tool is not the base's fault
         try:
-            command = library_command(choice)
+            command = library_command(choice, name=f"the base, {name}")
         except click.ClickException as error:
             reason = error.message.replace(str(scratch), name).replace("--source", "--against")
             raise click.ClickException(f"cannot build the base: {reason}. {_REMEDY}") from None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -29,7 +29,7 @@ from model_check.findings.promises import promise_label_in
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
 from model_check.libraries.catalogue import LibraryChoice, libraries
-from model_check.libraries.known_bugs import shipped_schedules
+from model_check.libraries.known_bugs import known_bugs_of, shipped_schedules
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import Schedule, parse_schedule
@@ -48,6 +48,7 @@ from model_check.present.json.conform import conform_replay_report, known_parts
 from model_check.present.json.report import Report
 from model_check.present.json.schedule import played_schedule_report
 from model_check.present.text.baseline import with_baseline
+from model_check.present.text.notes import Note
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.schedule import text_of_schedule
 from model_check.present.text.tables import show_table
@@ -140,8 +141,21 @@ def conform_replay_command(
     known = BaselineOptions(baseline_path=baseline_path, update_baseline=False).read(
         library, sinks.json_path, sinks.html_path
     )
-    schedule = read_schedule(schedule_path(path, library))
-    return _play(judged, schedule, judged.setup_within(Bounds()), known)
+    file = schedule_path(path, library)
+    notes = _notes_on_known(library, file.stem) if library and file != path else []
+    return _play(judged, read_schedule(file), judged.setup_within(Bounds()), known, notes)
+
+
+def _notes_on_known(choice: LibraryChoice, schedule: str) -> list[Note]:
+    """Return which known finding a shipped ``schedule`` is for. A replay alone does not show that
+    the application is at fault, or that only other versions have the bug."""
+    notes = []
+    for bug in known_bugs_of(choice.library):
+        if schedule in (bug.name, *bug.more_schedules):
+            brief = f"a known {bug.kind} in {', '.join(bug.versions)}"
+            whole = f"this schedule is for {brief}: {bug.summary.replace('`', '')}"
+            notes.append(Note(whole, caveat=("note", whole, f"this schedule is for {brief}")))
+    return notes
 
 
 def _play(
@@ -149,6 +163,7 @@ def _play(
     schedule: Schedule | TextSchedule,
     named: ForeignSetup,
     entries: Baseline = (),
+    notes: Sequence[Note] = (),
 ) -> int:
     sinks, saved = (
         judged.sinks,
@@ -178,7 +193,9 @@ def _play(
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks)
     report = partial(played_schedule_report, played)
-    sinks.show(*_completed(report, text_of_schedule(played), known), partial(_show_played, played))
+    text = text_of_schedule(played)
+    text = replace(text, remarks=(*notes, *text.remarks))
+    sinks.show(*_completed(report, text, known), partial(_show_played, played))
     return EXIT_CODES[played.verdict]
 
 

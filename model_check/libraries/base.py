@@ -65,7 +65,13 @@ def choose_base(text: str, checked: LibraryChoice, scratch: Path) -> ChosenBase:
         name = commit[:10] if commit.startswith(text) else f"{text} ({commit[:10]})"
         return ChosenBase(choose(checked.name, copy), name)
     if re.fullmatch(r"v?\d+(\.\d+)+([-+].*)?", text):
-        release = choose(f"{checked.name}@{text}")
+        try:
+            release = choose(f"{checked.name}@{text}")
+        except LibraryError:  # its remedy is for --library
+            raise LibraryError(
+                f"--against {text} is neither a revision nor the full number of a release: write "
+                f"one such as {checked.library.versions[0]}"
+            ) from None
         return ChosenBase(release, f"release {release.version}")
     if source and _commit_of(f"refs/remotes/origin/{text}", source):
         raise LibraryError(

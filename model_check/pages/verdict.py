@@ -18,10 +18,11 @@ from model_check.pages.environment import environment
 from model_check.pages.states import describe_state
 from model_check.present.text.causes import ExplainedRun
 from model_check.present.text.commands import explore_command, replay_command
-from model_check.present.text.conform_answer import explained_finding, worst_findings
+from model_check.present.text.conform_answer import explained_finding, marked_cause, worst_findings
 from model_check.present.text.layout import MOST_STEPS, key_steps
+from model_check.present.text.locations import location_rows
 from model_check.present.text.runs import RunRow, rows_of
-from model_check.present.text.summary import statement_of
+from model_check.present.text.summary import count, statement_of
 from model_check.present.text.verdict_text import VerdictText
 from spec.describe import describe_undecidable
 
@@ -33,14 +34,16 @@ def write_verdict(text: VerdictText, path: Path) -> None:
     """
     template = environment().get_template("verdict.html.j2")
     explained = [explained_finding(text, *each) for each in text.costed]
-    causes = {at: explained[at].cause() for at in worst_findings(text)}
+    causes = {at: marked_cause(explained[at]) for at in worst_findings(text)}
     page = template.render(
         explained=explained,
         causes=causes,
         order=[*causes, *(at for at in range(len(explained)) if at not in causes)],
         key_steps=lambda cause: key_steps(cause.steps, MOST_STEPS),
         text=text,
-        rows=[row for row in text.rows if row[1]],
+        rows=[row for row in text.all_rows if row[1]],
+        location_rows=location_rows,
+        count=count,
         describe_undecidable=describe_undecidable,
         statement_of=statement_of,
         promise_of=promise_of,

@@ -206,7 +206,7 @@ def test_a_replay_with_fixed_settings_names_only_those_that_remain(tmp_path, mon
         "option bug=vote-not-recorded\noption max_entries=8\ntimeout 1\nsettle\n"
     )
     assert raft_ref(["conform", "replay", "run", "--", *setup_of(BUGGY).adapter.command]) == 1
-    assert "it also shows with FastPath=true (" in (out := capsys.readouterr().out)
+    assert "with FastPath=true (reduced from" in (out := capsys.readouterr().out)
     assert "Batch" not in out
 
 

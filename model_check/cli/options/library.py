@@ -27,6 +27,7 @@ from model_check.libraries.toolchain import Instrumentation
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.settings import BASE
+from model_check.present.text.paragraph import Paragraph
 from model_check.present.text.summary import as_rows
 from raft_ref.entry.systems import require
 from spec.monitor.profiles import PAPER, Profile, profile_named
@@ -36,6 +37,7 @@ def _on_library(context: click.Context, _option: object, text: str | None) -> st
     """List the libraries, or set the default of ``--network`` before that option is read."""
     if text == "list" and not context.resilient_parsing:
         click.echo("\n\n".join(map(_described, libraries().values())))
+        click.echo("\nTo see a known finding: raft-ref conform replay NAME --library LIBRARY")
         context.exit()
     if text and (library := libraries().get(text.partition("@")[0])):
         context.default_map = {"network": library.network}
@@ -59,10 +61,12 @@ def _described(library: Library) -> str:
             ("settings", f"further options: raft-ref adapter test --library {library.name}")
         )
         rows.append(("adapter", str(library.directory)))
-    for bug in known_bugs_of(library):
-        facts = ", ".join([bug.kind, *bug.versions, *bug.settings])
-        rows.append(("known", f"{bug.name} ({facts}): {bug.summary}"))
-    return "\n".join([library.name, *as_rows(rows)])
+    lines, known = [library.name, *as_rows(rows)], known_bugs_of(library)
+    for label, is_bug in ("known bugs", True), ("not bugs", False):
+        if names := [[bug.name] for bug in known if (bug.kind == "bug") == is_bug]:
+            prefix = f"  {label:<12} "
+            lines += Paragraph(prefix, names, len(prefix)).lines
+    return "\n".join(lines)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -146,33 +150,42 @@ def library_adapter(choice: LibraryChoice, settings: Adapter) -> LibraryAdapter:
 def _require_known_options(adapter: LibraryAdapter) -> None:
     """Refuse an option that is neither in the manifest nor a setting that the adapter declares."""
     library = adapter.choice.library
-    if not (others := [name for name, _ in adapter.options if name not in library.options]):
+    if all(name in library.options for name, _ in adapter.options):
         return
     listed = tuple(option for option in adapter.options if option[0] in library.options)
     try:
         with closing(replace(adapter, options=listed).start()) as cluster:
-            declared = [setting.option for setting in cluster.init.settings]
+            declared = {setting.option: setting.name for setting in cluster.init.settings}
     except AdapterFailed:
         return  # the check starts the adapter, too, and reports a failure in full
     known = [*library.options, *([BASE] if declared else []), *declared]
-    for name in others:
-        if name not in known:
-            raise click.UsageError(f"{library.name} has no option {name}, only {', '.join(known)}")
+    by_own_name = {name: option for option, name in declared.items()}  # as findings print them
+    for name, value in adapter.options:
+        if name in known:
+            continue
+        if name in by_own_name:
+            raise click.UsageError(f"to set {name}, write --option {by_own_name[name]}={value}")
+        raise click.UsageError(f"{library.name} has no option {name}, only {', '.join(known)}")
 
 
 def library_command(
-    choice: LibraryChoice, instrumentation: Instrumentation = "probes"
+    choice: LibraryChoice, instrumentation: Instrumentation = "probes", name: str = ""
 ) -> tuple[str, ...]:
-    """The command of the library's adapter or harness, which is built if need be.
+    """The command of the library's adapter or harness, which is built if need be. Progress lines
+    call it ``name``, if that is given.
 
     Raises:
         click.ClickException: if it cannot be built.
     """
     require("adapters")
-    start = time.monotonic()
+    start, name = time.monotonic(), name or str(choice)
+
+    def tell(line: str) -> None:
+        click.echo(line.replace(str(choice), name), err=True)
+
     try:
-        with live_status(f"building the adapter for {choice}"):
-            command = built(choice, lambda line: click.echo(line, err=True), instrumentation)
+        with live_status(f"building the adapter for {name}"):
+            command = built(choice, tell, instrumentation)
     except LibraryError as error:
         raise click.ClickException(str(error)) from None
     # A cold cache must not use up --budget, and so change the verdict.

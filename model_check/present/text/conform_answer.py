@@ -20,7 +20,7 @@ from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
-from model_check.present.text.answer import Caveat, ShortAnswer
+from model_check.present.text.answer import AnswerCause, Caveat, ShortAnswer
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.known import known_caveat, marked
@@ -53,15 +53,13 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
     name = f"{choice_of(setup.adapter) or text.name}{options and f' ({options})'}"
     advice = text.advice if is_pass else text.advice_if_undecided
     known = [run.cost.known if run.cost else () for run in explained]
-    causes = [marked(run.cause(), names) for run, names in zip(explained, known, strict=True)]
+    causes = [*map(marked_cause, explained)]
     if worst:
         places = location_rows(text.located.get(worst[0]), is_brief=True)
         causes[0] = replace(causes[0], rows=[*causes[0].rows, *places])
     if text.simplest_settings:
-        words = (
-            f"it also shows {settings_phrase(text.simplest_settings)} (--verbose has this run's)"
-        )
-        causes[0] = replace(causes[0], settings=(), rows=[("settings", words), *causes[0].rows])
+        words = f"{settings_phrase(text.simplest_settings)} (reduced from the schedule's)"
+        causes[0] = replace(causes[0], settings=(), rows=[("occurs", words), *causes[0].rows])
     return ShortAnswer(
         headline=headline,
         is_pass=is_pass,
@@ -76,6 +74,11 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
             for number, index in enumerate(worst, start=1)
         },
     )
+
+
+def marked_cause(run: ExplainedRun) -> AnswerCause:
+    """Return the cause that ``run`` shows, with its names if it is a known bug."""
+    return marked(run.cause(), run.cost.known if run.cost else ())
 
 
 def worst_findings(text: VerdictText) -> list[int]:

@@ -103,6 +103,11 @@ class VerdictText:
     """The next step if the check has neither passed nor found anything."""
 
     @property
+    def all_rows(self) -> list[tuple[str, str]]:
+        """The `rows` and the code coverage, for the verbose text and the HTML page."""
+        return [*self.rows, ("coverage", str(self.code_coverage or ""))]
+
+    @property
     def locations(self) -> list[CauseLocation]:
         """The values of `located`, for the JSON report."""
         return [*self.located.values()]
@@ -165,7 +170,7 @@ def show_verdict(text: VerdictText, rendering: Rendering) -> None:
         f"not judged: {name}, since {describe_undecidable(lacking, text.hidden)}"
         for name, lacking in text.unjudged.items()
     ]
-    rows = as_rows([*text.rows, ("coverage", str(text.code_coverage or ""))])
+    rows = as_rows(text.all_rows)
     lines = [text.headline, *rows, *map(as_line, (*unjudged, *text.notes))]
     click.echo("\n".join(lines), err=rendering != "table")
     show_findings(text, rendering)
@@ -330,7 +335,8 @@ def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> Verdic
     )
     return replace(
         verdict_text(replay, reason, rows),
-        scope=f"one run of {len(run.moments)} actions on {count(len(run.initial), 'server')}",
+        scope=f"one run of {count(len(run.moments), 'action')} "
+        f"on {count(len(run.initial), 'server')}",
         advice="raft-ref conform searches other runs",
         advice_if_undecided="search again with raft-ref conform; this run no longer fits",
     )

@@ -93,7 +93,7 @@ def old_in(report):
 
 def test_an_old_bug_passes_in_every_report_and_is_not_shortened(conform, monkeypatch):
     monkeypatch.delattr("model_check.drive.shorten._Shortener")
-    options = AGAINST, "--github", "--junit=junit.xml", "--stop-at-first"
+    options = AGAINST, "--github", "--junit=junit.xml", "--html=page.html", "--stop-at-first"
     code, out, report = conform([forgets_vote(1, 2, 3)], [SMALL_BATCHES], *options)
     assert (code, report["verdict"], report["findings"]) == (0, "violates", [])
     assert report["coverage"]["steps"] >= 400
@@ -102,6 +102,7 @@ def test_an_old_bug_passes_in_every_report_and_is_not_shortened(conform, monkeyp
     assert ("::warning" in out, "::error" in out) == (True, False)
     assert 'failures="0" errors="0"' in (junit := Path("junit.xml").read_text())
     assert "RESTART-VOTE" in junit
+    assert '"praise">violates nothing new<' in Path("page.html").read_text("utf-8")
 
 
 def test_a_new_bug_with_the_signature_of_an_old_one_fails(conform):
@@ -160,6 +161,7 @@ def test_a_known_crash_does_not_hide_a_new_message_that_causes_it(conform):
     [
         (["--against=2.0.0"], "cannot build the base: syntax error. Give --against"),
         ([AGAINST, "--baseline=b", "--update-baseline"], "would miss the old findings"),
+        (["--against=2.0"], "write one such as 1.0.0"),
         ([AGAINST, "--walks=1"], "--against is for the ladder"),
     ],
 )
@@ -169,14 +171,16 @@ def test_a_base_that_cannot_be_used_is_refused(conform, options, complaint):
     assert complaint in out
 
 
-def test_a_known_bug_is_named_and_follows_an_unknown_one(conform):
-    code, out, report = conform([forgets_vote(1, 2, 3)], [PANIC])
+def test_a_known_bug_is_named_and_follows_an_unknown_one(conform, tmp_path):
+    page = tmp_path / "page.html"
+    code, out, report = conform([forgets_vote(1, 2, 3)], [PANIC], f"--html={page}")
     assert code == 1
     assert [[it["name"] for it in cause["known"]] for cause in report["causes"]] == [
         [],
         ["amnesia"],
     ]
     assert "(known bug amnesia)" in out
+    assert "(known bug amnesia)" in page.read_text("utf-8")
 
 
 def test_a_name_is_unconfirmed_if_the_release_does_not_show_the_run(conform):

@@ -130,3 +130,9 @@ def test_the_bugs_show_without_raft_ref(library: str, api: int, fixed: list[str]
         tools.run("go", "mod", "edit", f"-require={choice.library.package}@v{choice.version}")
         printed = tools.run("go", "test", "-v", f"-skip={'|'.join(fixed)}", "api.go", *tests)
     assert printed.count("--- PASS") == 8 - len(fixed)
+
+
+def test_the_name_that_a_finding_prints_leads_to_its_option():
+    done = run_on("etcd-raft", "conform", "--option=PreVote=true")
+    assert done.returncode == 2
+    assert "write --option pre_vote=true" in done.stderr

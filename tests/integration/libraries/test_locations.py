@@ -57,6 +57,15 @@ def test_a_missing_line_is_annotated_in_the_checkout(tmp_path, monkeypatch):
     assert "first acts differently" in printed
 
 
+def test_the_page_of_a_known_crash_has_its_kind_and_places(tmp_path):
+    path = tmp_path / "page.html"
+    done = run_on("etcd-raft", "conform", "replay", "snapshot-without-hard-state", "--html", path)
+    page = path.read_text("utf-8")
+    assert all("known duty of the application" in text for text in (done.stdout, page))
+    assert re.search(r"<dt>stack</dt><dd>[^<]*raft\.go:\d+", page)
+    assert "<dt>look at</dt>" in page
+
+
 def test_killed_processes_add_up(tmp_path):
     meter = GoMeter(choose("etcd-raft"), adapter_command("etcd-raft"), tmp_path)
     adapter = Adapter(command=(str(meter.launcher()),), servers=3, step_timeout=60)
