@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
+from textwrap import TextWrapper
 
 import click
 
@@ -27,7 +28,7 @@ from model_check.libraries.toolchain import Instrumentation
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.settings import BASE
-from model_check.present.text.paragraph import Paragraph
+from model_check.present.text.paragraph import WIDTH
 from model_check.present.text.summary import as_rows
 from raft_ref.entry.systems import require
 from spec.monitor.profiles import PAPER, Profile, profile_named
@@ -53,20 +54,18 @@ def _described(library: Library) -> str:
     ]
     if library.has_threads:
         rows.append(("runs", "on its own threads, in virtual time; only plain conform checks it"))
-        rows.append(("harness", str(library.directory)))
     else:
         rows += ("profile", library.profile), ("network", library.network)
         rows += (("--option", f"{name}: {values}") for name, values in library.options.items())
         rows.append(
             ("settings", f"further options: raft-ref adapter test --library {library.name}")
         )
-        rows.append(("adapter", str(library.directory)))
-    lines, known = [library.name, *as_rows(rows)], known_bugs_of(library)
-    for label, is_bug in ("known bugs", True), ("not bugs", False):
-        if names := [[bug.name] for bug in known if (bug.kind == "bug") == is_bug]:
-            prefix = f"  {label:<12} "
-            lines += Paragraph(prefix, names, len(prefix)).lines
-    return "\n".join(lines)
+    known = known_bugs_of(library)
+    rows.append(("known bugs", ", ".join(bug.name for bug in known if bug.kind == "bug")))
+    rows.append(("not bugs", ", ".join(bug.name for bug in known if bug.kind != "bug")))
+    wrapper = TextWrapper(WIDTH, subsequent_indent=" " * 15, break_on_hyphens=False)
+    directory = ("harness" if library.has_threads else "adapter", str(library.directory))
+    return "\n".join([library.name, *map(wrapper.fill, as_rows(rows)), *as_rows([directory])])
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -14,7 +14,7 @@ import pytest
 from model_check.cli.main import cli
 from model_check.findings.cost import CONSEQUENCES, COST_KINDS
 from model_check.libraries.catalogue import libraries
-from model_check.libraries.known_bugs import shipped_schedules
+from model_check.libraries.known_bugs import known_bugs_of, shipped_schedules
 from model_check.oracle.traces import verdict as trace_verdict
 from model_check.present.text.summary import STATEMENTS
 from model_check.wiretap.checks import REASONS
@@ -140,7 +140,7 @@ def test_the_readme_counts_the_rules_and_findings() -> None:
     assert f"{len(RULES)} rules" in readme
     assert f"Another {len(FEATURE_RULES)} " in readme
     pages = [page for page in FINDINGS.glob("*.md") if page.stem not in libraries()]
-    assert f"{len(pages)} bugs" in readme
+    assert f"{len(pages)} findings" in readme
 
 
 def test_each_schedule_that_a_page_replays_by_name_is_shipped() -> None:
@@ -148,7 +148,10 @@ def test_each_schedule_that_a_page_replays_by_name_is_shipped() -> None:
     replayed = re.findall(r"conform replay ([a-z-]+) --library ([\w-]+)", text)
     assert replayed
     for name, library in replayed:
-        assert name in shipped_schedules(libraries()[library])
+        if libraries()[library].has_threads:  # it replays a seed
+            assert name in [bug.name for bug in known_bugs_of(libraries()[library])]
+        else:
+            assert name in shipped_schedules(libraries()[library])
 
 
 def test_the_readme_and_the_guide_name_each_library() -> None:
