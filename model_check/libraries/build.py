@@ -2,8 +2,8 @@
 
 An adapter is a small program that links a Raft library, and lets the checker feed its servers one
 event at a time. It is compiled against a release of the library, or against the user's checkout. If
-the library's API differs between versions, the adapter has a variant for each API, and the newest
-variant that compiles is used.
+the library's API differs between versions, the adapter has a variant for each API, and the first
+that compiles is used: that of the declared version, or else the newest.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ import inspect
 import platform
 import re
 import shutil
+import tomllib
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -20,7 +21,7 @@ from pathlib import Path
 from msgspec import structs
 
 from model_check.libraries import go_runtime, source_code
-from model_check.libraries.build_errors import build_error, is_in_adapter
+from model_check.libraries.build_errors import build_error, declared_version, is_in_adapter
 from model_check.libraries.cache import BuildCache, cache_directory
 from model_check.libraries.cargo import Cargo
 from model_check.libraries.catalogue import MANIFEST, Library, LibraryChoice, LibraryError
@@ -49,7 +50,11 @@ def built(
         LibraryError: if it cannot be built.
     """
     tools, cache = TOOLCHAINS[choice.library.language], BuildCache(choice.name)
-    variants, checkout = adapter_variants(choice.library), _read_checkout(choice, tools)
+    checkout, version = _read_checkout(choice, tools), choice.version
+    if choice.source is not None:
+        package = tools.find_package(choice.library, Path(choice.source).resolve())
+        version = declared_version(package)
+    variants = adapter_variants(choice.library, version)
     if checkout and (unreleased := choice.library.directory / "api" / "unreleased").is_dir():
         variants.insert(0, {**variants[0], **read_files(unreleased)})
     key = _cache_key(choice, variants, checkout, instrumentation)
@@ -67,10 +72,12 @@ def built(
     return tools.command(build)
 
 
-def adapter_variants(library: Library) -> list[Files]:
-    """Return the adapter's source files for each API of the library, the newest API first.
+def adapter_variants(library: Library, version: str | None = None) -> list[Files]:
+    """Return the adapter's source files for each API of the library: first for that of ``version``
+    or of the default release, and then from the newest to the oldest.
 
     A variant has the files at the top of the library's folder, and those in one ``api/VERSION/``.
+    A folder such as ``0.10.0-alpha`` has only the files that differ from those in ``0.10``.
     Shared code is added: the protocol file, or for a library with its own threads, the code that
     injects faults. So is ``patches/``, with replacements for dependencies. Other subfolders, such
     as ``findings/``, are no part of a build.
@@ -92,7 +99,16 @@ def adapter_variants(library: Library) -> list[Files]:
         key=lambda api: ([*map(int, re.findall(r"\d+", api.name))], api.name),
         reverse=True,
     )
-    return [common | read_files(api) for api in apis] or [common]
+
+    def layers(name: str) -> list[Path]:
+        return [api for api in reversed(apis) if f"{name}.".startswith(f"{api.name}.")]
+
+    own = layers(version or library.versions[0])[-1:]
+    apis_in_order = sorted(apis, key=lambda api: (api not in own, len(layers(api.name))))
+    return [
+        common | dict(file for layer in layers(api.name) for file in read_files(layer).items())
+        for api in apis_in_order
+    ] or [common]
 
 
 def _read_checkout(choice: LibraryChoice, tools: type[Toolchain]) -> Checkout | None:
@@ -182,5 +198,13 @@ def _with_sources(toolchain: Toolchain, files: Files, output: Path) -> Toolchain
             checkout, table = with_probes(checkout, language)
         structs.replace(table, origin=origin).write(output)
     if checkout is not None:
-        mirror(checkout.files, toolchain.work / "source")
+        mirror(_with_replacements(checkout.files, files), toolchain.work / "source")
     return replace(toolchain, checkout=checkout)
+
+
+def _with_replacements(sources: Files, variant: Files) -> Files:
+    """Return a library's ``sources`` with the texts replaced that the adapter's ``variant`` lists
+    in ``replacements.toml``. These fix random choices that an adapter cannot seed."""
+    for old, new in tomllib.loads(variant.get("replacements.toml", b"").decode()).items():
+        sources = {name: text.replace(old.encode(), new.encode()) for name, text in sources.items()}
+    return sources

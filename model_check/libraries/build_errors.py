@@ -58,12 +58,19 @@ def build_error(failures: Sequence[CompileError], toolchain: Toolchain) -> Libra
     return LibraryError(f"{message}. The whole output is in {log}")
 
 
-def _version_of(package: Path) -> str:
-    """Return a phrase with the version that a checkout declares, or else with its Git revision."""
+def declared_version(package: Path) -> str | None:
+    """Return the version that the files of a checkout's package declare, if any."""
     for name, pattern in _DECLARED_VERSIONS.items():
         for path in (package / name, package.parent / name):  # a module may inherit its version
             if path.is_file() and (found := re.search(pattern, path.read_text("utf-8", "replace"))):
-                return f"version {found[1]}"
+                return found[1]
+    return None
+
+
+def _version_of(package: Path) -> str:
+    """Return a phrase with the version that a checkout declares, or else with its Git revision."""
+    if version := declared_version(package):
+        return f"version {version}"
     with suppress(OSError):
         exit_code, output = run_tool(["git", "describe", "--tags", "--always"], package, os.environ)
         if not exit_code:

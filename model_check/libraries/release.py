@@ -19,7 +19,7 @@ def temporary_project(choice: LibraryChoice) -> Iterator[Toolchain]:
     """Yield the library's tools in a temporary copy of its adapter's project."""
     with TemporaryDirectory() as directory, TemporaryFile() as lock:
         work = Path(directory)
-        mirror(adapter_variants(choice.library)[0], work / "adapter")
+        mirror(adapter_variants(choice.library, choice.version)[0], work / "adapter")
         yield TOOLCHAINS[choice.library.language](choice, None, work, lock.fileno(), lambda _: None)
 
 
@@ -31,4 +31,5 @@ def release_files(name: str, version: str) -> Files:
         LibraryError: if a tool is missing, or the release cannot be downloaded.
     """
     with temporary_project(LibraryChoice(name=name, version=version)) as tools:
-        return read_files(tools.download_release(adapter_variants(tools.choice.library)[0]))
+        files = adapter_variants(tools.choice.library, version)[0]
+        return read_files(tools.download_release(files))

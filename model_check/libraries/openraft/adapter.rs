@@ -1,35 +1,46 @@
-//! The adapter for openraft 0.9: the program through which the checker raft-ref drives the
+//! The adapter for openraft: the program through which the checker raft-ref drives the
 //! unchanged library and compares it with the rules of Raft.
 //!
 //! raft-ref sends one event at a time to one server, such as a timeout, a message or a restart. The
 //! adapter runs the server's async tasks on its own executor until all of them wait, and answers
 //! with the server's effects and its new state. Clock, network and disk are simulated. The module
-//! `protocol`, which the build adds, implements this exchange.
+//! `protocol`, which the build adds, implements this exchange. The module `api` comes from the
+//! folder in api/ for the library's version.
 
+mod api;
+mod checks;
 mod clients;
 mod disk;
+mod events;
 mod fingerprint;
 mod host;
 mod log_store;
 mod machine;
 mod messages;
 mod network;
+mod promises;
 mod protocol;
 mod runtime;
 mod settings;
+mod stopping;
+mod timers;
 mod types;
 
+use api::{Raft, RaftState};
+use clients::Ends;
 use fingerprint::{digest, Activity, History, Visible};
+use futures::FutureExt;
 use host::SharedHost;
 use messages::{Payload, Request};
 use openraft::ServerState;
 use protocol::{
-    About, Disk, Effects, Event, Id, Init, PendingWrite, Position, Role, Server, State,
+    About, Disk, Effects, Event, Id, Init, Members, PendingWrite, Position, Promise, Role, Server,
+    State,
 };
 use runtime::Executor;
 use settings::Settings;
-use std::{io, mem, sync::Arc};
-use types::{index, members, Raft, RaftState};
+use std::{future::Future, io, mem};
+use types::{index, members};
 
 fn main() -> io::Result<()> {
     protocol::serve::<Node>()
@@ -48,7 +59,12 @@ struct Node {
     visible: Visible,
     /// A hash of recent events, which stands in for the state that openraft keeps private.
     history: History,
-    has_received_chunks: bool,
+    /// Whether private state may outlast all work, such as a backoff or the chunks of a snapshot.
+    keeps_history: bool,
+    /// False between `Raft::build` and `Raft::run`, when the application serves no requests yet.
+    is_running: bool,
+    /// Whether a heartbeat timer has fired during this leader's transfer.
+    is_transfer_overdue: bool,
 }
 
 impl Server for Node {
@@ -71,25 +87,47 @@ impl Server for Node {
             Event::Deliver { from, payload } => digest((from, payload)),
             other => digest(format!("{other:?}")),
         };
+        let (committed, was_idle) = (api::committed(&self.core), self.host.get().machine.is_idle());
         match event {
-            Event::HeartbeatTimeout if !self.core.server_state.is_leader() => {}
-            Event::ElectionTimeout | Event::HeartbeatTimeout => activity = self.fire_timers(),
-            Event::ContactLost => self.executor.advance_clock(),
+            Event::Restart => return self.restart(),
+            Event::Custom { name, argument, like }
+                if matches!(like.as_deref(), Some(Event::Restart)) =>
+            {
+                if self.is_running {
+                    self.before_restart(&name, argument);
+                }
+                return self.restart();
+            }
+            Event::Persist => self.host.get().disk.complete_write(),
+            Event::Custom { name, argument, like } if self.is_running || name == "Raft.run" => {
+                self.custom(&name, argument, like.map(|event| *event));
+                (self.keeps_history, activity) = (true, Activity::Other);
+            }
+            Event::ElectionTimeout if !self.is_running => self.custom("Raft.run", 0, None),
+            _ if !self.is_running => {}
+            Event::HeartbeatTimeout if !self.leads() => {}
+            Event::HeartbeatTimeout => activity = self.heartbeat(),
+            Event::ElectionTimeout => activity = self.time_out(),
+            Event::ContactLost => self.lose_contact(),
             Event::Deliver { from, payload } => activity = self.deliver(from, &payload),
             Event::Propose { command } => self.propose(command),
             Event::Read { read } => self.read(read),
-            Event::Compact { index } => self.compact(index),
-            Event::Change { members } => self.change(&members),
-            Event::Persist => self.host.get().disk.complete_write(),
-            Event::ApplyTurn => self.host.get().machine.take_turn(),
-            Event::Restart => {
-                self.host.get().crash();
-                *self = Self::start(self.host.clone());
-                return self.finish_event();
+            Event::Compact { index } => {
+                self.take_snapshot();
+                self.purge(index);
             }
+            Event::Change { members } => self.change(&members),
+            Event::ApplyTurn => self.host.get().machine.take_turn(),
             other => unreachable!("{other:?} is not among the declared events"),
         }
+        self.observe();
+        if was_idle && api::committed(&self.core) > committed {
+            self.check_snapshot_policy();
+        }
         let effects = self.finish_event();
+        if self.keeps_history && activity != Activity::None {
+            activity = Activity::Other;
+        }
         if self.has_hidden_state() {
             self.history.record(event_digest, activity, before, self.visible);
         } else {
@@ -99,6 +137,8 @@ impl Server for Node {
     }
 
     fn state(&self) -> State {
+        let (members, due, offered) = (self.members(), self.due(), self.offered());
+        let open_calls = Vec::from_iter(self.overdue_call());
         let host = self.host.get();
         let role = match self.core.server_state {
             ServerState::Leader => Role::Leader,
@@ -112,11 +152,14 @@ impl Server for Node {
         State {
             stored: host.stored(&host.disk.cached),
             role,
-            commit_index: index(self.core.committed),
+            commit_index: index(api::committed(&self.core)),
             disk: Disk { durable: host.stored(&host.disk.durable), writes: writes.collect() },
-            in_contact: role == Role::Follower && self.refuses_votes(),
+            in_contact: role == Role::Follower && (self.refuses_votes() || !self.is_running),
             reads: host.reads.clone(),
-            members: members(self.core.membership_state.effective().membership()),
+            members,
+            due,
+            offered,
+            open_calls,
             backlog: host.machine.is_waiting().into(), // the rest of the queue is private
             ..State::default()
         }
@@ -131,112 +174,207 @@ impl Node {
     /// Starts a `Raft` from the disk of `host`.
     fn start(host: SharedHost) -> Self {
         let id = host.get().id;
-        let config = Arc::new(host.get().settings.config(id));
+        let config = host.get().settings.config(id).clone();
         let mut executor = Executor::new();
-        let raft = executor
-            .attempt(Raft::new(id, config, host.clone(), host.clone(), host.clone()))
+        let (raft, paused) = executor
+            .attempt(api::start(id, config, host.clone()))
             .expect("Raft::new returns")
             .unwrap_or_else(|error| panic!("Raft::new fails: {error}"));
-        let core = RaftState::default();
-        Self {
+        let is_running = paused.is_none();
+        let core = paused.or_else(|| read_core(&mut executor, &raft)).expect("RaftCore answers");
+        let mut node = Self {
             raft,
             executor,
             host,
+            core_digest: digest(format!("{core:?}")),
             core,
-            core_digest: 0,
             visible: Visible::default(),
             history: History::default(),
-            has_received_chunks: false,
-        }
+            keeps_history: false,
+            is_running,
+            is_transfer_overdue: false,
+        };
+        node.observe();
+        node
     }
 
-    /// Fires all timers, and returns how that may affect openraft's private state.
-    fn fire_timers(&mut self) -> Activity {
-        let had_chunk = self.host.get().calls.sends_snapshot(); // its timer fires after the tick
-        self.executor.fire_timers(|| self.host.get().calls.note_timer());
-        if had_chunk {
-            Activity::Other
-        } else {
-            Activity::Tick
-        }
+    fn restart(&mut self) -> Effects {
+        self.host.get().crash();
+        *self = Self::start(self.host.clone());
+        self.finish_event()
+    }
+
+    /// Makes a call, and cancels it if it does not return in this event.
+    fn attempt<F: Future<Output = bool> + 'static>(
+        &mut self,
+        call: impl FnOnce(Raft) -> F,
+    ) -> Option<bool> {
+        self.executor.attempt(call(self.raft.clone()).boxed_local())
     }
 
     /// Passes a response to the call that awaits it, or starts a task that answers a request.
     fn deliver(&mut self, from: Id, payload: &str) -> Activity {
-        match serde_json::from_str(payload).expect("the payload is one of this adapter") {
-            Payload::Response { call, response } => {
-                self.host.get().calls.resolve(from, call, response)
-            }
-            Payload::Request { round, request, .. } => {
-                let (call, request) = (digest(payload), request.into_owned());
-                let mut activity = Activity::None;
-                if let Request::Snapshot(chunk) = &request {
-                    self.catch_up();
-                    self.host.get().machine.arriving = Some(chunk.meta.clone());
-                    self.has_received_chunks |= !chunk.done;
-                    activity = Activity::Other;
+        let (round, request) =
+            match serde_json::from_str(payload).expect("a payload of this adapter") {
+                Payload::Response { call, response } => {
+                    return self.host.get().calls.resolve(from, call, response)
                 }
-                let (raft, host) = (self.raft.clone(), self.host.clone());
-                self.executor.start(async move {
-                    if let Some(response) = network::respond(&raft, request.clone()).await {
-                        let description = host.get().describe_response(&request, round, &response);
-                        host.get().send(
-                            from,
-                            description,
-                            Payload::Response { call, response }.encoded(),
-                        );
-                    }
-                });
-                activity
+                Payload::Request { round, request, .. } => (round, request.into_owned()),
+            };
+        match &request {
+            Request::Snapshot(chunk) => {
+                if !self.host.get().settings.snapshot_overtakes {
+                    self.catch_up();
+                }
+                self.host.get().machine.arriving = Some(chunk.meta.clone());
+                self.keeps_history |= !chunk.done;
+                self.answer(from, digest(payload), round, request);
+                self.catch_up(); // the rules expect a snapshot's effects in the step of its arrival
+                return Activity::Other;
             }
+            Request::Transfer { vote, .. } => {
+                if vote == self.core.vote_ref() {
+                    self.host.get().transfer_from = Some(*vote);
+                }
+                // A target that lags would campaign later, as it does if the request comes later.
+                self.attempt(|raft| api::respond(raft, request, true).map(|_| true));
+            }
+            Request::PreVote(_) => {
+                self.answer(from, digest(payload), round, request);
+                self.expect_same_vote(promises::PRE_VOTE);
+            }
+            _ => self.answer(from, digest(payload), round, request),
         }
+        Activity::None
     }
 
-    /// Empties the state machine's queue, behind which an arriving snapshot would wait.
+    fn answer(&mut self, from: Id, call: u64, round: u64, request: Request) {
+        let (raft, host, leased_to) = (self.raft.clone(), self.host.clone(), self.leased_to());
+        let task = async move {
+            let (arrived, is_direct) = {
+                let host = host.get();
+                (host.term(), host.settings.snapshot_overtakes)
+            };
+            let Some(response) = api::respond(raft, request.clone(), is_direct).await else {
+                return;
+            };
+            let host = &mut *host.get();
+            host.check_grant(&request, &response, leased_to);
+            let description = host.describe_response(&request, round, &response);
+            // A reply that has waited for a flush until a later term is lost: the rules would judge it by
+            // the log of that term.
+            let term = host.settings.terms.of(description.0.leader_id);
+            if !(arrived..host.term()).contains(&term) || api::AWAITS_APPENDS {
+                host.send(from, description, Payload::Response { call, response }.encoded());
+            }
+        };
+        self.call(format!("a request of S{from}"), Ends::Always, task.boxed_local());
+    }
+
+    /// Empties the state machine's queue.
     fn catch_up(&mut self) {
         self.host.get().machine.lags = false;
         self.host.get().machine.take_turn();
         self.executor.run();
     }
 
-    /// Runs the tasks until all wait, reads the new state, and returns the effects of the event.
-    fn finish_event(&mut self) -> Effects {
+    /// Runs the tasks and the fast writes until all wait.
+    fn run(&mut self) {
         self.executor.run();
-        let raft = self.raft.clone();
-        let core = self
-            .executor
-            .attempt(async move { raft.with_raft_state(RaftState::clone).await })
-            .expect("RaftCore answers")
-            .unwrap_or_else(|error| panic!("RaftCore has stopped: {error}"));
-        if core != self.core {
-            self.core_digest = digest(format!("{core:?}")); // some fields have no getter
-            self.core = core;
+        while self.host.get().complete_fast_writes() {
+            self.executor.run();
         }
+    }
 
+    /// Lets the server finish its work, and copies the state of its main task.
+    fn observe(&mut self) {
+        self.run();
+        if !self.is_running {
+            return;
+        }
+        let core = read_core(&mut self.executor, &self.raft).unwrap_or_else(|| {
+            self.catch_up(); // a full queue of the state machine blocks the main task
+            self.run();
+            read_core(&mut self.executor, &self.raft).expect("RaftCore answers")
+        });
+        if core == self.core {
+            return;
+        }
+        self.core_digest = digest(format!("{core:?}")); // some fields have no getter
+        let old = mem::replace(&mut self.core, core);
+        let has_stepped_down = old.server_state.is_leader() && !self.leads();
+        if has_stepped_down
+            || old.membership_state.effective() != self.core.membership_state.effective()
+        {
+            self.host.get().purges.least = 0; // a postponed purge may now wait for the next one
+                                              // The main task would put off its writes behind a closed task's read.
+            if api::AWAITS_READERS && self.host.get().faults.delayed_read.take().is_some() {
+                self.observe();
+            }
+        }
+    }
+
+    /// Checks the promises, updates the fingerprint, and returns the effects of the event.
+    fn finish_event(&mut self) -> Effects {
+        if self.is_running {
+            self.check_metrics();
+            self.check_purges();
+        }
+        self.is_transfer_overdue &= self.leads() && self.knows_of_transfer();
+        let core =
+            (self.core_digest, self.refuses_votes(), self.knows_of_transfer(), self.matching());
         let host = &mut *self.host.get();
+        host.machine.has_started = true;
         host.machine.lags = host.settings.apply_thread;
         host.machine.arriving = None;
         host.calls.forget_ended();
-        host.complete_fast_writes();
+        self.keeps_history |=
+            api::HAS_DEADLINES && (self.leads() || !host.calls.waiting.is_empty());
         let messages = mem::take(&mut host.disk.released);
-        let core = (self.core_digest, self.refuses_votes(), self.matching());
-        let clients = (host.writers, &host.reads.pending, host.reads.round);
-        let server = digest((core, host.disk.digest(), clients));
+        let clients = (host.clients.digest, &host.reads.pending, host.reads.round);
+        let server = digest((core, host.disk.digest(), clients, &host.purges));
         self.visible = Visible { server, calls: host.calls.digest() };
+        host.effects.read_ready.sort_by_key(|it| it.read); // tokio wakes watchers in random order
         Effects { messages, ..mem::take(&mut host.effects) }
     }
 
-    /// Returns whether the known leader's lease still runs. Every advance of the clock outlasts it.
-    fn refuses_votes(&self) -> bool {
-        self.core.vote_ref().committed
-            && self.core.vote_last_modified() == Some(self.executor.now())
+    fn leads(&self) -> bool {
+        self.core.server_state.is_leader()
     }
 
-    /// Returns the last index that each follower is known to hold, if the server leads.
+    /// Returns the members in force. An empty server has none, and counts as having the first ones.
+    fn members(&self) -> Members {
+        let (stored, effective) =
+            (&self.host.get().disk.cached, self.core.membership_state.effective());
+        if stored.last_log_id().is_none() && effective.log_id().is_none() {
+            return stored.base_members.clone();
+        }
+        members(effective.membership())
+    }
+
+    fn may_initialize(&self) -> bool {
+        let host = self.host.get();
+        host.disk.cached.is_pristine() && host.disk.cached.base_members.voters.contains(&host.id)
+    }
+
+    /// Reports `promise` as broken if this event has changed the stored term.
+    fn expect_same_vote(&self, promise: Promise) {
+        let host = &mut *self.host.get();
+        let (old, new) = (host.settings.terms.of(self.core.vote_ref().leader_id), host.term());
+        host.compare(promise, "the term", new, old);
+    }
+
+    /// Returns the last index that each member is known to hold, if the server leads.
     fn matching(&self) -> Option<Vec<Option<u64>>> {
         let metrics = self.raft.metrics();
         let followers = &metrics.borrow().replication;
         Some(followers.as_ref()?.values().map(|id| id.map(|id| id.index)).collect())
+    }
+
+    /// Returns whether the server has no entries to replicate.
+    fn is_replicated(&self) -> bool {
+        let last = self.host.get().disk.cached.last_log_id().map(|id| id.index);
+        self.matching().iter().flatten().all(|index| *index == last)
     }
 
     /// Returns whether a task waits in the middle of some work, with state that cannot be read.
@@ -245,7 +383,15 @@ impl Node {
         let host = self.host.get();
         !host.calls.waiting.is_empty()
             || !host.reads.pending.is_empty()
-            || host.machine.is_waiting()
-            || self.has_received_chunks
+            || host.clients.has_hidden_state()
+            || !host.machine.is_idle()
+            || self.keeps_history
     }
+}
+
+/// Returns a copy of the main task's state, or `None` if that task is blocked.
+fn read_core(executor: &mut Executor, raft: &Raft) -> Option<RaftState> {
+    let raft = raft.clone();
+    let core = executor.attempt(async move { raft.with_raft_state(RaftState::clone).await })?;
+    Some(core.unwrap_or_else(|error| panic!("RaftCore has stopped: {error}")))
 }

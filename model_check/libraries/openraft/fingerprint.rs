@@ -4,7 +4,7 @@
 //! Part of the state is private: counted votes, the ranges in flight and the queues of tasks. A
 //! hash of the events that led to that state stands in for it. The caller resets that hash whenever
 //! the server is at rest. It stops changing while a leader only repeats itself, so heartbeats lead
-//! to finitely many fingerprints.
+//! to finitely many fingerprints. Neither shortcut is taken once backoffs or short timers matter.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 

@@ -2,12 +2,17 @@
 //! openraft's tasks share it with the adapter, the program through which the checker raft-ref
 //! drives openraft one event at a time.
 
-use crate::disk::{Contents, Disk};
+use crate::api::Vote;
+use crate::checks::PurgeBounds;
+use crate::clients::Clients;
+use crate::disk::{Contents, Disk, Write};
+use crate::log_store::StorageFaults;
 use crate::machine::Machine;
 use crate::network::Calls;
 use crate::protocol::{Effects, Id, Log, Position, Reads, Stored};
 use crate::runtime::idle;
-use crate::settings::Settings;
+use crate::settings::{Durable, Settings};
+use crate::types::members;
 use std::cell::{RefCell, RefMut};
 use std::{collections::BTreeSet, rc::Rc};
 
@@ -19,8 +24,11 @@ pub struct Host {
     pub machine: Machine,
     pub calls: Calls,
     pub reads: Reads,
-    /// A hash of the commands whose clients wait for an answer.
-    pub writers: u64,
+    pub clients: Clients,
+    pub faults: StorageFaults,
+    pub purges: PurgeBounds,
+    /// The last leader that is known to have begun a transfer.
+    pub transfer_from: Option<Vote>,
     /// The outputs of the current event.
     pub effects: Effects,
     /// The terms in which the server has granted a vote. A stored `Vote` does not say so: it is also
@@ -34,13 +42,18 @@ impl Host {
         self.settings.terms.of(self.disk.cached.vote.leader_id)
     }
 
-    /// Discards all that a crash loses, and restores the state machine from the durable snapshot.
+    /// Discards all that a crash loses, and restores the state machine from the disk.
     pub fn crash(&mut self) {
-        self.disk = Disk::holding(self.disk.durable.clone());
-        self.machine = Machine::restored(self.disk.durable.snapshot.clone());
-        self.calls.waiting.clear();
+        let mut stored = self.disk.durable.clone();
+        if self.settings.durable == Durable::StateMachine {
+            stored.snapshot = None;
+        }
+        self.machine = Machine::restored(&stored);
+        self.purges = PurgeBounds::at_start(&stored);
+        self.disk = Disk::holding(stored);
+        self.calls.crash();
         self.reads.pending.clear();
-        self.writers = 0;
+        (self.clients, self.faults, self.transfer_from) = Default::default();
         let term = self.term();
         self.granted.retain(|&granted| granted == term);
     }
@@ -50,36 +63,49 @@ impl Host {
     }
 
     /// Completes the writes that raft-ref may not delay: all without `slow_disk`, and otherwise
-    /// those of a leader that no message has overtaken.
+    /// those that a leader awaits, unless a message has overtaken them. Returns whether there was any.
     ///
     /// The library has waited for such a write, so a crash during it equals a crash before the
     /// event. Delaying it would falsely show a leader that loses entries and goes on leading, since
-    /// an openraft leader resumes its role after a restart.
-    pub fn complete_fast_writes(&mut self) {
-        let leads = |disk: &Contents| disk.vote.committed && disk.vote.leader_id.node_id == self.id;
-        while let Some(write) = self.disk.writes.front() {
-            let is_of_leader = leads(&self.disk.cached) || leads(&self.disk.durable);
-            if self.settings.slow_disk && (write.is_overtaken || !is_of_leader) {
-                return;
+    /// a leader of openraft 0.9 resumes its role after a restart.
+    pub fn complete_fast_writes(&mut self) -> bool {
+        let (disk, mut has_completed) = (&mut self.disk, false);
+        while let Some(write) = disk.writes.front() {
+            let is_fast = (disk.cached.is_of_leader(self.id) || disk.durable.is_of_leader(self.id))
+                && !write.is_overtaken
+                && disk.writes.iter().any(Write::is_awaited);
+            if self.settings.slow_disk && !is_fast {
+                break;
             }
-            self.disk.complete_write();
+            disk.complete_write();
+            has_completed = true;
         }
+        has_completed
     }
 
     /// Returns the term, vote and log of `contents` in raft-ref's form.
     pub fn stored(&self, contents: &Contents) -> Stored {
         let (terms, leader) = (self.settings.terms, contents.vote.leader_id);
         let has_voted = leader.node_id == self.id || self.granted.contains(&terms.of(leader));
-        let base = terms.position(contents.purged);
         let mut log = Log::default();
-        contents.log.range(1..).for_each(|(_, entry)| terms.push(&mut log, entry));
+        // A log that ends before the stored snapshot is void: `Raft::new` purges it.
+        let (base, base_members) = match contents.recovered() {
+            Some(meta) if meta.last_log_id > contents.last_log_id() => {
+                (meta.last_log_id, members(meta.last_membership.membership()))
+            }
+            _ => {
+                contents.log.range(1..).for_each(|(_, entry)| terms.push(&mut log, entry));
+                (contents.purged, contents.base_members.clone())
+            }
+        };
+        let base = terms.position(base);
         Stored {
             current_term: terms.of(leader),
             voted_for: has_voted.then_some(leader.node_id),
             log,
             snapshot_index: base.index,
             snapshot_term: base.term,
-            snapshot_members: self.settings.membership.then(|| contents.base_members.clone()),
+            snapshot_members: self.settings.membership.then_some(base_members),
         }
     }
 }
@@ -92,16 +118,24 @@ impl SharedHost {
     /// Returns the host of a new server, whose log begins after `snapshot`.
     pub fn new(id: Id, mut settings: Settings, snapshot: Position) -> Self {
         settings.terms.first = snapshot.term;
-        let disk = match snapshot.index {
-            0 => Disk::initialized(&settings.initial_members, snapshot.term),
-            _ => Disk::compacted(&settings.initial_members, snapshot),
+        let initial = &settings.initial_members;
+        // Only one voter starts empty: once it has voted, it cannot campaign without entry 0.
+        let is_empty = settings.initialize && (id == 1 || initial.get_node(&id).is_none());
+        let mut stored = match (snapshot.index, snapshot.term) {
+            (0, 0) if is_empty => Contents::empty(initial, 0),
+            (0, term) => Contents::initialized(initial, term),
+            _ => Contents::compacted(initial, snapshot),
         };
+        stored.machine = stored.snapshot.clone().filter(|_| settings.durable != Durable::Snapshot);
         Self(Rc::new(RefCell::new(Host {
             id,
-            machine: Machine::restored(disk.durable.snapshot.clone()),
-            disk,
+            machine: Machine::restored(&stored),
+            purges: PurgeBounds::at_start(&stored),
+            disk: Disk::holding(stored),
             settings,
-            writers: 0,
+            clients: Clients::default(),
+            faults: StorageFaults::default(),
+            transfer_from: None,
             calls: Calls::default(),
             reads: Reads::default(),
             effects: Effects::default(),

@@ -1,40 +1,43 @@
 //! The state machine of the adapter, the program through which the checker raft-ref drives openraft
-//! one event at a time.
+//! one event at a time. The module `api` implements openraft's traits with it.
 //!
-//! It lives in memory, and has durable snapshots. Its only data is the last applied index: entries
-//! are reported to raft-ref, which checks them. raft-ref may also delay each batch of entries, to
-//! simulate a slow apply thread.
+//! Its only data is the last applied index: entries are reported to raft-ref, which checks them.
+//! raft-ref may delay each batch of entries, and the building of each snapshot.
 
-use crate::host::SharedHost;
+use crate::api::{self, Entry, LogId, SnapshotMeta, StoredMembership};
+use crate::disk::Contents;
+use crate::host::{Host, SharedHost};
+use crate::log_store::Operation;
 use crate::protocol::Applied;
-use crate::types::{index, Entry, LogId, SnapshotMeta, StorageResult, StoredMembership, Types};
+use crate::settings::Durable;
+use crate::types::{index, membership_in};
 use futures::channel::oneshot;
-use openraft::entry::RaftPayload;
-use openraft::storage::RaftStateMachine;
-use openraft::{RaftSnapshotBuilder, Snapshot};
-use std::io::Cursor;
+use std::io;
 
 /// The size of a snapshot's data, which is its last index.
 pub const SNAPSHOT_BYTES: u64 = size_of::<u64>() as u64;
-
-type Data = Box<Cursor<Vec<u8>>>;
 
 /// The volatile state of the state machine.
 #[derive(Default)]
 pub struct Machine {
     pub applied: Option<LogId>,
-    membership: StoredMembership,
+    pub membership: StoredMembership,
+    /// Whether `Raft::new` has returned.
+    pub has_started: bool,
     /// Whether each batch of entries waits for `take_turn`.
     pub lags: bool,
     waiting: Option<oneshot::Sender<()>>,
+    /// A snapshot builder, which goes on when this is dropped.
+    pub building: Option<oneshot::Sender<()>>,
     /// The snapshot that is delivered in this event.
     pub arriving: Option<SnapshotMeta>,
 }
 
 impl Machine {
-    /// Returns the state machine of a server that starts from `snapshot`.
-    pub fn restored(snapshot: Option<SnapshotMeta>) -> Self {
-        let meta = snapshot.unwrap_or_default();
+    /// Returns the state machine that the application passes to `Raft::new`.
+    pub fn restored(stored: &Contents) -> Self {
+        let meta = if api::LOADS_SNAPSHOT { stored.machine.as_ref() } else { stored.recovered() };
+        let meta = meta.cloned().unwrap_or_default();
         Self { applied: meta.last_log_id, membership: meta.last_membership, ..Self::default() }
     }
 
@@ -42,90 +45,111 @@ impl Machine {
         self.waiting.is_some()
     }
 
+    pub fn is_idle(&self) -> bool {
+        self.waiting.is_none() && self.building.is_none()
+    }
+
     /// Lets the waiting batch of entries, if any, be applied.
     pub fn take_turn(&mut self) {
-        if let Some(batch) = self.waiting.take() {
-            let _ = batch.send(());
-        }
+        self.waiting = None;
     }
 }
 
 /// Returns the data that the snapshot with this metadata must have.
-fn data(meta: &SnapshotMeta) -> Vec<u8> {
+pub fn data(meta: &SnapshotMeta) -> Vec<u8> {
     index(meta.last_log_id).to_le_bytes().to_vec()
 }
 
-fn snapshot(meta: SnapshotMeta) -> Snapshot<Types> {
-    Snapshot { snapshot: Box::new(Cursor::new(data(&meta))), meta }
-}
-
-impl RaftStateMachine<Types> for SharedHost {
-    type SnapshotBuilder = SnapshotBuilder;
-
-    async fn applied_state(&mut self) -> StorageResult<(Option<LogId>, StoredMembership)> {
-        let machine = &self.get().machine;
-        Ok((machine.applied, machine.membership.clone()))
+impl Host {
+    /// Applies an entry, and returns its index as the response for the client.
+    pub fn apply(&mut self, entry: &Entry) -> u64 {
+        let id = entry.log_id;
+        self.machine.applied = Some(id);
+        if let Some(membership) = membership_in(entry) {
+            self.machine.membership = StoredMembership::new(Some(id), membership.clone());
+        }
+        if id.index > 0 {
+            let entry = self.settings.terms.entry(entry);
+            self.effects.applied.push(Applied { index: id.index, entry });
+        }
+        if self.settings.durable != Durable::Snapshot {
+            let meta = self.captured();
+            self.disk.amend(Some(id), |stored| stored.machine = Some(meta.clone()));
+        }
+        id.index
     }
 
-    async fn apply<I: IntoIterator<Item = Entry>>(&mut self, entries: I) -> StorageResult<Vec<()>> {
+    fn captured(&self) -> SnapshotMeta {
+        api::snapshot_meta(self.id, self.machine.applied, self.machine.membership.clone())
+    }
+}
+
+impl SharedHost {
+    /// Waits until a batch of entries may be applied.
+    pub async fn turn_to_apply(&self) -> io::Result<()> {
         if self.get().machine.lags {
             let (sender, turn) = oneshot::channel();
             self.get().machine.waiting = Some(sender);
             let _ = turn.await;
         }
-        let mut host = self.get();
-        let apply = |entry: Entry| {
-            let id = entry.log_id;
-            host.machine.applied = Some(id);
-            if let Some(membership) = entry.get_membership() {
-                host.machine.membership = StoredMembership::new(Some(id), membership.clone());
-            }
-            if id.index > 0 {
-                let entry = host.settings.terms.entry(&entry);
-                host.effects.applied.push(Applied { index: id.index, entry });
-            }
-        };
-        Ok(entries.into_iter().map(apply).collect())
+        self.attempt(Operation::Apply)
     }
 
-    async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
-        let host = self.get();
-        let meta = SnapshotMeta {
-            last_log_id: host.machine.applied,
-            last_membership: host.machine.membership.clone(),
-            snapshot_id: format!("{}-{}", host.id, index(host.machine.applied)),
-        };
-        SnapshotBuilder { host: self.clone(), meta }
+    pub fn builder(&self) -> SnapshotBuilder {
+        SnapshotBuilder { host: self.clone(), meta: self.get().captured() }
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> StorageResult<Data> {
-        Ok(Data::default())
-    }
-
-    async fn install_snapshot(&mut self, meta: &SnapshotMeta, received: Data) -> StorageResult {
-        assert_eq!(received.into_inner(), data(meta), "the received snapshot is corrupt");
-        self.write(|stored| stored.snapshot = Some(meta.clone())).await;
-        let mut host = self.get();
-        host.machine.applied = meta.last_log_id;
-        host.machine.membership = meta.last_membership.clone();
-        host.effects.restored = Some(host.settings.terms.position(meta.last_log_id));
+    pub async fn install(&self, meta: &SnapshotMeta, received: &[u8]) -> io::Result<()> {
+        assert_eq!(received, data(meta), "the received snapshot is corrupt");
+        self.attempt(Operation::InstallSnapshot)?;
+        if self.get().machine.has_started {
+            let is_durable = self.get().settings.durable != Durable::Snapshot;
+            self.write(|stored| {
+                stored.snapshot = Some(meta.clone());
+                stored.machine = is_durable.then(|| meta.clone());
+            })
+            .await;
+            let mut host = self.get();
+            host.effects.restored = Some(host.settings.terms.position(meta.last_log_id));
+            host.purges.request(meta.last_log_id);
+        }
+        let machine = &mut self.get().machine;
+        (machine.applied, machine.membership) = (meta.last_log_id, meta.last_membership.clone());
         Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> StorageResult<Option<Snapshot<Types>>> {
-        Ok(self.get().disk.cached.snapshot.clone().map(snapshot))
+    pub fn current_snapshot(&self) -> io::Result<Option<SnapshotMeta>> {
+        self.attempt(Operation::GetSnapshot)?;
+        Ok(self.get().disk.cached.snapshot.clone())
     }
 }
 
-/// The state captured for a snapshot, which `build_snapshot` writes to the disk.
+/// The state captured for a snapshot.
 pub struct SnapshotBuilder {
     host: SharedHost,
     meta: SnapshotMeta,
 }
 
-impl RaftSnapshotBuilder<Types> for SnapshotBuilder {
-    async fn build_snapshot(&mut self) -> StorageResult<Snapshot<Types>> {
-        self.host.write(|stored| stored.snapshot = Some(self.meta.clone())).await;
-        Ok(snapshot(self.meta.clone()))
+impl SnapshotBuilder {
+    /// Stores the snapshot, unless a later one was installed meanwhile.
+    pub async fn build(&self) -> io::Result<SnapshotMeta> {
+        let (host, last) = (&self.host, self.meta.last_log_id);
+        let has_started = host.get().machine.has_started;
+        if has_started && host.get().settings.slow_snapshots {
+            let (sender, turn) = oneshot::channel();
+            host.get().machine.building = Some(sender);
+            let _ = turn.await;
+        }
+        host.attempt(Operation::BuildSnapshot)?;
+        if has_started {
+            host.get().note_built_snapshot(last);
+        }
+        host.write(|stored| {
+            if stored.snapshot_end() <= last {
+                stored.snapshot = Some(self.meta.clone());
+            }
+        })
+        .await;
+        Ok(self.meta.clone())
     }
 }

@@ -6,12 +6,10 @@
 //! is a number that a request carries and its reply echoes. It shows that the reply was sent after
 //! a read began.
 
+use crate::api::{self, AppendRequest, LogId, SnapshotMeta, Vote, VoteRequest, VoteResponse};
 use crate::host::Host;
-use crate::protocol::{Body, Id, Message};
-use crate::types::{index, members, Types, Vote};
-use openraft::error::InstallSnapshotError;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
-use openraft::raft::{InstallSnapshotRequest, InstallSnapshotResponse};
+use crate::protocol::{Body, Id, Message, Position};
+use crate::types::{index, members};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
@@ -31,17 +29,42 @@ impl Payload<'_> {
 
 #[derive(Clone, Serialize, Deserialize)]
 pub enum Request {
-    Vote(VoteRequest<Id>),
-    Append(AppendEntriesRequest<Types>),
-    Snapshot(InstallSnapshotRequest<Types>),
+    Vote(VoteRequest),
+    PreVote(VoteRequest),
+    Append(AppendRequest),
+    Snapshot(Chunk),
+    Transfer { vote: Vote, target: Id, last: Option<LogId> },
+}
+
+/// A snapshot, or a part of it.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Chunk {
+    pub vote: Vote,
+    pub meta: SnapshotMeta,
+    pub offset: u64,
+    pub data: Vec<u8>,
+    pub done: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Response {
-    Vote(VoteResponse<Id>),
-    Append(AppendEntriesResponse<Id>),
-    Snapshot(InstallSnapshotResponse<Id>),
-    WrongChunk(InstallSnapshotError),
+    Vote(VoteResponse),
+    Append(Appended),
+    Snapshot(Vote),
+    /// An `InstallSnapshotError`, which only 0.9 has.
+    WrongChunk(serde_json::Value),
+}
+
+/// The response to an AppendEntries, for which each API has another type.
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Appended {
+    UpTo(Option<LogId>),
+    Conflict { at: Option<LogId>, hint: Option<Vec<LogId>> },
+    HigherVote(Vote),
+}
+
+pub fn last_of(request: &AppendRequest) -> Option<LogId> {
+    request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id)
 }
 
 /// A message in the terms of the paper: the vote that determines its term, and its other fields.
@@ -66,11 +89,17 @@ impl Host {
                 let body = Body::RequestVote {
                     last_log_index: last.index,
                     last_log_term: last.term,
-                    by_transfer: false,
+                    by_transfer: api::is_by_transfer(request),
                     committed: None,
                 };
                 (request.vote, body)
             }
+            Request::PreVote(request) => {
+                let Position { index: last_log_index, term: last_log_term } =
+                    terms.position(request.last_log_id);
+                (request.vote, Body::PreVote { last_log_index, last_log_term, committed: None })
+            }
+            Request::Transfer { vote, .. } => (*vote, Body::TimeoutNow),
             Request::Append(request) => {
                 let previous = terms.position(request.prev_log_id);
                 let body = Body::AppendEntries {
@@ -82,7 +111,7 @@ impl Host {
                 };
                 (request.vote, body)
             }
-            Request::Snapshot(InstallSnapshotRequest { vote, meta, .. }) => {
+            Request::Snapshot(Chunk { vote, meta, .. }) => {
                 let last = terms.position(meta.last_log_id);
                 let membership = meta.last_membership.membership();
                 let body = Body::InstallSnapshot {
@@ -111,20 +140,23 @@ impl Host {
         };
         let refusal = |round| Body::AppendEntriesReply { success: false, match_index: 0, round };
         match (request, response) {
+            (
+                Request::PreVote(request),
+                &Response::Vote(VoteResponse { vote, vote_granted, .. }),
+            ) => {
+                let vote = if vote_granted { request.vote } else { vote };
+                (vote, Body::PreVoteReply { vote_granted, committed: None })
+            }
             (_, &Response::Vote(VoteResponse { vote, vote_granted, .. })) => {
                 (vote, Body::RequestVoteReply { vote_granted, committed: None })
             }
-            (Request::Append(request), Response::Append(response)) => {
-                let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
-                match *response {
-                    AppendEntriesResponse::Success => (request.vote, ack(last, round)),
-                    AppendEntriesResponse::PartialSuccess(last) => (request.vote, ack(last, round)),
-                    AppendEntriesResponse::Conflict => (request.vote, refusal(round)),
-                    AppendEntriesResponse::HigherVote(vote) => (vote, refusal(0)),
-                }
-            }
-            (Request::Snapshot(request), Response::Snapshot(response))
-                if request.done && response.vote <= request.vote =>
+            (Request::Append(request), Response::Append(response)) => match *response {
+                Appended::UpTo(last) => (request.vote, ack(last, round)),
+                Appended::Conflict { .. } => (request.vote, refusal(round)),
+                Appended::HigherVote(vote) => (vote, refusal(0)),
+            },
+            (Request::Snapshot(request), Response::Snapshot(vote))
+                if request.done && *vote <= request.vote =>
             {
                 (request.vote, ack(request.meta.last_log_id, 0))
             }

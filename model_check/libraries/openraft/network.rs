@@ -1,24 +1,27 @@
-//! Implements openraft's network for the adapter, the program through which the checker raft-ref
+//! The simulated network of the adapter, the program through which the checker raft-ref
 //! drives openraft one event at a time.
 //!
 //! An RPC becomes two messages, which raft-ref may delay, lose or repeat. The calling task waits
-//! until the response is delivered, or until its own timeout fires.
+//! until the response is delivered, or until the call fails or times out.
 
+use crate::api::{self, AppendRequest, Types, Vote, VoteResponse};
 use crate::fingerprint::{digest, Activity};
 use crate::host::SharedHost;
-use crate::messages::{Payload, Request, Response};
+use crate::messages::{Appended, Payload, Request, Response};
 use crate::protocol::Id;
-use crate::types::{Raft, Types};
 use futures::channel::oneshot;
-use openraft::error::{Infallible, InstallSnapshotError, RPCError, RaftError, RemoteError};
-use openraft::network::RPCOption;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
-use openraft::raft::{InstallSnapshotRequest, InstallSnapshotResponse};
-use openraft::{EmptyNode, RaftNetwork, RaftNetworkFactory, Vote};
+use openraft::{EmptyNode, RaftNetworkFactory};
 use std::borrow::Cow;
-use std::collections::{btree_map::Entry, BTreeMap};
+use std::collections::{btree_map::Entry, BTreeMap, BTreeSet};
+use std::mem;
 
-type CallResult<T, E = Infallible> = Result<T, RPCError<Id, EmptyNode, RaftError<Id, E>>>;
+/// The reason why a call has no response.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Failure {
+    Network,
+    /// It makes the caller back off.
+    Unreachable,
+}
 
 /// The RPCs of a server that await a response.
 ///
@@ -31,19 +34,43 @@ pub struct Calls {
     epochs: BTreeMap<Id, u64>,
     /// The open calls, by peer and hash of the payload.
     pub waiting: BTreeMap<(Id, u64), Call>,
+    /// The peers that have answered no AppendEntries since they were unreachable.
+    unreachable: BTreeSet<Id>,
+    /// Whether the transport sends only the first entry of the next batch.
+    pub cuts_next_batch: bool,
+    /// Whether it refuses the next batch as too large.
+    pub refuses_next_batch: bool,
 }
 
 /// An RPC that awaits its response.
 pub struct Call {
-    caller: oneshot::Sender<Response>,
+    caller: oneshot::Sender<Result<Response, Failure>>,
     is_heartbeat: bool,
     /// The sender's vote, if the request is a chunk of a snapshot.
-    chunk_vote: Option<Vote<Id>>,
+    chunk_vote: Option<Vote>,
     /// Whether a timer has fired since the call began. A tick queues a heartbeat behind it.
     has_seen_timer: bool,
 }
 
 impl Calls {
+    pub fn crash(&mut self) {
+        *self = Self { epochs: mem::take(&mut self.epochs), ..Self::default() };
+    }
+
+    /// Fails the open calls to `peer`, or to all peers.
+    pub fn fail(&mut self, peer: Option<Id>, failure: Failure) {
+        for (key, call) in mem::take(&mut self.waiting) {
+            if peer.is_some_and(|peer| peer != key.0) {
+                self.waiting.insert(key, call);
+                continue;
+            }
+            if failure == Failure::Unreachable {
+                self.unreachable.insert(key.0);
+            }
+            let _ = call.caller.send(Err(failure));
+        }
+    }
+
     fn epoch(&mut self, peer: Id) -> &mut u64 {
         self.epochs.entry(peer).or_default()
     }
@@ -65,12 +92,15 @@ impl Calls {
     /// Passes a response to its caller, unless the call has ended. Returns how that may affect
     /// openraft's private state.
     pub fn resolve(&mut self, peer: Id, call: u64, response: Response) -> Activity {
-        if self.would_depose_later(peer, call, &response) {
+        if api::HEARTBEATS_SHARE_A_TASK && self.would_depose_later(peer, call, &response) {
             return Activity::None;
         }
         let Some(call) = self.waiting.remove(&(peer, call)) else { return Activity::None };
-        let is_success = matches!(response, Response::Append(AppendEntriesResponse::Success));
-        let _ = call.caller.send(response);
+        let is_success = matches!(response, Response::Append(Appended::UpTo(_)));
+        if matches!(response, Response::Append(_)) {
+            self.unreachable.remove(&peer);
+        }
+        let _ = call.caller.send(Ok(response));
         if call.is_heartbeat && is_success {
             return Activity::HeartbeatAnswered;
         }
@@ -79,14 +109,14 @@ impl Calls {
     }
 
     /// Returns whether a response refuses a snapshot chunk with a higher vote, while another call
-    /// to that peer is open. openraft would queue it until that call ends, and then change its term
+    /// to that peer is open or backs off. openraft would queue it until then, and change its term
     /// in a step without a message. So it is dropped: a later delivery has the same effect.
     fn would_depose_later(&self, peer: Id, call: u64, response: &Response) -> bool {
         let Response::Snapshot(response) = response else { return false };
         let vote = self.waiting.get(&(peer, call)).and_then(|call| call.chunk_vote);
         let mut calls = self.waiting.range((peer, 0)..=(peer, u64::MAX));
-        vote.is_some_and(|vote| response.vote > vote)
-            && calls.any(|(_, other)| other.chunk_vote.is_none())
+        vote.is_some_and(|vote| *response > vote)
+            && (self.unreachable.contains(&peer) || calls.any(|(_, it)| it.chunk_vote.is_none()))
     }
 
     pub fn note_timer(&mut self) {
@@ -118,13 +148,35 @@ impl RaftNetworkFactory<Types> for SharedHost {
 
 /// The connection to one peer.
 pub struct Client {
-    host: SharedHost,
-    peer: Id,
+    pub host: SharedHost,
+    pub peer: Id,
 }
 
 impl Client {
+    /// Sends a request, and waits for its response.
+    pub async fn call(&self, request: Request) -> Result<Response, Failure> {
+        self.send(request).await.unwrap_or(Err(Failure::Network))
+    }
+
+    pub async fn ask_for_vote(&self, request: Request) -> Result<VoteResponse, Failure> {
+        match self.call(request).await? {
+            Response::Vote(response) => Ok(response),
+            other => unreachable!("{other:?} answers a VoteRequest"),
+        }
+    }
+
+    pub async fn append(&self, mut request: AppendRequest) -> Result<Appended, Failure> {
+        if request.entries.len() > 1 && mem::take(&mut self.host.get().calls.cuts_next_batch) {
+            request.entries.truncate(1);
+        }
+        match self.call(Request::Append(request)).await? {
+            Response::Append(response) => Ok(response),
+            other => unreachable!("{other:?} answers an AppendEntriesRequest"),
+        }
+    }
+
     /// Sends a request, and returns the future of its response.
-    fn call(&self, request: Request) -> oneshot::Receiver<Response> {
+    pub fn send(&self, request: Request) -> oneshot::Receiver<Result<Response, Failure>> {
         let (caller, response) = oneshot::channel();
         let mut host = self.host.get();
         let call = Call {
@@ -137,60 +189,11 @@ impl Client {
             },
             has_seen_timer: false,
         };
+        host.check_limits(&request);
         let round = host.reads.round;
         let payload = host.calls.begin(self.peer, round, &request, call);
         let description = host.describe_request(&request, round);
         host.send(self.peer, description, payload);
         response
-    }
-}
-
-impl RaftNetwork<Types> for Client {
-    async fn vote(
-        &mut self,
-        request: VoteRequest<Id>,
-        _: RPCOption,
-    ) -> CallResult<VoteResponse<Id>> {
-        match self.call(Request::Vote(request)).await {
-            Ok(Response::Vote(response)) => Ok(response),
-            other => unreachable!("{other:?} answers a VoteRequest"),
-        }
-    }
-
-    async fn append_entries(
-        &mut self,
-        request: AppendEntriesRequest<Types>,
-        _: RPCOption,
-    ) -> CallResult<AppendEntriesResponse<Id>> {
-        match self.call(Request::Append(request)).await {
-            Ok(Response::Append(response)) => Ok(response),
-            other => unreachable!("{other:?} answers an AppendEntriesRequest"),
-        }
-    }
-
-    async fn install_snapshot(
-        &mut self,
-        request: InstallSnapshotRequest<Types>,
-        _: RPCOption,
-    ) -> CallResult<InstallSnapshotResponse<Id>, InstallSnapshotError> {
-        match self.call(Request::Snapshot(request)).await {
-            Ok(Response::Snapshot(response)) => Ok(response),
-            Ok(Response::WrongChunk(error)) => {
-                Err(RemoteError::new(self.peer, RaftError::APIError(error)).into())
-            }
-            other => unreachable!("{other:?} answers an InstallSnapshotRequest"),
-        }
-    }
-}
-
-/// Passes a request to its receiver, and returns the response, or `None` if the `Raft` has stopped.
-pub async fn respond(raft: &Raft, request: Request) -> Option<Response> {
-    match request {
-        Request::Vote(request) => raft.vote(request).await.ok().map(Response::Vote),
-        Request::Append(request) => raft.append_entries(request).await.ok().map(Response::Append),
-        Request::Snapshot(request) => match raft.install_snapshot(request).await {
-            Ok(response) => Some(Response::Snapshot(response)),
-            Err(error) => error.into_api_error().map(Response::WrongChunk),
-        },
     }
 }

@@ -1,27 +1,19 @@
-//! A deterministic `AsyncRuntime`, in place of tokio. Its tasks run, and its clock moves, only on a
-//! call from the adapter, the program through which the checker raft-ref drives openraft one event
-//! at a time.
-//!
-//! openraft also uses tokio's channels and `select!`, which need no tokio runtime. Two `select!`s
-//! choose at random, but only if their timers fire: those of `Raft::wait`, after 100 years, and of
-//! the backoff from an `Unreachable` error, which the simulated network never returns.
+//! A deterministic executor and clock, in place of tokio. Its tasks run, and its clock moves, only
+//! on a call from the adapter, the program through which the checker raft-ref drives openraft one
+//! event at a time. The module `api` makes an `AsyncRuntime` of it.
 
-use futures::channel::oneshot::{self, Canceled, Receiver};
+use futures::channel::oneshot::{self, Receiver};
 use futures::executor::{LocalPool, LocalSpawner};
 use futures::future::{FutureExt, LocalBoxFuture};
 use futures::task::LocalSpawnExt;
-use openraft::async_runtime::AsyncOneshotSendExt;
-use openraft::{AsyncRuntime, Instant as _};
-use rand::{rngs::StdRng, SeedableRng};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::task::{Context, Poll};
 use std::{fmt, future::Future, pin::Pin, rc::Rc, time::Duration};
 
-/// The step by which the clock advances. It exceeds every timeout and lease of the default
-/// `Config`.
-const LONG_TIME: Duration = Duration::from_secs(10);
+/// A time that exceeds every timeout and lease of the default `Config`.
+pub const LONG_TIME: Duration = Duration::from_secs(10);
 /// The longest sleep that ends within its event, such as the pause between two snapshot chunks.
 const SHORT_TIME: Duration = Duration::from_millis(10);
 
@@ -88,15 +80,13 @@ impl Executor {
         self.scheduler.now.get()
     }
 
-    /// Advances the clock, so that all leases expire. Timers become due, but do not fire yet.
-    pub fn advance_clock(&mut self) {
-        self.scheduler.now.set(self.now() + LONG_TIME);
+    /// Advances the clock. Timers become due, but do not fire yet.
+    pub fn advance_clock(&mut self, time: Duration) {
+        self.scheduler.now.set(self.now() + time);
     }
 
-    /// Advances the clock, and fires the due timers in order: all RPCs time out, and openraft's
-    /// ticker ticks once.
+    /// Fires the due timers in order.
     pub fn fire_timers(&mut self, before_each: impl Fn()) {
-        self.advance_clock();
         let mut timers = self.scheduler.timers.take();
         timers.retain(|(_, timer)| !timer.is_canceled());
         timers.sort_by_key(|(deadline, _)| *deadline);
@@ -117,68 +107,43 @@ pub async fn idle() {
     let _ = receiver.await;
 }
 
-/// The runtime that openraft is configured with. It forwards to the running server's `Executor`.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct SteppedRuntime;
+/// Returns the running server's time, after advancing it by `step`.
+pub fn read_clock(step: Duration) -> Instant {
+    let clock = &current().now;
+    clock.set(clock.get() + step);
+    clock.get()
+}
 
-impl AsyncRuntime for SteppedRuntime {
-    type JoinError = Canceled;
-    type JoinHandle<T: 'static> = Receiver<T>;
-    type Sleep = LocalBoxFuture<'static, ()>;
-    type Instant = Instant;
-    type TimeoutError = &'static str;
-    type Timeout<R, F: Future<Output = R>> = Timeout<F>;
-    type ThreadLocalRng = StdRng;
-    type OneshotSender<T> = Sender<T>;
-    type OneshotReceiverError = Canceled;
-    type OneshotReceiver<T> = Receiver<T>;
+pub fn spawn<F: Future + 'static>(future: F) -> Receiver<F::Output> {
+    let (sender, receiver) = oneshot::channel();
+    let task = future.map(|output| drop(sender.send(output)));
+    current().spawner.spawn_local(task).expect("the pool exists");
+    receiver
+}
 
-    fn spawn<F: Future + 'static>(future: F) -> Receiver<F::Output> {
-        let (sender, receiver) = oneshot::channel();
-        let task = future.map(|output| drop(sender.send(output)));
-        current().spawner.spawn_local(task).expect("the pool exists");
-        receiver
+pub type Sleep = LocalBoxFuture<'static, ()>;
+
+pub fn sleep(duration: Duration) -> Sleep {
+    if duration <= SHORT_TIME {
+        return idle().boxed_local();
     }
+    sleep_until(read_clock(Duration::ZERO) + duration)
+}
 
-    fn sleep(duration: Duration) -> Self::Sleep {
-        if duration <= SHORT_TIME {
-            return idle().boxed_local();
-        }
-        Self::sleep_until(Instant::now() + duration)
-    }
+pub fn sleep_until(deadline: Instant) -> Sleep {
+    let (sender, receiver) = oneshot::channel();
+    current().timers.borrow_mut().push((deadline, sender));
+    receiver.map(drop).boxed_local()
+}
 
-    fn sleep_until(deadline: Instant) -> Self::Sleep {
-        let (sender, receiver) = oneshot::channel();
-        current().timers.borrow_mut().push((deadline, sender));
-        receiver.map(drop).boxed_local()
-    }
-
-    fn timeout<R, F: Future<Output = R>>(duration: Duration, future: F) -> Timeout<F> {
-        Self::timeout_at(Instant::now() + duration, future)
-    }
-
-    fn timeout_at<R, F: Future<Output = R>>(deadline: Instant, future: F) -> Timeout<F> {
-        Timeout { future: Box::pin(future), timer: Self::sleep_until(deadline) }
-    }
-
-    fn is_panic(_: &Canceled) -> bool {
-        false // a panic unwinds through the executor, and fails the event
-    }
-
-    fn thread_rng() -> StdRng {
-        StdRng::seed_from_u64(0)
-    }
-
-    fn oneshot<T>() -> (Sender<T>, Receiver<T>) {
-        let (sender, receiver) = oneshot::channel();
-        (Sender(sender), receiver)
-    }
+pub fn timeout_at<F>(deadline: Instant, future: F) -> Timeout<F> {
+    Timeout { future: Box::pin(future), timer: sleep_until(deadline) }
 }
 
 /// A future that fails if its timer fires before it is ready.
 pub struct Timeout<F> {
     future: Pin<Box<F>>,
-    timer: LocalBoxFuture<'static, ()>,
+    timer: Sleep,
 }
 
 impl<F: Future> Future for Timeout<F> {
@@ -192,29 +157,9 @@ impl<F: Future> Future for Timeout<F> {
     }
 }
 
-pub struct Sender<T>(oneshot::Sender<T>);
-
-impl<T> AsyncOneshotSendExt<T> for Sender<T> {
-    fn send(self, value: T) -> Result<(), T> {
-        self.0.send(value)
-    }
-}
-
-impl<T> fmt::Debug for Sender<T> {
-    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
 /// A time on a server's simulated clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Instant(Duration);
-
-impl openraft::Instant for Instant {
-    fn now() -> Self {
-        current().now.get()
-    }
-}
+pub struct Instant(pub Duration);
 
 /// Omits the time, which must not enter a fingerprint.
 impl fmt::Debug for Instant {

@@ -1,25 +1,15 @@
-//! Names openraft's types, and converts them to the terms of the Raft paper, in which the checker
-//! raft-ref compares a server with the rules of Raft.
+//! Converts openraft's types to the terms of the Raft paper, in which the checker raft-ref compares
+//! a server with the rules of Raft.
 //!
-//! openraft's log begins at index 0, with the initial members. Every server starts with that entry,
-//! and raft-ref sees it as `snapshot_members`. So indexes need no translation.
+//! openraft's log begins at index 0, with the initial members. raft-ref sees that entry as
+//! `snapshot_members`, so indexes need no translation.
 
+use crate::api::{Entry, LeaderId, LogId};
 use crate::protocol::{self, Id, Members, Position};
-use crate::runtime::{Instant, SteppedRuntime};
-use openraft::{EmptyNode, EntryPayload, LeaderId};
-use std::io::Cursor;
+use openraft::{EmptyNode, EntryPayload};
+use std::collections::{BTreeMap, BTreeSet};
 
-openraft::declare_raft_types!(pub Types: R = (), Node = EmptyNode, AsyncRuntime = SteppedRuntime);
-
-pub type Raft = openraft::Raft<Types>;
-pub type RaftState = openraft::RaftState<Id, EmptyNode, Instant>;
-pub type Entry = openraft::Entry<Types>;
-pub type LogId = openraft::LogId<Id>;
-pub type Vote = openraft::Vote<Id>;
 pub type Membership = openraft::Membership<Id, EmptyNode>;
-pub type StoredMembership = openraft::StoredMembership<Id, EmptyNode>;
-pub type SnapshotMeta = openraft::SnapshotMeta<Id, EmptyNode>;
-pub type StorageResult<T = ()> = Result<T, openraft::StorageError<Id>>;
 
 /// The mapping from openraft's terms to those of the paper.
 ///
@@ -34,7 +24,7 @@ pub struct Terms {
 
 impl Terms {
     /// Returns the paper's term for a leader.
-    pub fn of(self, leader: LeaderId<Id>) -> u64 {
+    pub fn of(self, leader: LeaderId) -> u64 {
         let between = leader.term.checked_sub(self.first + 1);
         between.map_or(leader.term, |terms| self.first + terms * self.servers + leader.node_id)
     }
@@ -73,12 +63,29 @@ pub fn index(id: Option<LogId>) -> u64 {
     id.map_or(0, |id| id.index)
 }
 
+pub fn nodes(ids: &BTreeSet<Id>) -> BTreeMap<Id, EmptyNode> {
+    ids.iter().map(|&id| (id, EmptyNode {})).collect()
+}
+
+pub fn membership_in(entry: &Entry) -> Option<&Membership> {
+    match &entry.payload {
+        EntryPayload::Membership(membership) => Some(membership),
+        _ => None,
+    }
+}
+
+/// Returns the voters and learners.
+pub fn everyone(members: &Members) -> BTreeSet<Id> {
+    &(&members.voters | &members.outgoing) | &members.learners
+}
+
 /// Converts a configuration, which may be joint, to raft-ref's form.
 pub fn members(membership: &Membership) -> Members {
+    let is_learner = |id: &Id| !membership.get_joint_config().iter().any(|half| half.contains(id));
     let mut halves = membership.get_joint_config().iter().rev().cloned();
     Members {
         voters: halves.next().unwrap_or_default(),
         outgoing: halves.next().unwrap_or_default(),
-        learners: membership.learner_ids().collect(),
+        learners: membership.nodes().map(|(id, _)| *id).filter(is_learner).collect(),
     }
 }

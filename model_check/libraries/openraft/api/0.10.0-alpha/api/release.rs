@@ -1,0 +1,64 @@
+//! The parts of openraft 0.10.0-alpha.34 that 0.10.2 has in another form.
+
+use super::{runtime::CLOCK_STEP, AppendRequest, LogId, Raft, RaftState, Types, VoteRequest};
+pub use crate::clients::change_membership as change;
+use crate::messages::{last_of, Appended, Response};
+use crate::runtime::{read_clock, Instant};
+use crate::{host::SharedHost, protocol::Id, protocol::Members};
+use openraft::{raft::AppendEntriesResponse, Config};
+use std::sync::Arc;
+
+pub type Reply = AppendEntriesResponse<Types>;
+
+impl openraft::Instant for Instant {
+    fn now() -> Self {
+        read_clock(CLOCK_STEP)
+    }
+}
+
+/// Returns a new server. It runs at once, so it has no state from before its start.
+pub async fn start(
+    id: Id,
+    config: Arc<Config>,
+    host: SharedHost,
+) -> Result<(Raft, Option<RaftState>), String> {
+    let raft = Raft::new(id, config, host.clone(), host.clone(), host).await;
+    Ok((raft.map_err(|error| error.to_string())?, None))
+}
+
+pub async fn run(_: Raft) -> bool {
+    true
+}
+
+/// Returns whether the rules describe the way to `wanted`. Here, it is always joint consensus.
+pub fn fits_rules(_current: &Members, _wanted: &Members) -> bool {
+    true
+}
+
+pub fn is_by_transfer(request: &VoteRequest) -> bool {
+    request.leadership_transfer
+}
+
+pub async fn write_many(raft: Raft, commands: [String; 2]) -> bool {
+    raft.client_write_many(commands).await.is_ok()
+}
+
+pub async fn append(raft: Raft, request: AppendRequest) -> Option<Response> {
+    let (at, last) = (request.prev_log_id, last_of(&request));
+    Some(Response::Append(match raft.append_entries(request).await.ok()? {
+        Reply::Success => Appended::UpTo(last),
+        Reply::PartialSuccess(matched) => Appended::UpTo(matched),
+        Reply::Conflict => Appended::Conflict { at, hint: None },
+        Reply::HigherVote(vote) => Appended::HigherVote(vote),
+    }))
+}
+
+/// Returns the library's form of the response to a request that ends with `last`.
+pub fn reply(response: Appended, last: Option<LogId>) -> Reply {
+    match response {
+        Appended::UpTo(matched) if matched == last => Reply::Success,
+        Appended::UpTo(matched) => Reply::PartialSuccess(matched),
+        Appended::Conflict { .. } => Reply::Conflict,
+        Appended::HigherVote(vote) => Reply::HigherVote(vote),
+    }
+}

@@ -1,0 +1,88 @@
+//! Both ends of the RPCs of openraft 0.10, on the adapter's network.
+
+use super::{release, AppendRequest, Raft, Snapshot, Types, Vote, VoteRequest, VoteResponse};
+use crate::messages::{last_of, Chunk, Request, Response};
+use crate::network::{Client, Failure};
+use futures::future::{select, Either};
+use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::raft::{SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse};
+use openraft::{network::RPCOption, RaftNetworkV2};
+use std::{future::Future, io, pin::pin};
+
+type CallResult<T> = Result<T, RPCError<Types>>;
+
+fn failed(failure: Failure) -> RPCError<Types> {
+    let cause = io::Error::other("no response");
+    match failure {
+        Failure::Network => NetworkError::new(&cause).into(),
+        Failure::Unreachable => Unreachable::new(&cause).into(),
+    }
+}
+
+impl RaftNetworkV2<Types> for Client {
+    type SnapshotData = Vec<u8>;
+
+    async fn vote(&mut self, request: VoteRequest, _: RPCOption) -> CallResult<VoteResponse> {
+        self.ask_for_vote(Request::Vote(request)).await.map_err(failed)
+    }
+
+    async fn pre_vote(&mut self, request: VoteRequest, _: RPCOption) -> CallResult<VoteResponse> {
+        self.ask_for_vote(Request::PreVote(request)).await.map_err(failed)
+    }
+
+    async fn append_entries(
+        &mut self,
+        request: AppendRequest,
+        _: RPCOption,
+    ) -> CallResult<release::Reply> {
+        let last = last_of(&request);
+        Ok(release::reply(self.append(request).await.map_err(failed)?, last))
+    }
+
+    async fn full_snapshot(
+        &mut self,
+        vote: Vote,
+        snapshot: Snapshot,
+        cancel: impl Future<Output = ReplicationClosed> + 'static,
+        _: RPCOption,
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+        let whole =
+            Chunk { vote, meta: snapshot.meta, offset: 0, data: snapshot.snapshot, done: true };
+        match select(pin!(cancel), pin!(self.call(Request::Snapshot(whole)))).await {
+            Either::Left((closed, _)) => Err(closed.into()),
+            Either::Right((response, _)) => match response.map_err(failed)? {
+                Response::Snapshot(vote) => Ok(SnapshotResponse { vote }),
+                other => unreachable!("{other:?} answers a snapshot"),
+            },
+        }
+    }
+
+    /// Sends the request, and loses the response, which openraft only logs.
+    async fn transfer_leader(
+        &mut self,
+        request: TransferLeaderRequest<Types>,
+        _: RPCOption,
+    ) -> CallResult<TransferLeaderResponse<Types>> {
+        let (vote, target) = (*request.from_leader(), *request.to_node_id());
+        drop(self.send(Request::Transfer { vote, target, last: request.last_log_id().copied() }));
+        Err(failed(Failure::Network))
+    }
+}
+
+/// Passes a request to its receiver, and returns the response, or `None` if there is none to send.
+pub async fn respond(raft: Raft, request: Request, _is_direct: bool) -> Option<Response> {
+    match request {
+        Request::Vote(request) => raft.vote(request).await.ok().map(Response::Vote),
+        Request::PreVote(request) => raft.pre_vote(request).await.ok().map(Response::Vote),
+        Request::Append(request) => release::append(raft, request).await,
+        Request::Snapshot(Chunk { vote, meta, data, .. }) => {
+            let snapshot = Snapshot { meta, snapshot: data };
+            Some(Response::Snapshot(raft.install_full_snapshot(vote, snapshot).await.ok()?.vote))
+        }
+        Request::Transfer { vote, target, last } => {
+            let _ =
+                raft.handle_transfer_leader(TransferLeaderRequest::new(vote, target, last)).await;
+            None
+        }
+    }
+}

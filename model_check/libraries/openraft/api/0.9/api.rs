@@ -1,0 +1,102 @@
+//! The types, calls and behaviour of openraft 0.9 that differ in other versions.
+
+mod network;
+mod runtime;
+mod storage;
+
+pub use crate::clients::change_membership as change;
+use crate::host::SharedHost;
+use crate::protocol::{CustomEvent, Event, Id, Members};
+use crate::{events::fault_of_leader, runtime::Instant, types::index, Node};
+pub use network::respond;
+pub use openraft::error as errors;
+use openraft::{Config, EmptyNode};
+use std::{io::Cursor, sync::Arc};
+
+openraft::declare_raft_types!(
+    pub Types: R = u64, Node = EmptyNode, AsyncRuntime = runtime::SteppedRuntime
+);
+
+pub type Raft = openraft::Raft<Types>;
+pub type RaftState = openraft::RaftState<Id, EmptyNode, Instant>;
+pub type Entry = openraft::Entry<Types>;
+pub type LeaderId = openraft::LeaderId<Id>;
+pub type LogId = openraft::LogId<Id>;
+pub type Vote = openraft::Vote<Id>;
+pub type StoredMembership = openraft::StoredMembership<Id, EmptyNode>;
+pub type Snapshot = openraft::Snapshot<Types>;
+pub type SnapshotMeta = openraft::SnapshotMeta<Id, EmptyNode>;
+pub type AppendRequest = openraft::raft::AppendEntriesRequest<Types>;
+pub type VoteRequest = openraft::raft::VoteRequest<Id>;
+pub type VoteResponse = openraft::raft::VoteResponse<Id>;
+
+/// The kinds of membership changes.
+pub const CHANGES: &[&str] = &["joint_consensus"];
+/// The node in the id of entry 0, if S1 calls `Raft::initialize`.
+pub const FIRST_ENTRY_NODE: Id = 0;
+/// Whether the main task waits until appended entries are durable.
+pub const AWAITS_APPENDS: bool = true;
+/// Whether a purge waits for the reads of closed replication tasks.
+pub const AWAITS_READERS: bool = false;
+/// Whether the amount of time matters between ticks, and the transport must time out its calls.
+pub const HAS_DEADLINES: bool = false;
+/// Whether one task sends heartbeats to a peer, and handles the results of its snapshots.
+pub const HEARTBEATS_SHARE_A_TASK: bool = true;
+/// Whether `Raft::new` loads the snapshot into a volatile state machine.
+pub const LOADS_SNAPSHOT: bool = false;
+/// Whether the library splits a snapshot into chunks.
+pub const SENDS_CHUNKS: bool = true;
+
+pub const EVENTS: [CustomEvent; 1] =
+    [fault_of_leader("PayloadTooLarge", "the transport refuses the next batch")];
+
+pub fn custom(_: &mut Node, name: &str, _: u64, _: Option<Event>) {
+    unreachable!("{name} is not among the declared events")
+}
+
+/// Returns a new server. It runs at once, so it has no state from before its start.
+pub async fn start(
+    id: Id,
+    config: Arc<Config>,
+    host: SharedHost,
+) -> Result<(Raft, Option<RaftState>), String> {
+    let raft = Raft::new(id, config, host.clone(), host.clone(), host).await;
+    Ok((raft.map_err(|error| error.to_string())?, None))
+}
+
+pub fn committed(core: &RaftState) -> Option<LogId> {
+    core.committed
+}
+
+pub fn snapshot_meta(
+    server: Id,
+    last_log_id: Option<LogId>,
+    last_membership: StoredMembership,
+) -> SnapshotMeta {
+    SnapshotMeta {
+        last_log_id,
+        last_membership,
+        snapshot_id: format!("{server}-{}", index(last_log_id)),
+    }
+}
+
+pub fn snapshot_id(meta: &SnapshotMeta) -> &str {
+    &meta.snapshot_id
+}
+
+/// Returns whether the rules describe the way to `wanted`. Here, it is always joint consensus.
+pub fn fits_rules(_current: &Members, _wanted: &Members) -> bool {
+    true
+}
+
+pub fn is_by_transfer(_: &VoteRequest) -> bool {
+    false
+}
+
+pub async fn elect(raft: Raft, _pre_vote: bool) -> bool {
+    raft.trigger().elect().await.is_ok()
+}
+
+pub async fn ensure_linearizable(raft: &Raft) -> bool {
+    raft.ensure_linearizable().await.is_ok()
+}

@@ -1,0 +1,164 @@
+//! Checks the promises that hold in every step: limits, metrics, leases and compaction. This is part
+//! of the adapter, the program through which the checker raft-ref drives openraft.
+
+use crate::api::{self, LogId};
+use crate::disk::Contents;
+use crate::host::Host;
+use crate::messages::{Request, Response};
+use crate::promises::*;
+use crate::protocol::Promise;
+use crate::Node;
+use openraft::{LogIdOptionExt, SnapshotPolicy};
+use std::fmt::Debug;
+
+/// The range in which the first entry of the log must lie, by the purges that were called for.
+#[derive(Hash)]
+pub struct PurgeBounds {
+    pub least: u64,
+    most: u64,
+}
+
+impl PurgeBounds {
+    pub fn at_start(stored: &Contents) -> Self {
+        let recovered = stored.recovered().and_then(|meta| meta.last_log_id);
+        let last = if recovered > stored.last_log_id() { recovered } else { stored.purged };
+        Self { least: 0, most: last.next_index() }
+    }
+
+    /// Notes that the entries up to `last` are to be purged.
+    pub fn request(&mut self, last: Option<LogId>) {
+        self.request_below(last.next_index());
+    }
+
+    pub fn request_below(&mut self, end: u64) {
+        if end > self.most {
+            (self.least, self.most) = (end, end);
+        }
+    }
+}
+
+impl Host {
+    pub fn check_limits(&mut self, request: &Request) {
+        let config = self.settings.config(self.id);
+        let (promise, size, limit) = match request {
+            Request::Append(it) => {
+                (MAX_PAYLOAD_ENTRIES, it.entries.len(), config.max_payload_entries)
+            }
+            Request::Snapshot(it) => {
+                (MAX_CHUNK_SIZE, it.data.len(), config.snapshot_max_chunk_size)
+            }
+            _ => return,
+        };
+        self.expect(promise, size as u64 <= limit, || {
+            format!("it has {size}, the limit is {limit}")
+        });
+    }
+
+    /// Notes the purge that the `Config` calls for after a snapshot up to `last`.
+    pub fn note_built_snapshot(&mut self, last: Option<LogId>) {
+        let (config, stored) = (self.settings.config(self.id), &self.disk.cached);
+        let end = last.next_index().saturating_sub(config.max_in_snapshot_log_to_keep);
+        let is_batch = end >= stored.purged.next_index().saturating_add(config.purge_batch_size);
+        if is_batch && last > stored.snapshot_end() {
+            self.purges.request_below(end);
+        }
+    }
+
+    /// Checks a granted vote or pre-vote. `leased_to` is the leader whose lease ran before it.
+    pub fn check_grant(&mut self, request: &Request, response: &Response, leased_to: Option<u64>) {
+        let (Request::Vote(asked) | Request::PreVote(asked)) = request else { return };
+        if !matches!(response, Response::Vote(it) if it.vote_granted) {
+            return;
+        }
+        let candidate = asked.vote.leader_id.node_id;
+        let is_free = leased_to.is_none_or(|it| it == candidate) || api::is_by_transfer(asked);
+        self.expect(LEADER_LEASE, is_free, || format!("it grants the request of S{candidate}"));
+        if matches!(request, Request::PreVote(_)) {
+            let is_up_to_date = asked.last_log_id >= self.disk.cached.last_log_id();
+            self.expect(PRE_VOTE, is_up_to_date, || format!("the log of S{candidate} is behind"));
+        }
+    }
+
+    pub fn compare<T: Debug + PartialEq>(&mut self, promise: Promise, name: &str, is: T, due: T) {
+        self.expect(promise, is == due, || format!("{name} is {is:?}, not {due:?}"));
+    }
+}
+
+impl Node {
+    /// Compares the metrics with the storage and the main task's state, while all tasks wait.
+    pub fn check_metrics(&self) {
+        let channels = (self.raft.metrics(), self.raft.data_metrics(), self.raft.server_metrics());
+        let (all, data, server) = (channels.0.borrow(), channels.1.borrow(), channels.2.borrow());
+        let (host, core) = (&mut *self.host.get(), &self.core);
+        let stored = &host.disk.cached;
+        let (vote, last) = (stored.vote, stored.last_log_id());
+        for (name, shown, in_subset, due) in [
+            ("last_applied", all.last_applied, data.last_applied, host.machine.applied),
+            ("snapshot", all.snapshot, data.snapshot, stored.snapshot_end()),
+            ("purged", all.purged, data.purged, stored.purged),
+        ] {
+            host.compare(METRICS_OF_STORAGE, name, shown.index(), due.index());
+            host.compare(METRICS_SUBSETS, name, in_subset, shown);
+        }
+        host.compare(METRICS_OF_STORAGE, "last_log_index", all.last_log_index, last.index());
+
+        let (own, membership) = (core.vote_ref(), core.membership_state.effective().membership());
+        let leader = own.committed.then_some(own.leader_id.node_id);
+        if vote.leader_id.term > 0 {
+            host.compare(METRICS_OF_SERVER, "vote", all.vote.leader_id, vote.leader_id);
+        }
+        host.compare(METRICS_OF_SERVER, "current_term", all.current_term, vote.leader_id.term);
+        host.compare(METRICS_OF_SERVER, "state", all.state, core.server_state);
+        host.compare(METRICS_OF_SERVER, "current_leader", all.current_leader, leader);
+        host.compare(
+            METRICS_OF_SERVER,
+            "membership",
+            all.membership_config.membership(),
+            membership,
+        );
+
+        let listed = all.replication.as_ref().map(|it| Vec::from_iter(it.keys()));
+        let due = self.leads().then(|| Vec::from_iter(membership.nodes().map(|(id, _)| id)));
+        host.compare(METRICS_OF_REPLICATION, "the list", listed, due);
+
+        host.compare(METRICS_SUBSETS, "last_log", data.last_log.index(), all.last_log_index);
+        host.compare(METRICS_SUBSETS, "replication", &data.replication, &all.replication);
+        host.compare(METRICS_SUBSETS, "vote", server.vote, all.vote);
+        host.compare(METRICS_SUBSETS, "state", server.state, all.state);
+        host.compare(METRICS_SUBSETS, "current_leader", server.current_leader, all.current_leader);
+        host.compare(
+            METRICS_SUBSETS,
+            "membership",
+            &server.membership_config,
+            &all.membership_config,
+        );
+    }
+
+    /// Checks how far the log is purged, and reports each breach once.
+    pub fn check_purges(&self) {
+        let is_unused = self.is_replicated();
+        let host = &mut *self.host.get();
+        let (first, PurgeBounds { least, most }) =
+            (host.disk.cached.purged.next_index(), &host.purges);
+        let (least, most) = (*least, *most);
+        host.expect(PURGE_LIMIT, first <= most, || format!("entry {most} is purged"));
+        host.purges.most = most.max(first);
+        if is_unused && host.calls.waiting.is_empty() && host.faults.delayed_read.is_none() {
+            host.expect(PURGE_HAPPENS, first >= least, || format!("entry {} stays", least - 1));
+            host.purges.least = 0;
+        }
+    }
+
+    /// Checks a step that has committed entries, and has found the state machine idle.
+    pub fn check_snapshot_policy(&self) {
+        let host = &mut *self.host.get();
+        let SnapshotPolicy::LogsSinceLast(limit) = self.raft.config().snapshot_policy else {
+            return;
+        };
+        let covered = host.disk.cached.snapshot_end().next_index();
+        let since = api::committed(&self.core).next_index().saturating_sub(covered);
+        host.expect(SNAPSHOT_POLICY, since < limit || !host.machine.is_idle(), || {
+            format!("{since} entries are committed since the last one, the limit is {limit}")
+        });
+    }
+}

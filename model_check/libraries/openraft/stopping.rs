@@ -1,0 +1,178 @@
+//! Checks that use a server up: shutdown, storage errors and timers. This is part of the adapter, the
+//! program through which the checker raft-ref drives openraft.
+//!
+//! A stopped server has no state to report. So each check is the prelude to a restart: it begins in
+//! whatever state the run has reached, and its messages and writes are discarded.
+
+use crate::api::{self, errors::Fatal, AppendRequest, Entry, LogId, Vote, VoteRequest};
+use crate::log_store::Operation::{self, *};
+use crate::messages::{Appended, Chunk, Request, Response};
+use crate::promises::*;
+use crate::runtime::LONG_TIME;
+use crate::types::index;
+use crate::{machine, Node};
+use futures::FutureExt;
+use openraft::{EntryPayload, LogIdOptionExt, ServerState};
+use std::{mem, time::Duration};
+
+/// The operations that the argument of the event `storage_error` selects.
+pub const OPERATIONS: [Operation; 11] = [
+    SaveVote,
+    Append,
+    Flush,
+    Read,
+    Truncate,
+    Purge,
+    SaveCommitted,
+    Apply,
+    BuildSnapshot,
+    GetSnapshot,
+    InstallSnapshot,
+];
+
+impl Node {
+    /// Runs the check of this name, and undoes its effects outside the library.
+    pub fn before_restart(&mut self, name: &str, argument: u64) {
+        let saved = {
+            let host = self.host.get();
+            (
+                host.disk.durable.clone(),
+                host.settings.clone(),
+                host.granted.clone(),
+                host.reads.round,
+            )
+        };
+        match name {
+            "shutdown" => self.shut_down(),
+            "timers" => self.check_timers(),
+            _ => self.fail_storage(OPERATIONS[argument as usize % OPERATIONS.len()]),
+        }
+        let host = &mut *self.host.get();
+        (host.disk.durable, host.settings, host.granted, host.reads.round) = saved;
+        host.effects.broken = mem::take(&mut host.effects).broken;
+    }
+
+    /// Completes all work of the disk and the state machine, from now on without delay.
+    fn finish_work(&mut self) {
+        {
+            let host = &mut *self.host.get();
+            (host.settings.slow_disk, host.settings.slow_snapshots) = (false, false);
+            (host.machine.building, host.faults.delayed_read) = (None, None);
+        }
+        self.catch_up();
+        self.run();
+    }
+
+    fn shut_down(&mut self) {
+        let raft = self.raft.clone();
+        let (task, result) = async move { raft.shutdown().await.is_ok() }.remote_handle();
+        self.executor.start(task);
+        self.finish_work();
+        self.pass_time(LONG_TIME);
+        let has_returned = result.now_or_never().is_some();
+        let write = self.attempt(|raft| async move {
+            raft.client_write(String::new()).await.is_err_and(|it| it.fatal().is_some())
+        });
+        let metrics = self.raft.metrics().borrow().clone();
+        let host = &mut *self.host.get();
+        let open = [
+            (!has_returned).then_some("shutdown"),
+            write.is_none().then_some("a later client_write"),
+            host.clients.open.values().next().map(String::as_str),
+            host.reads.pending.first().map(|_| "a read"),
+        ];
+        if let Some(details) = open.iter().flatten().next().map(|it| format!("{it} does not end")) {
+            host.expect(STOP_ENDS_CALLS, false, || details);
+        }
+        host.expect(STOP_IS_REPORTED, write != Some(false), || "client_write is not Fatal".into());
+        host.expect(STOP_IS_REPORTED, metrics.running_state.is_err(), || {
+            "running_state is Ok".into()
+        });
+        host.compare(STOP_IS_REPORTED, "state", metrics.state, ServerState::Shutdown);
+    }
+
+    fn check_timers(&mut self) {
+        let has_just_heard = self.vote_age().is_some_and(|age| age < Duration::from_millis(1));
+        if has_just_heard && self.leased_to().is_some() && self.members().voters.len() > 1 {
+            self.pass_time(Duration::from_millis(self.raft.config().election_timeout_min - 2));
+            self.expect_same_vote(ELECTION_TIMEOUT);
+        } else {
+            self.raft.runtime_config().elect(false);
+            self.pass_time(LONG_TIME);
+            self.expect_same_vote(ELECTIONS_DISABLED);
+        }
+    }
+
+    /// Lets an operation fail once, and makes requests until the server has attempted it.
+    fn fail_storage(&mut self, operation: Operation) {
+        self.host.get().faults.failing = Some(operation);
+        let steps: [&dyn Fn(&mut Self); 6] = [
+            &|_| (),
+            &|node| node.propose(String::new()),
+            &Self::take_snapshot,
+            &|node| node.custom("get_snapshot", 0, None),
+            &|node| node.purge(index(api::committed(&node.core))),
+            &|node| node.follow_new_leader(operation),
+        ];
+        for step in steps {
+            step(self);
+            self.finish_work();
+            if self.host.get().faults.failing.is_none() {
+                let state = self.raft.metrics().borrow().running_state.clone();
+                let is_fatal = matches!(state, Err(Fatal::StorageError(_)));
+                self.host.get().expect(STORAGE_ERROR_STOPS, is_fatal, || {
+                    format!("{operation:?} fails, and running_state is {state:?}")
+                });
+                return self.shut_down();
+            }
+        }
+    }
+
+    /// Plays a later leader that is elected, replaces the last entry, and sends a snapshot.
+    fn follow_new_leader(&mut self, failing: Operation) {
+        let (stored, membership) = {
+            let host = self.host.get();
+            (host.disk.cached.clone(), host.machine.membership.clone())
+        };
+        let (term, last) = (stored.vote.leader_id.term + 1, stored.last_log_id());
+        let id =
+            |term, offset| LogId::new(Vote::new(term, 0).leader_id, last.next_index() + offset);
+        let append = |term, leader_commit| {
+            Request::Append(AppendRequest {
+                vote: Vote::new_committed(term, 0),
+                prev_log_id: last,
+                entries: vec![Entry { log_id: id(term, 0), payload: EntryPayload::Blank }],
+                leader_commit,
+            })
+        };
+        let meta = api::snapshot_meta(0, Some(id(term + 1, 2)), membership);
+        let (vote, data) = (Vote::new_committed(term + 1, 0), machine::data(&meta));
+        for request in [
+            Request::Vote(VoteRequest::new(Vote::new(term, 0), last)),
+            append(term, None),
+            append(term + 1, Some(id(term + 1, 0))),
+            Request::Snapshot(Chunk { vote, meta, offset: 0, data, done: true }),
+        ] {
+            let (task, response) = api::respond(self.raft.clone(), request, true).remote_handle();
+            self.executor.start(task);
+            self.finish_work();
+            if self.host.get().faults.failing.is_some() {
+                continue;
+            }
+            let is_accepted = match response.now_or_never().flatten() {
+                Some(Response::Vote(response)) => response.vote_granted,
+                other => matches!(
+                    other,
+                    Some(Response::Append(Appended::UpTo(_)) | Response::Snapshot(_))
+                ),
+            };
+            let is_needed =
+                matches!(failing, SaveVote | Append | Flush | Truncate | InstallSnapshot);
+            return self.host.get().expect(
+                FAILED_WRITE_REFUSED,
+                !(is_accepted && is_needed),
+                || format!("{failing:?} fails, and the request succeeds"),
+            );
+        }
+    }
+}
