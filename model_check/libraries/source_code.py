@@ -112,7 +112,7 @@ def _outline(file: str, text: str) -> Iterator[SourceFunction | SourceBlock]:
         for pair in parent.children:
             header = pair.header
             verbatim = is_verbatim or bool(suffix == "rs" and _RUST_VERBATIM.search(header))
-            if code[pair.start] != "{":
+            if code[pair.start] != "{" or (suffix == "rs" and _is_const_argument(header)):
                 yield from walk(pair, owner, runs=runs, is_verbatim=verbatim)
                 continue
             whole = code[pair.header_start : pair.start]
@@ -150,11 +150,18 @@ def _brackets(code: str, suffix: str) -> _Bracket:
         elif found[0] != ";" and len(stack) > 1:
             pair = stack.pop()
             pair.end = found.start()
-            if found[0] != "}" or (suffix == "rs" and _RUST_PATTERN.search(pair.header)):
+            is_inline = _RUST_PATTERN.search(pair.header) or _is_const_argument(pair.header)
+            if found[0] != "}" or (suffix == "rs" and is_inline):
                 header, header_start = pair.header + code[pair.start] + found[0], pair.header_start
                 continue
         header, header_start = "", position
     return stack[0]
+
+
+def _is_const_argument(header: str) -> bool:
+    """Return whether a brace is in a generic type of Rust, as in ``Array<u8, { N }>``."""
+    is_open = header.count("<") > header.replace("->", "").count(">")
+    return is_open and header.rstrip().endswith(("<", ","))
 
 
 def _function_name(suffix: str, header: str, owner: str) -> str:

@@ -176,8 +176,11 @@ impl Node {
         let id = host.get().id;
         let config = host.get().settings.config(id).clone();
         let mut executor = Executor::new();
+        let own = host.clone();
+        let start = api::start(id, config, host.clone())
+            .inspect(move |_| own.get().machine.has_started = true);
         let (raft, paused) = executor
-            .attempt(api::start(id, config, host.clone()))
+            .attempt(start)
             .expect("Raft::new returns")
             .unwrap_or_else(|error| panic!("Raft::new fails: {error}"));
         let is_running = paused.is_none();
@@ -302,7 +305,13 @@ impl Node {
         }
         self.core_digest = digest(format!("{core:?}")); // some fields have no getter
         let old = mem::replace(&mut self.core, core);
-        let has_stepped_down = old.server_state.is_leader() && !self.leads();
+        let goes_on = self.leads() && old.vote_ref() == self.core.vote_ref();
+        let has_stepped_down = old.server_state.is_leader() && !goes_on;
+        if has_stepped_down && !api::HEARTBEATS_SHARE_A_TASK {
+            // Other tasks may have sent while it still led, but the rules see only the end of the step.
+            let host = &mut *self.host.get();
+            host.disk.lose_requests(host.settings.terms.of(old.vote_ref().leader_id));
+        }
         if has_stepped_down
             || old.membership_state.effective() != self.core.membership_state.effective()
         {
@@ -324,7 +333,7 @@ impl Node {
         let core =
             (self.core_digest, self.refuses_votes(), self.knows_of_transfer(), self.matching());
         let host = &mut *self.host.get();
-        host.machine.has_started = true;
+        host.machine.may_compact = true;
         host.machine.lags = host.settings.apply_thread;
         host.machine.arriving = None;
         host.calls.forget_ended();

@@ -211,6 +211,14 @@ impl Disk {
         }
     }
 
+    /// Loses the entries, heartbeats and snapshots of `term` that would leave in this event.
+    pub fn lose_requests(&mut self, term: u64) {
+        self.released.retain(|it| {
+            it.term != term
+                || !matches!(it.body, Body::AppendEntries { .. } | Body::InstallSnapshot { .. })
+        });
+    }
+
     /// Makes the oldest write durable, and releases its messages.
     pub fn complete_write(&mut self) {
         if let Some(write) = self.writes.pop_front() {

@@ -24,6 +24,8 @@ pub struct Machine {
     pub membership: StoredMembership,
     /// Whether `Raft::new` has returned.
     pub has_started: bool,
+    /// Whether the event of the start is over. The rules allow no compaction in it.
+    pub may_compact: bool,
     /// Whether each batch of entries waits for `take_turn`.
     pub lags: bool,
     waiting: Option<oneshot::Sender<()>>,
@@ -135,7 +137,8 @@ impl SnapshotBuilder {
     pub async fn build(&self) -> io::Result<SnapshotMeta> {
         let (host, last) = (&self.host, self.meta.last_log_id);
         let has_started = host.get().machine.has_started;
-        if has_started && host.get().settings.slow_snapshots {
+        let may_compact = host.get().machine.may_compact;
+        if has_started && (host.get().settings.slow_snapshots || !may_compact) {
             let (sender, turn) = oneshot::channel();
             host.get().machine.building = Some(sender);
             let _ = turn.await;
