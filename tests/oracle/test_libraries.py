@@ -74,6 +74,16 @@ def test_a_shipped_adapter_is_complete_and_listed(library, capsys):
     assert f"{library.name}\n  package      {library.package}" in capsys.readouterr().out
 
 
+@pytest.mark.parametrize(
+    ("version", "release", "is_alpha"),
+    [(None, "0.9.26", False), ("0.10.3", "0.10.2", False), ("0.10.0-alpha.34", "0.10.2", True)],
+)
+def test_the_variant_for_the_declared_version_comes_first(version, release, is_alpha):
+    first, *others = adapter_variants(libraries()["openraft"], version)
+    assert f'"={release}"'.encode() in first["Cargo.toml"]
+    assert (("replacements.toml" in first), len(others)) == (is_alpha, 2)
+
+
 def test_concurrent_checks_build_once_and_try_the_newest_api_first(compiled):
     with ThreadPoolExecutor(4) as pool:
         assert len({*pool.map(lambda _: of_fork(), range(4))}) == 1

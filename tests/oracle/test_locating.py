@@ -31,7 +31,7 @@ RUST = """impl<'a, F: Fn() -> u8> Store for Log<'a, F> {
         match self.role { Leader if ready => Entry { term }, _ => {§ none() } }
     }
     const fn limit() -> u8 { if WIDE { 9 } else { 1 } }
-    fn fmt(&self) {§ }
+    fn fmt(&self) -> Text<u8, { WIDTH }> {§ }
 }
 """
 JAVA = """class Node {

@@ -54,6 +54,8 @@ def lint(name: str) -> None:
     """Run the language's linter on the adapter, for each API."""
     library = choose(name).library
     for api, files in enumerate(adapter_variants(library)):
+        if "replacements.toml" in files:  # for a branch, which the registry does not have
+            continue
         with project(name, {}, api) as tools:
             if library.language == "go":
                 release = choose(f"{name}@{library.versions[api]}")

@@ -118,7 +118,7 @@ impl Host {
                     last_included_index: last.index,
                     last_included_term: last.term,
                     members: self.settings.membership.then(|| members(membership)),
-                    round: 0,
+                    round: snapshot_round(round),
                 };
                 (*vote, body)
             }
@@ -158,9 +158,18 @@ impl Host {
             (Request::Snapshot(request), Response::Snapshot(vote))
                 if request.done && *vote <= request.vote =>
             {
-                (request.vote, ack(request.meta.last_log_id, 0))
+                (request.vote, ack(request.meta.last_log_id, snapshot_round(round)))
             }
             _ => (self.disk.cached.vote, refusal(0)), // a stale snapshot, or only a chunk
         }
+    }
+}
+
+/// Returns the round of a snapshot. Only the reply to a whole one, as in 0.10, can confirm a read.
+fn snapshot_round(round: u64) -> u64 {
+    if api::SENDS_CHUNKS {
+        0
+    } else {
+        round
     }
 }

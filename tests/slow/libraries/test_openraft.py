@@ -10,14 +10,16 @@ import pytest
 from tests.support.libraries import LIBRARIES, answers_of, report_on, require_tools, run_on
 
 RUNS = LIBRARIES / "openraft"
+NEWER = "openraft@0.10.2"
 FEATURES = "snapshots", "membership", "reads", "slow_disk", "apply_thread"
 
 
 @pytest.mark.parametrize("off", [(), FEATURES], ids=["default", "plain"])
-def test_the_adapter_passes_its_self_test(off: tuple[str, ...]) -> None:
-    done = run_on("openraft", "adapter", "test", *(f"--option={each}=false" for each in off))
+@pytest.mark.parametrize("library", ["openraft", NEWER])
+def test_the_adapter_passes_its_self_test(library: str, off: tuple[str, ...]) -> None:
+    done = run_on(library, "adapter", "test", *(f"--option={each}=false" for each in off))
     assert done.returncode == 0, done.stdout + done.stderr
-    assert "may never end" not in done.stdout
+    assert library == NEWER or "may never end" not in done.stdout
 
 
 @pytest.mark.parametrize(
@@ -31,6 +33,7 @@ def test_the_adapter_passes_its_self_test(off: tuple[str, ...]) -> None:
         ("purge-and-old-entries", "appends entry 2 where entry 4 is due"),
         ("read-after-restart", "violates: LinearizableReads"),
         ("removed-leader-restarts", "violates: Progress"),
+        ("write-behind-a-snapshot", "client_write(v7) does not end"),
     ],
 )
 def test_a_known_bug_is_replayed(name: str, finding: str) -> None:
@@ -56,6 +59,14 @@ def test_safe_behaviour_is_allowed_and_not_hidden(name: str, rule: str) -> None:
 @pytest.mark.parametrize("name", ["refused-chunk", "candidates-take-turns"])
 def test_an_odd_but_correct_run_is_not_reported(name: str) -> None:
     assert report_on("openraft", "conform", "replay", RUNS / f"{name}.txt")["finding"] is None
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["snapshot-confirms-a-read", "transfer-fails-with-pre-votes", "heartbeat-before-stepping-down"],
+)
+def test_a_correct_run_of_the_newer_api_is_not_reported(name: str) -> None:
+    assert report_on(NEWER, "conform", "replay", RUNS / f"{name}.txt")["verdict"] == "played"
 
 
 def test_save_committed_prevents_the_stale_read() -> None:
