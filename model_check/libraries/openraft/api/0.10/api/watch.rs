@@ -33,6 +33,8 @@ pub struct Receiver<T> {
     channel: Rc<Channel<T>>,
     id: u64,
     seen: u64,
+    /// How often it was polled after the last sender had gone.
+    closed_polls: u8,
 }
 
 impl Watch for SteppedRuntime {
@@ -94,7 +96,7 @@ impl<T> Drop for Sender<T> {
 impl<T> Receiver<T> {
     fn new(channel: Rc<Channel<T>>, seen: u64) -> Self {
         channel.signal.last_receiver.update(|id| id + 1);
-        Self { id: channel.signal.last_receiver.get(), channel, seen }
+        Self { id: channel.signal.last_receiver.get(), channel, seen, closed_polls: 0 }
     }
 
     /// Returns the value, under the name that tokio's channel has for it in openraft 0.9.
@@ -118,7 +120,13 @@ impl<T> WatchReceiver<SteppedRuntime, T> for Receiver<T> {
                 return Poll::Ready(Ok(()));
             }
             if signal.senders.get() == 0 {
-                return Poll::Ready(Err(RecvError(())));
+                // Yield now and then, as tokio does. Otherwise, a loop around a biased select would
+                // never reach its other branches.
+                self.closed_polls = self.closed_polls.wrapping_add(1);
+                if self.closed_polls != 0 {
+                    return Poll::Ready(Err(RecvError(())));
+                }
+                context.waker().wake_by_ref();
             }
             signal.waiting.borrow_mut().insert(self.id, context.waker().clone());
             Poll::Pending
