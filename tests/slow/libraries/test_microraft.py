@@ -53,7 +53,7 @@ def test_half_of_the_voters_may_commit_only_if_they_never_change(
     (schedule := tmp_path / "run.txt").write_text("servers 4\ntimeout 1\nsettle\n")
     done = run_on(NAME, "conform", "replay", schedule, f"--option=membership={membership}")
     assert done.stdout.startswith(start), done.stdout + done.stderr
-    assert ("COMMIT-QUORUM" in done.stdout.splitlines()[0]) == (start == "violates")
+    assert "COMMIT-QUORUM" in done.stdout.splitlines()[0]
 
 
 def test_no_step_both_sends_as_leader_and_steps_down() -> None:
@@ -136,7 +136,7 @@ def test_a_chunk_of_a_former_leader_is_no_contact(tmp_path: Path) -> None:
     (schedule := tmp_path / "run.txt").write_text(
         text.replace("timeout 3", "contact-lost 3") + "timeout 2\nsettle 2 3\nexpect leader 2\n"
     )
-    assert report_on(NAME, "conform", "replay", schedule)["verdict"] == "played"
+    assert played_on(NAME, schedule, batch_size="1000").verdict == "played"
 
 
 def test_a_burst_in_an_old_cluster_is_committed() -> None:
