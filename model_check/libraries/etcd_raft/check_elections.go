@@ -74,7 +74,7 @@ func (s *server) checkNamedLeader(o *observation) {
 	case !o.keepsRole(), o.kind == callForget && !s.hasLeases:
 		expected = raft.None
 	}
-	s.require(namedLeader, o.after.Lead == expected, "it is %d, not %d", o.after.Lead, expected)
+	s.require(namedLeader, o.after.Lead == expected, "Lead is %d, not %d", o.after.Lead, expected)
 	s.require(namedLeader, o.kind != callForget || o.keepsRole(), "ForgetLeader changes the role or the term")
 }
 
@@ -82,10 +82,10 @@ func (s *server) checkTimer(o *observation) {
 	isElection := !o.keepsRole() && (o.after.leads() || o.after.RaftState == raft.StateCandidate)
 	switch {
 	case o.isFromLeader(), isElection, o.grants(pb.MsgVoteResp), o.isTick && !o.keepsRole():
-		s.require(electionTimer, o.resetsTimer, "the timer keeps running")
+		s.require(electionTimer, o.resetsTimer, "the election timer keeps running")
 	case o.keepsRole() && !o.isTick && o.kind != pb.MsgHup && o.before.transferee == o.after.transferee:
 		isOfLeader := o.from != raft.None && o.from == o.after.Lead && o.term == o.after.term
-		s.require(electionTimer, !o.resetsTimer || isOfLeader, "the timer is reset")
+		s.require(electionTimer, !o.resetsTimer || isOfLeader, "the election timer is reset without a cause")
 	}
 }
 
@@ -105,16 +105,16 @@ func (s *server) checkAnswer(o *observation) {
 func (s *server) checkLeader(o *observation) {
 	id := s.config.ID
 	if o.keepsLeading() {
-		s.require(stepDownOnRemoval, !s.stepsDown || o.after.isVoter(id), "it still leads")
+		s.require(stepDownOnRemoval, !s.stepsDown || o.after.isVoter(id), "the leader stays without a vote")
 		for _, other := range s.nodes {
 			if _, isMember := o.after.progress[other]; isMember && other != id && o.kind == pb.MsgBeat {
-				s.require(heartbeats, o.lastSent(pb.MsgHeartbeat, other) != nil, "server %d gets none", other)
+				s.require(heartbeats, o.lastSent(pb.MsgHeartbeat, other) != nil, "server %d gets no heartbeat", other)
 			}
 		}
 	} else if o.term <= o.before.term && o.after.isVoter(id) {
 		isActive := func(other uint64) bool { return other == id || o.before.progress[other].RecentActive }
 		fails := o.kind == pb.MsgCheckQuorum && s.config.CheckQuorum && !membersOf(s.confState()).hasQuorum(isActive)
-		s.require(leaderStays, fails, "it steps down in term %d", o.before.term)
+		s.require(leaderStays, fails, "the leader steps down in term %d without a cause", o.before.term)
 	}
 }
 
@@ -156,5 +156,5 @@ func (s *server) checkCount(o *observation) {
 	canWin := members.hasQuorum(func(id uint64) bool { isGranted, hasReplied := o.votes[id]; return isGranted || !hasReplied })
 	hasWon := members.hasQuorum(func(id uint64) bool { return o.votes[id] })
 	s.require(countsVotes, canWin == (o.after.RaftState != raft.StateFollower) && !(hasWon && o.votes[s.config.ID] && o.keepsRole()),
-		"it is in %v with the votes %v", o.after.RaftState, o.votes)
+		"the server is in %v with the votes %v", o.after.RaftState, o.votes)
 }

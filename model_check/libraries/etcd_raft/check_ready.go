@@ -42,7 +42,7 @@ func (s *server) checkReady(ready raft.Ready, hadResponses bool) {
 	s.require(readyStates, hasHard == (hard != told.hard) && (!hasHard || hardStateOf(ready.HardState) == hard),
 		"the HardState was %+v and is %+v, which the Ready does not reflect", told.hard, hard)
 	needsSync := len(ready.Entries) > 0 || hard.term != told.hard.term || hard.vote != told.hard.vote
-	s.require(mustSync, ready.MustSync == needsSync || ready.MustSync && hasSnapshot, "it is %t", ready.MustSync)
+	s.require(mustSync, ready.MustSync == needsSync || ready.MustSync && hasSnapshot, "MustSync is %t, not %t", ready.MustSync, needsSync)
 	told.soft, told.hard = status.SoftState, hard
 	if len(ready.CommittedEntries) > 0 {
 		s.checkCommitted(ready.CommittedEntries)
@@ -78,7 +78,7 @@ func (m *monitor) noteApplied(entries []pbEntry) {
 func (s *server) checkIdle() {
 	status, told := s.raw.BasicStatus(), s.monitor
 	hard := hardStateOf(status.HardState)
-	s.require(appliedIndex, status.Applied == told.applied, "it is %d, not %d", status.Applied, told.applied)
+	s.require(appliedIndex, status.Applied == told.applied, "Status.Applied is %d, not %d", status.Applied, told.applied)
 	s.require(hasReady, status.SoftState == told.soft && hard == told.hard, "a new state is not handed out")
 	s.require(hasReady, len(s.unsent())+len(s.unsentResponses())+len(s.unreturnedReads()) == 0,
 		"messages or read states are not handed out")

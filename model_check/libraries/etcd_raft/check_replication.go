@@ -107,7 +107,7 @@ func (s *server) checkProgress(f followerStep) {
 	s.require(progressIndexes, f.new.Match == match, "server %d has Match %d, not %d", f.id, f.new.Match, match)
 	isActive := f.isReply() || f.old.RecentActive && !(f.kind == pb.MsgCheckQuorum && s.config.CheckQuorum)
 	s.require(recentActive, f.new.RecentActive == isActive || f.new.RecentActive && f.from == f.id,
-		"it is %t for server %d", f.new.RecentActive, f.id)
+		"RecentActive of server %d is %t, not %t", f.id, f.new.RecentActive, isActive)
 
 	if f.old.State == tracker.StateSnapshot && f.before.first != f.after.first {
 		return // during a compaction, the library may have seen either first index
@@ -209,7 +209,7 @@ func (s *server) checkFlow(f followerStep, open flow) flow {
 	lags := f.new.Match < f.after.last || state == tracker.StateProbe && !isBefore36
 	if f.input == pb.MsgHeartbeatResp && lags && state != tracker.StateSnapshot && f.new.Next >= f.after.first {
 		s.require(resumesReplication, f.lastSent(pb.MsgApp, f.id) != nil,
-			"server %d in %v with Match %d gets none", f.id, state, f.new.Match)
+			"server %d in %v with Match %d gets no append", f.id, state, f.new.Match)
 	}
 	return open
 }

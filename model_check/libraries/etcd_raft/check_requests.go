@@ -48,11 +48,13 @@ func (s *server) checkRequests(o *observation) {
 	// Proposals and reads belong to no term, so a former leader passes them on, too.
 	if (o.kind == pb.MsgProp || o.kind == pb.MsgReadIndex || o.kind == pb.MsgTransferLeader && o.term == 0) && !o.before.leads() {
 		expected := o.before.Lead != raft.None && !(o.kind == pb.MsgProp && s.config.DisableProposalForwarding)
-		s.require(forwarding, isForwarded == expected, "%v with the leader %d: forwarded is %t", o.kind, o.before.Lead, isForwarded)
+		s.require(forwarding, isForwarded == expected, "%v is %s while Lead is %d", o.kind,
+			map[bool]string{true: "forwarded", false: "not forwarded"}[isForwarded], o.before.Lead)
 	}
 	if o.kind == pb.MsgProp && o.tellsDrops {
 		isTaken := isForwarded || o.after.last > o.before.last
-		s.require(proposalDropped, isTaken == (o.err == nil), "it returns %v", o.err)
+		s.require(proposalDropped, isTaken == (o.err == nil), "a proposal that is %s returns %v",
+			map[bool]string{true: "taken", false: "dropped"}[isTaken], o.err)
 	}
 	if !o.keepsLeading() {
 		s.monitor.proposed = 0
@@ -117,12 +119,12 @@ func (s *server) checkTransfer(o *observation) {
 func (s *server) checkStatus() {
 	status, actual := s.node.Status(), s.tracker()
 	before, config := encoding(s.raw), status.Config
-	s.require(statusAutoLeave, config.AutoLeave == actual.AutoLeave, "it is %t", config.AutoLeave)
+	s.require(statusAutoLeave, config.AutoLeave == actual.AutoLeave, "Status.Config.AutoLeave is %t, but the node has %t", config.AutoLeave, actual.AutoLeave)
 	config.AutoLeave = actual.AutoLeave
 	s.require(statusIsCurrent, config.String() == actual.Config.String(), "Config is %v, not %v", config, actual.Config)
 	basic := s.raw.BasicStatus()
-	s.require(statusIsCurrent, status.ID == s.config.ID && reflect.DeepEqual(status.BasicStatus, basic), "it differs from BasicStatus")
-	s.require(statusIsCurrent, json.Valid([]byte(status.String())), "its text is not JSON")
+	s.require(statusIsCurrent, status.ID == s.config.ID && reflect.DeepEqual(status.BasicStatus, basic), "Status differs from BasicStatus")
+	s.require(statusIsCurrent, json.Valid([]byte(status.String())), "the text of Status is not JSON")
 	s.raw.WithProgress(func(id uint64, kind raft.ProgressType, _ tracker.Progress) {
 		progress, exists := status.Progress[id]
 		_, isLearner := config.Learners[id]
@@ -137,7 +139,7 @@ func (s *server) checkStatus() {
 	clear(config.Voters[1])
 	clear(config.Learners)
 	clear(config.LearnersNext)
-	s.require(statusIsCurrent, encoding(s.raw) == before, "it shares memory with the node")
+	s.require(statusIsCurrent, encoding(s.raw) == before, "Status shares memory with the node")
 }
 
 // invalidKinds has the errors for messages of a non-member, by the name of their type.

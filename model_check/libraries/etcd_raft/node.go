@@ -214,7 +214,7 @@ func (n threadedNode) stop() {
 	returns("ReportSnapshot", func() { inner.ReportSnapshot(1, raft.SnapshotFailure) })
 	returns("TransferLeadership", func() { inner.TransferLeadership(background, 1, 2) })
 	returns("ApplyConfChange", func() {
-		s.require(confStateNotNil, inner.ApplyConfChange(change) != nil, "a stopped Node returns nil")
+		s.require(confStateNotNil, inner.ApplyConfChange(change) != nil, "ApplyConfChange of a stopped Node returns nil")
 	})
 	withContext := []struct {
 		name string
@@ -241,5 +241,5 @@ func (n threadedNode) stop() {
 		inner.TransferLeadership(ctx, 1, 2)
 		return ctx.Err()
 	})
-	s.require(tickReturns, *spawn(func() { repeat(300, inner.Tick) }), "it blocks")
+	s.require(tickReturns, *spawn(func() { repeat(300, inner.Tick) }), "Tick blocks at a busy Node")
 }

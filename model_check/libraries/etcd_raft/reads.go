@@ -110,7 +110,7 @@ func (s *server) noteReadIndexes(states []raft.ReadState) {
 		number, _ := binary.Uvarint(state.RequestCtx)
 		i, isPending := slices.BinarySearchFunc(s.reads.pending, number, byNumber)
 		isOwn := number <= s.readsBegun && bytes.Equal(s.readContext(number), state.RequestCtx)
-		s.require(readStates, isOwn, "it has the context %x", state.RequestCtx)
+		s.require(readStates, isOwn, "a ReadState has the unknown context %x", state.RequestCtx)
 		if isOwn && isPending && s.reads.pending[i].index == noIndex {
 			s.reads.pending[i].index = state.Index
 		}

@@ -61,7 +61,7 @@ func (s *server) settle() {
 			}
 		}
 	}
-	s.require(readyEnds, false, "it offers %d Readys in a row without progress", maxIdleReadys)
+	s.require(readyEnds, false, "the node offers %d Readys in a row without progress", maxIdleReadys)
 }
 
 // isBusy reports whether the application takes no Ready now: it still writes the last, or pauses.

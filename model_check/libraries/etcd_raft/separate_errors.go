@@ -93,6 +93,6 @@ func (s *server) failEachCall(disk diskImage, method string, err error, run func
 		if failing.failed == "" {
 			return
 		}
-		s.require(storageErrors, hasStopped, "it goes on after %s has returned %q", failing.failed, err)
+		s.require(storageErrors, hasStopped, "the node goes on after %s has returned %q", failing.failed, err)
 	}
 }

@@ -128,7 +128,7 @@ func (s *server) checkMisuse() {
 		config := separateConfig(1, 1)
 		setField(config, "AsyncStorageWrites", isAsync)
 		n := newSeparate(config)
-		s.require(refusesMisuse, panics(func() { misuse(n) }), "it accepts %s", what)
+		s.require(refusesMisuse, panics(func() { misuse(n) }), "the node accepts %s", what)
 	}
 	proposal := func(entries ...pbEntry) func(separateNode) {
 		return func(n separateNode) {
@@ -160,7 +160,7 @@ func (s *server) checkBootstrap() {
 	peers := []raft.Peer{{ID: 1, Context: []byte("one")}, {ID: 2, Context: []byte("two")}}
 	used := newSeparate(separateConfig(1, 1))
 	s.require(bootstrap, used.Bootstrap(peers) != nil && !used.HasReady(), "a used Storage is bootstrapped")
-	s.require(bootstrap, panics(func() { spawn(raft.StartNode(separateConfig(0), nil).Stop) }), "StartNode needs no peers")
+	s.require(bootstrap, panics(func() { spawn(raft.StartNode(separateConfig(0), nil).Stop) }), "StartNode accepts an empty list of peers")
 	spawn(func() {
 		started := raft.StartNode(separateConfig(1, 1), peers)
 		defer started.Stop()
@@ -168,7 +168,7 @@ func (s *server) checkBootstrap() {
 	})
 
 	n := newSeparate(separateConfig(0))
-	s.require(bootstrap, n.Bootstrap(nil) != nil, "it needs no peers")
+	s.require(bootstrap, n.Bootstrap(nil) != nil, "Bootstrap accepts an empty list of peers")
 	repeat(2*shortElection, n.Tick)
 	s.require(campaigns, !n.HasReady(), "a node without members has work")
 	check(n.Bootstrap(peers))
@@ -180,7 +180,7 @@ func (s *server) checkBootstrap() {
 			added = append(added, raft.Peer{ID: changedServer(change.AsV2().Changes[0]), Context: change.AsV2().Context})
 		}
 	}
-	s.require(bootstrap, isSame(added, peers), "it commits %v, not %v", added, peers)
+	s.require(bootstrap, isSame(added, peers), "Bootstrap commits %v, not %v", added, peers)
 }
 
 func (s *server) checkTicks() {
@@ -192,7 +192,7 @@ func (s *server) checkTicks() {
 		shortest, longest = min(shortest, ticks), max(longest, ticks)
 	}
 	s.require(electionTick, shortElection <= shortest && shortest < longest && longest < 2*shortElection,
-		"the timeouts are constant, or outside that range")
+		"the election timeouts are constant, too short or too long")
 
 	n = newSeparate(separateConfig(1, 1, 2))
 	if quiesced, exists := any(n).(interface{ TickQuiesced() }); exists { // it is deprecated
@@ -202,7 +202,7 @@ func (s *server) checkTicks() {
 	n.elect()
 	for range 2 {
 		ticks := n.ticksUntil(n.HasReady)
-		s.require(heartbeats, ticks == shortHeartbeat, "they follow after %d ticks, not %d", ticks, shortHeartbeat)
+		s.require(heartbeats, ticks == shortHeartbeat, "heartbeats follow after %d ticks, not %d", ticks, shortHeartbeat)
 		n.receive(pb.MsgHeartbeatResp, 0)
 	}
 	n.TransferLeader(2)
@@ -264,7 +264,7 @@ func (s *server) checkMemory() {
 		return len(encoding(nodes[0].RawNode)) + len(encoding(nodes[1].RawNode))
 	}
 	first, middle, last := sizeAfter(4), sizeAfter(12), sizeAfter(12)
-	s.require(boundedMemory, middle <= first || last <= middle, "its fields keep growing")
+	s.require(boundedMemory, middle <= first || last <= middle, "the fields of the nodes grow with each request")
 }
 
 func repeat(times int, work func()) {

@@ -139,7 +139,7 @@ func (m *storageModel) compact(index uint64) {
 // compare checks the bounds, the terms and the snapshot.
 func (m *storageModel) compare() {
 	first, last := must(m.actual.FirstIndex()), must(m.actual.LastIndex())
-	m.require(memoryStorage, first == m.base+1 && last == m.last(), "it has the entries %d to %d, not %d to %d", first, last, m.base+1, m.last())
+	m.require(memoryStorage, first == m.base+1 && last == m.last(), "the storage has the entries %d to %d, not %d to %d", first, last, m.base+1, m.last())
 	for index := max(m.base, 1) - 1; index <= m.last()+1; index++ {
 		term, outside := uint64(0), raft.ErrCompacted
 		if index > m.last() {
