@@ -12,8 +12,11 @@ from tests.support.libraries import played_on, report_on
 NAME = "raft-rs"
 KNOWN = {bug.name: bug for bug in known_bugs_of(choose(NAME).library)}
 FIXES = read_edits(NAME)
-ALSO_PREVENTS = {"requested-snapshot-never-comes": ["old-snapshot-meets-a-request"]}
-"""This fix refuses the request with which the other bug begins."""
+ALSO_PREVENTS = {
+    "requested-snapshot-never-comes": ["old-snapshot-meets-a-request"],
+    "leads-in-memory": ["leads-a-term-twice", "sole-voter-with-unwritten-entry"],
+}
+"""The fixes that also remove the step with which other bugs begin."""
 
 
 @pytest.mark.parametrize("name", KNOWN)
