@@ -135,7 +135,8 @@ def carry_out(
         is_complete = not reasons
         if unjudged:
             reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
-        causes = _new_causes(tally, comparison)
+        with deadline.finishing():
+            causes = _new_causes(tally, comparison)
         is_replay = progress.done == 1 and not (plan.base or plan.baseline)
         if is_complete and not is_replay:
             with suppress(KeyboardInterrupt):  # the causes are complete without it
