@@ -250,7 +250,11 @@ def _apart_from_compaction(step: ObservedStep) -> tuple[ObservedStep, ...]:
     """The parts of a step in which the base moves; none if it is a single step."""
     before, after = step.before.state, step.after.state
     compact = Compact(after.log.snapshot_index)
-    if not step.is_restart:
+    # A sole voter may elect itself as it starts, apply entries, and then compact.
+    compacts_later = isinstance(after.role, Leader) and any(
+        each.index == compact.index > before.log.snapshot_index for each in step.applied
+    )
+    if not step.is_restart or compacts_later:
         commits = after.commit_index > before.commit_index or any(step.applied)
         if isinstance(step.event, Compact) and not commits:
             return ()

@@ -86,6 +86,16 @@ def test_a_node_whose_store_fails_is_restarted_and_catches_up(
     assert any(isinstance(role, ShutDown) for role in roles)
 
 
+@pytest.mark.parametrize("slow_disk", ["true", "false"])
+def test_a_sole_voter_may_take_a_snapshot_as_it_starts(slow_disk: str, tmp_path: Path) -> None:
+    (schedule := tmp_path / "run.txt").write_text(
+        "servers 1\nmanual writes\ncrash 1 x2\nrequest 1\ncompact 1 4\ncrash 1 x6\n"
+        "expect snapshot 1 = 8\n"
+    )
+    played = played_on(NAME, schedule, slow_disk=slow_disk, commits_per_snapshot="4")
+    assert played.verdict == "played", played.reason
+
+
 def output_of(tool: str, *arguments: str | Path) -> str:
     command = [Maven.find_tool(tool), *arguments]
     done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
