@@ -13,7 +13,9 @@ from model_check.cli import conform_threads
 from model_check.cli.main import run
 from model_check.findings.baseline_file import read_baseline
 from model_check.findings.rates import max_rate
+from model_check.kernel.deadline import Deadline
 from model_check.wiretap.threaded import plan
+from model_check.wiretap.threaded.causes import FindingTally
 from spec import formats
 from tests.support.answers import flat, replay_in
 from tests.support.recorded_programs import GivenRun, recorded_program, two_leaders
@@ -183,6 +185,19 @@ def test_the_findings_after_an_unusual_condition_are_one_cause(checked):
         (f"SNAPSHOT-KEEPS ({SNAPSHOT})", 2, []),
     ]
     assert len([*Path("found").glob("*.ndjson")]) == 3
+
+
+def test_a_budget_that_ends_after_the_runs_loses_no_finding(checked, monkeypatch):
+    deadline, entry = Deadline(), FindingTally.entry
+
+    def entry_at_the_alarm(tally, cause):
+        deadline.interrupted(KeyboardInterrupt())
+        deadline.check()
+        return entry(tally, cause)
+
+    monkeypatch.setattr(conform_threads, "deadline_of", lambda _: deadline)
+    monkeypatch.setattr(FindingTally, "entry", entry_at_the_alarm)
+    assert names(checked(1, given(finding("COMMIT-STABLE")))) == ["COMMIT-STABLE"]
 
 
 def test_a_run_counts_once_for_its_cause(checked):

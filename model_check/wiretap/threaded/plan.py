@@ -147,17 +147,18 @@ def carry_out(
             unrepeated = {
                 cause.run.seed for cause in causes if not _repeats(cause, plan, Path(name))
             }
-    return ThreadedOutcome(
-        plan=plan,
-        runs=progress.done,
-        causes=causes,
-        entries=tuple(map(tally.entry, causes)),
-        seen=tally.seen,
-        reached=dict(reached),
-        inconclusive_reasons=reasons,
-        unrepeated=frozenset(unrepeated),
-        old=comparison.old if comparison else Counter(),
-    )
+            shutil.rmtree(name, ignore_errors=True)  # here, the deadline cannot interrupt it
+            return ThreadedOutcome(
+                plan=plan,
+                runs=progress.done,
+                causes=causes,
+                entries=tuple(map(tally.entry, causes)),
+                seen=tally.seen,
+                reached=dict(reached),
+                inconclusive_reasons=reasons,
+                unrepeated=frozenset(unrepeated),
+                old=comparison.old if comparison else Counter(),
+            )
 
 
 def _counts_as_last(
