@@ -91,7 +91,7 @@ def test_every_part_has_recorded_minutes_or_an_estimate():
         ("model_check/wiretap/lab/hook/new.go", "lab"),
         ("model_check/wiretap/threaded/runs.py", "hashicorp"),
         ("model_check/libraries/hashicorp_raft/findings/new.json", "hashicorp"),
-        ("model_check/libraries/raft_rs/Cargo.lock", "libraries"),
+        ("model_check/libraries/raft_rs/Cargo.lock", "raft_rs"),
         ("model_check/kernel/distributed/driver.py", "ray"),
         ("spec/proof/guards/__init__.py", "diff_rules guards"),
         ("docs/new.md", "docs site"),
@@ -161,6 +161,7 @@ def test_a_change_of_a_test_touches_the_parts_that_use_it():
 def test_a_change_of_a_script_touches_the_parts_that_run_it():
     assert touched_by("tests/install-toolchains") == {
         "etcd_raft",
+        "raft_rs",
         "etcd",
         "hashicorp",
         "history",
