@@ -279,7 +279,7 @@ class GuidedSearch(Generic[MessageT]):
             if fits and step and (event := burst_event(step, self._chance)):
                 moves, burst = burst_moves(run, step.node, event, burst - 1), 0
             else:
-                moves = mixer.mixed(environment.moves)
+                moves = iter(mixer.mixed(environment.moves))
             for move in moves:
                 situation = situations.of_move(run, move)
                 step = run.take(move)

@@ -62,7 +62,11 @@ def _as_state(state: ObservedState) -> dict[str, object]:
         "writes": [{"durable": _as_stored(each.persistent)} for each in state.disk.writes],
         "messages": [each.payload for each in state.waiting],
     }
-    volatile = {"role": role_name(state.role), "commit_index": state.commit_index, "disk": disk}
+    volatile: dict[str, object] = {
+        "role": role_name(state.role),
+        "commit_index": state.commit_index,
+        "disk": disk,
+    }
     if isinstance(state.role, Follower) and state.role.in_contact:
         volatile["in_contact"] = True
     if isinstance(state.role, Leader) and state.role.transferee is not None:

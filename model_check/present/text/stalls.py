@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.describe import AnyMoment, AnyReplay
+from model_check.oracle.describe import AnyMessage, AnyMoment, AnyReplay
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.answer import AnswerRow
 from raft_ref import (
@@ -17,7 +17,6 @@ from raft_ref import (
     ClientRequest,
     ElectionTimeout,
     Leader,
-    Message,
     PreVoteReply,
     ReadRequest,
     RequestVoteReply,
@@ -65,7 +64,7 @@ def _some(parts: Sequence[str], most: int, separator: str) -> str:
     return separator.join(parts[:most]) + rest
 
 
-def _kind(sent: Message | ForeignMessage) -> str:
+def _kind(sent: AnyMessage) -> str:
     message = understood(sent) if isinstance(sent, ForeignMessage) else sent
     match message:
         case AppendEntries(entries=()):
