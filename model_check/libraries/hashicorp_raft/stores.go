@@ -179,6 +179,9 @@ func (s stableStore) SetUint64(key []byte, value uint64) error {
 // storeTerm checks and stores a term. If a fast heartbeat brings it, that is a step of its own.
 func (node *life) storeTerm(term uint64) {
 	node.checkTerm(term)
+	if node.hasFastPath && node.raft != nil && term > node.term && node.raft.Leader() != "" {
+		noteCondition("concurrent heartbeat") // it has named the old term's leader during this write
+	}
 	overtakes := node.handling != nil && node.termRaisers > 0
 	if overtakes {
 		node.recordSoFar()
