@@ -36,7 +36,7 @@ type storageModel struct {
 func (s *server) checkMemoryStorage(random *rand.Rand) {
 	m := storageModel{server: s, actual: raft.NewMemoryStorage(), log: []pbEntry{commandEntry("")}}
 	anyIndex := func() uint64 { return max(m.base+random.Uint64N(m.last()-m.base+5), 3) - 2 }
-	for term, broken := uint64(1), len(s.out.Broken); term < 40 && len(s.out.Broken) == broken; term++ {
+	for term := uint64(1); term < 40 && len(s.out.Broken) == 0; term++ {
 		held := m.read(anyIndex(), random.Uint64N(4), random.Uint64N(50))
 		sum := checksum(held)
 		switch random.IntN(8) {
