@@ -22,6 +22,7 @@ include_patterns = [
     "CHANGELOG.md",
     "docs/**.md",
     "model_check/README.md",
+    "model_check/libraries/*/README.md",
     "spec/formats/*.md",
     "tests/peers/**.md",
 ]

@@ -94,7 +94,8 @@ def compare_finding(
     judge, name, old = setup.base.of_new_run(), finding.violation.property, list[RuleViolation]()
     judge.is_thorough, signatures = is_thorough, signatures_in(finding.run, checker)
     with closing(AdapterServers(setup)) as servers:
-        run = Run.of(servers, [moment.action for moment in finding.run.moments])
+        actions: list[Any] = [moment.action for moment in finding.run.moments]
+        run = Run.of(servers, actions)
     for breach, signature in signatures.breaches:
         judge.follow(run, breach.action)
         if judge.shows(signature):
