@@ -284,11 +284,18 @@ class _Healer(Generic[MessageT]):
         random timeouts would not."""
         goals = self._goals
         silent = goals.up - self._heard if goals.leader() is None else frozenset[NodeId]()
-        for node in (server for server in self._turns if server in silent for _ in range(IN_A_ROW)):
-            self._end_contact(silent)  # the last leader may have been deposed at once
-            self._fire_election_timer(node)
-            if goals.leader() is not None:
-                return True
+        for node in filter(silent.__contains__, self._turns):
+            # A voter may ignore requests of lower terms, so timeouts that only reach its term do
+            # not count. No correct server is ahead by more terms than the run has moves.
+            highest = min(max(map(goals.term, silent)), goals.term(node) + len(self._run.moves))
+            tries = 0
+            while tries < IN_A_ROW:
+                term = goals.term(node)
+                self._end_contact(silent)  # the last leader may have been deposed at once
+                self._fire_election_timer(node)
+                if goals.leader() is not None:
+                    return True
+                tries += not term < goals.term(node) <= highest
         return False
 
     def _applies_exemption(self) -> bool:

@@ -84,6 +84,8 @@ type volatile struct {
 	wasRemoved bool
 	// annotations has an element for each message that the node has queued for its next Ready.
 	annotations []annotation
+	// beforeRace is stable before a compaction within a call, which may have sent discarded entries.
+	beforeRace storedState
 	// out collects the outputs of the current event.
 	out Outputs
 }

@@ -54,7 +54,7 @@ func (f faultyStorage) race(method string, index uint64) {
 		return
 	}
 	if applied := s.machine.applied; s.stable.base.Index < index && index <= applied && applied <= s.raw.BasicStatus().Applied {
-		s.faults.racing = ""
+		s.faults.racing, s.beforeRace = "", s.stable
 		s.compact(applied)
 	}
 }

@@ -39,11 +39,16 @@ func (s *server) annotateNewMessages(received uint64) {
 			noted.term = s.reads.term
 		case pb.MsgApp:
 			if slices.ContainsFunc(m.Entries, isChange) {
-				noted.members = s.inMemory().membersAt(get(m.Index))
+				source := s.inMemory()
+				if get(m.Index) < source.base.Index {
+					source = s.beforeRace
+				}
+				noted.members = source.membersAt(get(m.Index))
 			}
 		}
 		s.annotations = append(s.annotations, noted)
 	}
+	s.beforeRace = storedState{}
 }
 
 // encodeAll converts the messages for other servers to raft-ref's form, without duplicates.

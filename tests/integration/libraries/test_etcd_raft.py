@@ -48,6 +48,13 @@ def test_ordinary_calls_break_no_promise(options: list[str]) -> None:
     assert report["verdict"] == "played", report
 
 
+@pytest.mark.parametrize(
+    "name", ["candidate-behind-a-silent-voter", "compacts-a-change-that-it-sends"]
+)
+def test_an_odd_but_correct_run_passes(name: str) -> None:
+    assert report_on(NEW, "conform", "replay", FILES / f"{name}.txt")["verdict"] == "played"
+
+
 def test_a_panic_inside_a_node_keeps_its_place() -> None:
     report = report_on(NEW, "conform", "replay", "zero-message-size", "--option=node=true")
     assert "panic at log.go:236" in report["finding"]["explanation"]

@@ -86,6 +86,7 @@ def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
 
 def test_the_bugs_show_without_raft_ref() -> None:
     with project("raft-rs", {"tests/bugs.rs": FILES / "bugs.rs"}) as cargo:
+        (cargo.work / "adapter/adapter.rs").write_text("fn main() {}")  # or Cargo compiles it, too
         assert "8 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
 
 
