@@ -15,6 +15,7 @@ from model_check.bench import engines as bench
 from model_check.bench import profile as bench_engine
 from model_check.cli import prove, rules
 from model_check.cli.main import run
+from model_check.oracle.learn import escalation
 from model_check.oracle.vectors import suite
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -98,8 +99,9 @@ def test_a_counterexample_of_the_core_is_replayed(old):
     assert (code, report["command"], report["verdict"]) == (1, "check --replay", "violated")
 
 
-def test_the_refuted_profile_tolerates_nothing_and_a_schedule_is_json(old):
+def test_the_refuted_profile_tolerates_nothing_and_a_schedule_is_json(old, monkeypatch):
     """The profile tolerated this bug."""
+    monkeypatch.setattr(escalation, "STEPS", 300)  # the bug cannot violate this property
     options = "--profile pysyncobj --option bug=truncates --save-schedule run"
     bounds = f"{TWO} --max-log 2 --property ElectionSafety"
     code, report = old(f"conform --explore {bounds} {options} -- {TOY}")
