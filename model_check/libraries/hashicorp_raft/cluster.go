@@ -208,7 +208,7 @@ func (node *life) run(members raft.Configuration) {
 		return
 	}
 	must("NewRaft", err)
-	node.raft, node.isStarting, node.roleSince = started, false, time.Now()
+	node.raft, node.isStarting, node.roleSince, node.timerSince = started, false, time.Now(), time.Now()
 	node.highestIndex, node.ownBase = d.end().index, d.base().index
 	if stored := min(d.commit, d.last); started.AppliedIndex() < stored {
 		node.breaks(replaysCommitted, "", "starts at index %d, but has stored the commit index %d", started.AppliedIndex(), stored)

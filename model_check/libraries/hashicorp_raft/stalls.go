@@ -102,6 +102,11 @@ func (c *cluster) explainNoLeader() {
 	case time.Since(best.ledAt) < progressTimeout()/2:
 		key, text = "deposed", "it loses the leadership again and again"
 	case best.role == raft.Follower && time.Since(best.askedAt) > progressTimeout()/2:
+		if rival := best.supportedCandidate(); rival != nil && rival.hasWinningLog() && !rival.isElectable() {
+			best.reportSymptom(progress, "unfinished-change", "unfinished change",
+				"keeps voting for server %d, but no server is elected: the configurations of the voters disagree on who may stand", rival.server)
+			return
+		}
 		key, text = "no-election", "it starts no election"
 	case best.has("refused" + requestVote):
 		key, text = "votes-refused", "it is refused votes"
@@ -111,13 +116,34 @@ func (c *cluster) explainNoLeader() {
 	best.report(progress, "no-leader/"+key, "can win an election, but there is no leader: "+text)
 }
 
+// supportedCandidate returns the server for which this follower has voted so recently that it need
+// not have timed out, or nil. A faster server that stands again and again keeps it from standing.
+func (node *life) supportedCandidate() *life {
+	if time.Since(node.votedAt) <= 3*node.config.HeartbeatTimeout {
+		return node.lives[node.votedFor]
+	}
+	return nil
+}
+
+// hasWinningLog reports whether a majority that is not kept away has no better log than this voter.
+// In Raft, that is enough to be elected (dissertation, section 4.1).
+func (node *life) hasWinningLog() bool {
+	return node.winsAmong(func(int) bool { return true })
+}
+
 // isElectable reports whether a majority that is not kept away has no better log than this voter,
 // and has no configuration in which it lacks a vote.
 func (node *life) isElectable() bool {
+	return node.winsAmong(func(server int) bool {
+		theirs, index := node.disks[server].members()
+		return index == 0 || statusOf(node.server, theirs) == voter
+	})
+}
+
+// winsAmong is hasWinningLog if only some servers are willing to vote for this one.
+func (node *life) winsAmong(isWilling func(server int) bool) bool {
 	members, _ := node.disk.members()
 	return statusOf(node.server, members) == voter && isMajority(members, func(server int) bool {
-		theirs, index := node.disks[server].members()
-		isKnown := index == 0 || statusOf(node.server, theirs) == voter
-		return !node.away[server] && isKnown && !node.disks[server].end().isAhead(node.disk.end())
+		return !node.away[server] && isWilling(server) && !node.disks[server].end().isAhead(node.disk.end())
 	})
 }

@@ -115,6 +115,9 @@ func (node *life) noteRole(before raft.RaftState) {
 	if node.role != raft.Candidate && (node.handling == nil || node.handling.method != timeoutNow) {
 		node.timeoutNow = ""
 	}
+	if before != raft.Shutdown && node.role != raft.Shutdown {
+		node.timerSince = time.Now()
+	}
 	node.roleSince, node.isNewInRole, node.handsOverUntil = time.Now(), true, time.Time{}
 }
 

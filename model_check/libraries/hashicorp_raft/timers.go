@@ -19,9 +19,13 @@ type clocks struct {
 	calmSince time.Time // the end of its last delay, or its last store error, change of members or reload
 	roleSince time.Time
 	ledAt     time.Time // when it has last become leader
+	// timerSince is roleSince without the changes to and from Shutdown. A main loop that overwrites
+	// that state has not noticed it, and keeps its timer.
+	timerSince time.Time
 	// contactAt and votedAt are the last times at which it has certainly had contact with a leader,
 	// and given a vote. heardAt is the last time at which it may have done either.
 	contactAt, votedAt, heardAt time.Time
+	votedFor                    int       // at votedAt
 	stoodAt, askedAt            time.Time // its last new term as a candidate, and its last request for a vote
 	// lowest and highest bound the values that the reloadable settings have had.
 	lowest, highest raft.ReloadableConfig
@@ -74,7 +78,7 @@ func (node *life) noteContact(request *delivery, isAccepted bool) {
 	case request.isVote:
 		if isAccepted {
 			if node.heardAt = time.Now(); node.shown.term != request.term || node.shown.vote != request.from {
-				node.votedAt = request.takenAt
+				node.votedAt, node.votedFor = request.takenAt, request.from
 			}
 		}
 	default:
@@ -95,7 +99,7 @@ func (node *life) checkTimedOut() {
 	check("early-after-contact", "it has accepted a leader's request", node.contactAt)
 	check("early-after-vote", "its vote", node.votedAt)
 	if !node.isReloaded { // a reload makes it look at its last contact at once
-		check("early", "it has become a follower", node.roleSince)
+		check("early", "it has become a follower", node.timerSince)
 	}
 }
 

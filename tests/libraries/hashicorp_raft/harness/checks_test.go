@@ -243,24 +243,84 @@ func (node *life) removes(server int, commitIndex, previousIndex uint64) {
 	node.checkChange(removal, server, "", previousIndex, position{3, 2})
 }
 
+func newScene(isWrong bool) scene {
+	clear(reported)
+	c := newCluster(features{voters: 3, spares: 1}, settings{template: *raft.DefaultConfig(), notifyCh: "none"})
+	s := scene{c.newLife(0), c.newLife(1), c.newLife(2), isWrong}
+	for _, node := range []*life{s.a, s.b, s.c} {
+		node.storeTerm(2)
+		node.stores(changeTo(1, 1, three))
+	}
+	s.a.creates(command(2, 2))
+	s.b.copies(command(2, 2))
+	s.c.copies(command(2, 2))
+	return s
+}
+
 func TestEachClause(t *testing.T) {
 	for number, clause := range clauses {
 		for _, isWrong := range []bool{false, true} {
-			clear(reported)
-			c := newCluster(features{voters: 3, spares: 1}, settings{template: *raft.DefaultConfig(), notifyCh: "none"})
-			s := scene{c.newLife(0), c.newLife(1), c.newLife(2), isWrong}
-			for _, node := range []*life{s.a, s.b, s.c} {
-				node.storeTerm(2)
-				node.stores(changeTo(1, 1, three))
-			}
-			s.a.creates(command(2, 2))
-			s.b.copies(command(2, 2))
-			s.c.copies(command(2, 2))
+			s := newScene(isWrong)
 			clause.play(s)
 			expected := or(s, []string{clause.rule + clause.key}, nil)
 			if found := slices.Sorted(maps.Keys(reported)); !slices.Equal(found, expected) {
 				t.Errorf("clause %d gives %v instead of %v", number, found, expected)
 			}
 		}
+	}
+}
+
+func expectReported(t *testing.T, expected ...string) {
+	t.Helper()
+	if found := slices.Sorted(maps.Keys(reported)); !slices.Equal(found, expected) {
+		t.Errorf("reports %v instead of %v", found, expected)
+	}
+}
+
+func TestOnlyANewRoleRestartsTheTimer(t *testing.T) {
+	for between, expected := range map[raft.RaftState]string{
+		raft.Shutdown: shutdownIsFinal.Name,
+		raft.Leader:   heartbeatTimeout.Name + "early",
+	} {
+		node := newScene(false).b
+		node.isAskedToStop, node.lowest.HeartbeatTimeout = true, time.Hour
+		for _, role := range []raft.RaftState{between, raft.Follower} {
+			before := node.role
+			node.role = role
+			node.noteRole(before)
+		}
+		node.checkTimedOut()
+		expectReported(t, expected)
+	}
+}
+
+// Server a has added the spare server, and is away. Servers b and c lack that change, and can win.
+func TestAFollowerThatVotesInsteadOfStanding(t *testing.T) {
+	for _, test := range []struct {
+		name     string
+		voters   []int // in the configuration of the spare server
+		votedFor int
+		ago      time.Duration
+		key      string
+	}{
+		{"for a member that is refused as unknown", []int{0, 1, 2, 3}, 3, 0, "unfinished-change"},
+		{"too long ago", []int{0, 1, 2, 3}, 3, 4 * time.Hour, "no-leader/no-election"},
+		{"for a server without a vote", []int{0, 1, 2}, 3, 0, "no-leader/no-election"},
+		{"for a member that all know", []int{0, 1, 2, 3}, 2, 0, "no-leader/no-election"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := newScene(false)
+			spare, added := s.a.newLife(3), changeTo(3, 2, configuration(test.voters))
+			s.a.lives, s.a.away[0] = []*life{s.a, s.b, s.c, spare}, true
+			for _, log := range []*raft.Log{changeTo(1, 1, three), command(2, 2), added} {
+				spare.disk.store(log)
+			}
+			for _, node := range []*life{s.b, s.c} {
+				node.config.HeartbeatTimeout = time.Hour
+				node.votedFor, node.votedAt = test.votedFor, time.Now().Add(-test.ago)
+			}
+			s.b.explainNoLeader()
+			expectReported(t, progress+test.key)
+		})
 	}
 }
