@@ -14,6 +14,7 @@ from functools import partial
 import click
 
 from model_check.cli.options.library import library_command
+from model_check.findings.cost import CASCADING_VIOLATIONS
 from model_check.findings.known import KnownMatch, unknown_first
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
@@ -22,7 +23,12 @@ from model_check.ladder.foreign import ForeignSubject
 from model_check.ladder.subject import RungFinding
 from model_check.ladder.verdict import PlanResult
 from model_check.libraries.catalogue import LibraryChoice, LibraryError, choice_of
-from model_check.libraries.known_bugs import KnownBug, known_bugs_of, matching_bugs
+from model_check.libraries.known_bugs import (
+    KnownBug,
+    known_bugs_of,
+    matching_bugs,
+    without_consequences,
+)
 from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.finding import Finding
@@ -56,6 +62,16 @@ class BugNames:
             for bug in matching_bugs(self._bugs, findings, unusual)
         )
 
+    def to_explain(
+        self, finding: RungFinding[Finding]
+    ) -> list[tuple[Signature, Sequence[SettingValue]]]:
+        """Return the signatures by which ``finding`` is named, with the settings of its run."""
+        settings = settings_of(finding.counterexample.run.initial)
+        signatures = finding.signatures.of_finding
+        if finding.is_shortened:  # a longer run may pass a known bug by chance
+            signatures = without_consequences(self._bugs, finding.signatures, settings)
+        return [(signature, settings) for signature in signatures]
+
     def _confirms(self, bug: KnownBug, is_shown_by: Callable[[tuple[str, ...]], bool]) -> bool:
         try:
             self._deadline.check()
@@ -87,12 +103,11 @@ def with_names(
     names, causes = BugNames(checked, deadline), []
     for cost in result.costs:
         findings = [finding for finding in result.costed if finding.cost == cost]
-        signatures = [
-            (signature, settings_of(finding.counterexample.run.initial))
-            for finding in findings
-            for signature in finding.signatures.of_finding
-        ]
+        signatures = [each for finding in findings for each in names.to_explain(finding)]
         known = names.of_cause(signatures, partial(_are_shown_by, findings, subject, deadline))
+        harms = {*cost.violated}.intersection(CASCADING_VIOLATIONS).difference(dict(cost.lesser))
+        if harms and all(match.kind == "harmless deviation" for match in known):
+            known = ()  # a signature does not tell a leader that nobody saw from a real one
         causes.append((replace(cost, known=known), findings))
     causes.sort(key=lambda cause: (not cause[0].fails, unknown_first(cause[0].known)))
     costed = (

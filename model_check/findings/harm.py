@@ -8,6 +8,7 @@ finding, but is named for what it shows.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import NamedTuple, cast
 
 from model_check.findings.stall import GoalKey, Stall
@@ -20,16 +21,18 @@ from raft_ref import (
     Index,
     InstallSnapshot,
     Leader,
+    NodeId,
     ReadReady,
     ReadRequest,
     Receive,
     Restart,
+    Term,
     TimeoutNow,
 )
-from spec.extensions.disk.evidence import disk_of
+from spec.extensions.disk.evidence import disk_of, from_durable_state
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import UnknownMessage
-from spec.properties.figure_3 import RaftStep, newly_committed
+from spec.properties.figure_3 import LeaderCompleteness, RaftStep, newly_committed
 
 
 class LesserHarm(NamedTuple):
@@ -48,6 +51,10 @@ HIGH_READ_INDEX = LesserHarm(
 UNSEEN_LEADER = LesserHarm(
     "elects a second leader in a term whose first leader nobody saw",
     "the first leader reached no server, and committed nothing",
+)
+UNWRITTEN_LEADER = LesserHarm(
+    "commits an entry that only an unseen leader lacked",
+    "that leader crashed before it wrote its term, reached no server, and committed nothing",
 )
 NOT_YET_APPLIED = LesserHarm(
     "commits different entries at one index", "the run ends before both are seen to be applied"
@@ -125,22 +132,52 @@ def _is_command(entry: Entry, asked: tuple[str, ...]) -> bool:
 def _of_election(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
     """Judge whether an earlier leader of the last step's term still leads, or has left a trace."""
     second, term = steps[-1].node, steps[-1].after.current_term
+    return None if _has_visible_leader(steps, term, besides=second) else UNSEEN_LEADER
+
+
+def _of_completeness(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
+    """Judge whether the property holds but for leaders that a crash has undone without a trace."""
+    led, lost = set[tuple[NodeId, Term]](), set[tuple[NodeId, Term]]()
+    for step in steps:
+        if isinstance(step.event, Restart) and (disk := disk_of(step.before)):
+            written = disk.durable.current_term
+            lost.update((node, term) for node, term in led if node == step.node and term > written)
+        if isinstance(step.after.role, Leader):
+            led.add(leadership := (step.node, step.after.current_term))
+            lost.discard(leadership)
+    undone = {(node, term) for node, term in lost if not _has_visible_leader(steps, term)}
+    if not undone:
+        return None
+    completeness = LeaderCompleteness()
+    history = completeness.initial()
+    for step in steps:
+        if fact := completeness.fact(cast(RaftStep, from_durable_state(step))):
+            if (step.node, step.after.current_term) in undone:
+                fact = replace(fact, elected=frozenset())
+            history = completeness.remember(history, fact)
+    return None if completeness.violation(history) else UNWRITTEN_LEADER
+
+
+def _has_visible_leader(
+    steps: Sequence[MonitoredStep], term: Term, besides: NodeId | None = None
+) -> bool:
+    """Whether a leader of ``term`` still leads, or has reached a server, committed or answered."""
     leads: dict[int, bool] = {}
     for step in steps:
         event, after = step.event, step.after
-        if step.node != second and isinstance(after.role, Leader) and after.current_term == term:
+        if step.node != besides and isinstance(after.role, Leader) and after.current_term == term:
             leads[step.node] = True
             has_answered = any(isinstance(output, ReadReady) for output in step.outputs)
             if has_answered or after.commit_index > step.before.commit_index:
-                return None
+                return True
         elif step.node in leads:
             leads[step.node] = False
         if isinstance(event, UnknownMessage) and event.source in leads:
-            return None
+            return True
         sent = event.message if isinstance(event, Receive) else None
         if isinstance(sent, AppendEntries | InstallSnapshot | TimeoutNow) and sent.term == term:
-            return None
-    return None if any(leads.values()) else UNSEEN_LEADER
+            return True
+    return any(leads.values())
 
 
 def _of_divergence(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
@@ -154,8 +191,9 @@ def _of_divergence(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
 _JUDGES: Mapping[str, Callable[[Sequence[MonitoredStep]], LesserHarm | None]] = {
     "LinearizableReads": _of_read,
     "ElectionSafety": _of_election,
+    "LeaderCompleteness": _of_completeness,
     "StateMachineSafety": _of_divergence,
 }
-MAY_NOT_CONVINCE = frozenset({"LinearizableReads", "ElectionSafety"})
+MAY_NOT_CONVINCE = frozenset({"LinearizableReads", "ElectionSafety", "LeaderCompleteness"})
 """The properties for which searches and shortening prefer a run with the full harm. Entries that
 are committed need no such run: time alone applies them."""

@@ -16,10 +16,11 @@ from typing import Annotated, Literal
 import msgspec
 
 from model_check.findings.baseline_file import signature_in
+from model_check.findings.conditions import AFTER
 from model_check.findings.known import KnownKind
 from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
-from model_check.findings.signature import Signature
+from model_check.findings.signature import RunSignatures, Signature
 from model_check.libraries.catalogue import Library, LibraryError, harness_conditions
 
 
@@ -46,6 +47,9 @@ class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=Tr
     """The names of its schedules besides the one of its own name."""
     seeds: dict[str, int] = {}
     """For a library with threads, which has no schedules: a run that shows it, by version."""
+    corrupts_state: bool = False
+    """Whether its breach of a rule leaves wrong entries or members behind, on which correct code
+    fails in many ways. It must not be set for a breach that ordinary runs make in passing."""
     finding: Annotated[list[dict[str, object]], msgspec.Meta(min_length=1)]
     """The violations that it causes, as entries of a baseline with optional `step` and `needs`."""
 
@@ -108,6 +112,25 @@ def matching_bugs(
         _, best = max(fitting, key=lambda pair: pair[0])
         matches[best.name] = best
     return [*matches.values()]
+
+
+def without_consequences(
+    bugs: Sequence[KnownBug], run: RunSignatures, settings: Sequence[SettingValue]
+) -> tuple[Signature, ...]:
+    """Return the signatures that ``bugs`` must explain to name the finding of a shortened run.
+
+    These are the finding's own. But if it is unknown, and follows the breach of a bug that
+    `KnownBug.corrupts_state`, all breaches up to that step stand for what comes after it.
+    """
+    if matching_bugs(bugs, [(found, settings) for found in run.of_finding]):
+        return run.of_finding
+    for origin, signature in run.breaches:
+        if any(bug.corrupts_state for bug in matching_bugs(bugs, [(signature, settings)])):
+            early = [found for breach, found in run.breaches if breach.action <= origin.action]
+            breaches, after = {found for _, found in run.breaches}, AFTER + signature.violates
+            others = (it for it in run.of_finding if it not in breaches and after not in it.needs)
+            return *early, *others
+    return run.of_finding
 
 
 def shipped_schedules(library: Library) -> dict[str, Path]:

@@ -58,6 +58,7 @@ UNRECORDED = {
     "microraft-waits-for-a-snapshot-that-nobody-sends",
     "openraft-leaves-a-write-unanswered",
     "openraft-removed-leader-restarts",
+    "raft-rs-member-in-a-later-term",
     "raft-rs-priority-blocks-elections",
     "raft-rs-read-in-a-joint-of-one",
     "raft-rs-requested-snapshot-never-comes",

@@ -27,6 +27,8 @@ from raft_ref import (
     Receive,
     Restart,
 )
+from raft_ref.disk import AsyncDisk
+from spec.extensions.disk.evidence import with_disk
 from spec.property_forms import Step
 from tests.oracle.test_healing import ALL, COMMAND_1, led
 from tests.support.observed_steps import LEADER, A, B, append, server
@@ -79,6 +81,22 @@ def test_a_read_has_uncommitted_data_only_with_a_command(entry, expected):
 def test_a_first_leader_counts_if_it_still_leads_or_has_left_a_trace(between, expected):
     first, second = (at(node, TICK, after=server(1, node, LEADER)) for node in (2, 3))
     assert shown("ElectionSafety", first, *between, second) == expected
+
+
+@pytest.mark.parametrize(
+    ("written_term", "later", "expected"),
+    [
+        (1, [], harm.UNWRITTEN_LEADER),
+        (3, [], None),
+        (1, [at(1, Receive(replace(append(), term=3)))], None),
+        (1, [at(3, TICK, after=server(4, 3, LEADER))], None),
+    ],
+)
+def test_no_entry_is_lost_by_a_leader_that_a_crash_has_undone(written_term, later, expected):
+    leader, written = server(3, 2, LEADER), server(written_term)
+    crash = Step(2, with_disk(leader, AsyncDisk(written.persistent)), Restart(), written, ())
+    commit = at(1, TICK, after=server(1, log=(A,), commit=1))
+    assert shown("LeaderCompleteness", at(2, TICK, after=leader), crash, *later, commit) == expected
 
 
 def test_entries_are_said_to_be_applied_only_if_both_are():

@@ -3,14 +3,16 @@
 import pytest
 
 from model_check.findings.settings import SettingValue
-from model_check.findings.signature import Signature
+from model_check.findings.signature import RunSignatures, Signature
 from model_check.libraries.catalogue import libraries
 from model_check.libraries.known_bugs import (
     KnownBug,
     known_bugs_of,
     matching_bugs,
     shipped_schedules,
+    without_consequences,
 )
+from spec.monitor.run import RuleViolation
 from tests.support.paths import FINDINGS
 
 
@@ -47,3 +49,26 @@ def test_a_name_needs_all_violations_conditions_and_settings(keys, needs, value,
     settings = [SettingValue("async", "Async", "off", ("off", value))]
     findings = [(Signature("VOTE-ONCE", key, frozenset(needs)), settings) for key in keys]
     assert [bug.name for bug in matching_bugs(bugs, findings)] == names
+
+
+KNOWN, OTHER = Signature("VOTE-ONCE", "a"), Signature("VOTE-ONCE", "b")
+CRASH = Signature("Totality", "panic", frozenset({"after VOTE-ONCE"}))
+
+
+@pytest.mark.parametrize(
+    ("corrupts", "breaches", "found", "is_named"),
+    [
+        (True, [(1, KNOWN)], CRASH, True),
+        (True, [(1, KNOWN), (2, OTHER)], OTHER, True),
+        (False, [(1, KNOWN)], CRASH, False),
+        (True, [(1, OTHER), (2, KNOWN)], CRASH, False),
+        (True, [(1, KNOWN), (1, OTHER)], CRASH, False),
+        (True, [(1, KNOWN)], Signature("MinorPromise", "in-the-same-step"), False),
+    ],
+)
+def test_a_bug_that_corrupts_state_explains_only_what_follows(corrupts, breaches, found, is_named):
+    bug = bug_of("old")
+    bug.corrupts_state = corrupts
+    numbered = tuple((RuleViolation(action, 1, None, None), it) for action, it in breaches)
+    left = without_consequences([bug], RunSignatures((found,), numbered), ())
+    assert bool(matching_bugs([bug], [(it, ()) for it in left])) == is_named

@@ -59,6 +59,11 @@ def symptom_of(
 
 def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallSymptom:
     """Return what keeps the server with the best claim from being elected."""
+    links = {(message.source, message.destination) for message in messages}
+    for sender, peer in sorted(links):
+        is_outdated = sender in cluster.leaders() and cluster.term(peer) > cluster.term(sender)
+        if is_outdated and (peer, sender) not in links:
+            return _term_not_learnt(sender, peer)
     if cluster.leaders() or any(isinstance(message, AppendEntries) for message in messages):
         return StallSymptom()
     requests = [message for message in messages if isinstance(message, RequestVote | PreVote)]
@@ -88,6 +93,11 @@ def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallS
     return StallSymptom()
 
 
+def _term_not_learnt(leader: NodeId, node: NodeId) -> StallSymptom:
+    words = f"S{node} is in a later term than S{leader}, which never learns of it"
+    return StallSymptom("term-not-learnt", words)
+
+
 def _of_replication(
     cluster: RunningCluster, leader: NodeId, node: NodeId | None, messages: Sequence[Message]
 ) -> StallSymptom:
@@ -103,8 +113,7 @@ def _of_replication(
     if node is None:
         return StallSymptom()
     if cluster.term(node) > cluster.term(leader):
-        words = f"S{node} is in a later term than S{leader}, which never learns of it"
-        return StallSymptom("term-not-learnt", words)
+        return _term_not_learnt(leader, node)
     exchanged = [sent for sent in messages if {sent.source, sent.destination} == {leader, node}]
     if any(isinstance(sent, InstallSnapshot) for sent in exchanged):
         return StallSymptom("snapshot-repeated", f"S{leader} keeps sending S{node} a snapshot")

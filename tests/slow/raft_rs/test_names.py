@@ -1,0 +1,58 @@
+"""Further symptoms of raft-rs's known findings get their names."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from model_check.cli import known_bugs
+from model_check.findings.cost import Cost
+from model_check.findings.harm import lesser_harm
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.foreign import rung_finding
+from model_check.ladder.verdict import PlanResult
+from model_check.libraries.catalogue import choose
+from model_check.oracle.foreign.finding import monitored_steps
+from model_check.oracle.foreign.signatures import signatures_of
+from tests.support.libraries import LIBRARIES, played_on
+
+
+@pytest.fixture(autouse=True)
+def checks_the_release(monkeypatch):
+    monkeypatch.setattr(known_bugs, "choice_of", lambda _: choose("raft-rs@0.7.0"))
+
+
+def names_of(schedule, *, is_shortened=True, has_full_harm=False):
+    """The names of a cause whose only finding is that of the schedule."""
+    played = played_on("raft-rs", schedule).replay
+    (found,) = played.findings
+    violated = found.violation.property
+    harm = None if has_full_harm else lesser_harm(found.violation, monitored_steps(found.run))
+    finding = replace(
+        rung_finding(found, is_shortened=is_shortened),
+        signatures=signatures_of(found, played.setup.checker(played.hidden)),
+        cost=Cost(rules=(), violated=(violated,), lesser=((violated, harm.words),) if harm else ()),
+    )
+    subject = SimpleNamespace(setup=played.setup, base=None)
+    result = PlanResult(subject=subject, planned=[], results=(), costed=(finding,))
+    (cost,) = known_bugs.with_names(result, subject, Deadline()).costs
+    return [match.name for match in cost.known]
+
+
+@pytest.mark.parametrize(
+    "name", ["batch-after-an-empty-append", "old-snapshot-meets-a-request", "change-after-snapshot"]
+)
+def test_a_panic_on_corrupt_state_is_named_only_in_a_shortened_run(name):
+    schedule = LIBRARIES / "raft_rs" / "consequences" / f"{name}.txt"
+    assert names_of(schedule) == [name]
+    assert names_of(schedule, is_shortened=False) == []
+
+
+@pytest.mark.parametrize("schedule", ["leads-in-memory", "leads-a-later-term-in-memory"])
+def test_a_harmless_deviation_names_no_real_harm(schedule):
+    assert names_of(schedule) == ["leads-in-memory"]
+    assert names_of(schedule, has_full_harm=True) == []
+
+
+def test_a_majority_that_needs_a_member_in_a_later_term_has_the_same_symptom():
+    assert names_of("promoted-member-in-a-later-term") == ["member-in-a-later-term"]
