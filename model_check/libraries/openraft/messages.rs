@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
 /// A message as it travels. `epoch` tells equal requests apart, and `call` is the hash of the
-/// request that a response answers.
+/// request that a response answers. Saved runs contain payloads, so their encoding must not change.
 #[derive(Serialize, Deserialize)]
 pub enum Payload<'a> {
     Request { epoch: u64, round: u64, request: Cow<'a, Request> },
@@ -50,7 +50,9 @@ pub struct Chunk {
 pub enum Response {
     Vote(VoteResponse),
     Append(Appended),
-    Snapshot(Vote),
+    Snapshot {
+        vote: Vote,
+    },
     /// An `InstallSnapshotError`, which only 0.9 has.
     WrongChunk(serde_json::Value),
 }
@@ -58,8 +60,17 @@ pub enum Response {
 /// The response to an AppendEntries, for which each API has another type.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Appended {
+    /// The follower has all entries of the request. Only 0.9 says so.
+    Success,
     UpTo(Option<LogId>),
-    Conflict { at: Option<LogId>, hint: Option<Vec<LogId>> },
+    /// A conflict without details. Only 0.9 says so.
+    #[serde(rename = "Conflict")]
+    Refused,
+    #[serde(rename = "ConflictAt")]
+    Conflict {
+        at: Option<LogId>,
+        hint: Option<Vec<LogId>>,
+    },
     HigherVote(Vote),
 }
 
@@ -152,10 +163,11 @@ impl Host {
             }
             (Request::Append(request), Response::Append(response)) => match *response {
                 Appended::UpTo(last) => (request.vote, ack(last, round)),
-                Appended::Conflict { .. } => (request.vote, refusal(round)),
+                Appended::Success => (request.vote, ack(last_of(request), round)),
+                Appended::Refused | Appended::Conflict { .. } => (request.vote, refusal(round)),
                 Appended::HigherVote(vote) => (vote, refusal(0)),
             },
-            (Request::Snapshot(request), Response::Snapshot(vote))
+            (Request::Snapshot(request), Response::Snapshot { vote })
                 if request.done && *vote <= request.vote =>
             {
                 (request.vote, ack(request.meta.last_log_id, snapshot_round(round)))

@@ -7,7 +7,7 @@
 use crate::api::{self, AppendRequest, Types, Vote, VoteResponse};
 use crate::fingerprint::{digest, Activity};
 use crate::host::SharedHost;
-use crate::messages::{Appended, Payload, Request, Response};
+use crate::messages::{last_of, Appended, Payload, Request, Response};
 use crate::protocol::Id;
 use futures::channel::oneshot;
 use openraft::{EmptyNode, RaftNetworkFactory};
@@ -96,7 +96,8 @@ impl Calls {
             return Activity::None;
         }
         let Some(call) = self.waiting.remove(&(peer, call)) else { return Activity::None };
-        let is_success = matches!(response, Response::Append(Appended::UpTo(_)));
+        let is_success =
+            matches!(response, Response::Append(Appended::Success | Appended::UpTo(_)));
         if matches!(response, Response::Append(_)) {
             self.unreachable.remove(&peer);
         }
@@ -112,7 +113,7 @@ impl Calls {
     /// to that peer is open or backs off. openraft would queue it until then, and change its term
     /// in a step without a message. So it is dropped: a later delivery has the same effect.
     fn would_depose_later(&self, peer: Id, call: u64, response: &Response) -> bool {
-        let Response::Snapshot(response) = response else { return false };
+        let Response::Snapshot { vote: response } = response else { return false };
         let vote = self.waiting.get(&(peer, call)).and_then(|call| call.chunk_vote);
         let mut calls = self.waiting.range((peer, 0)..=(peer, u64::MAX));
         vote.is_some_and(|vote| *response > vote)
@@ -169,7 +170,9 @@ impl Client {
         if request.entries.len() > 1 && mem::take(&mut self.host.get().calls.cuts_next_batch) {
             request.entries.truncate(1);
         }
+        let last = last_of(&request);
         match self.call(Request::Append(request)).await? {
+            Response::Append(Appended::Success) => Ok(Appended::UpTo(last)), // it may have been cut
             Response::Append(response) => Ok(response),
             other => unreachable!("{other:?} answers an AppendEntriesRequest"),
         }

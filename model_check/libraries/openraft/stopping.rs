@@ -163,7 +163,10 @@ impl Node {
                 Some(Response::Vote(response)) => response.vote_granted,
                 other => matches!(
                     other,
-                    Some(Response::Append(Appended::UpTo(_)) | Response::Snapshot(_))
+                    Some(
+                        Response::Append(Appended::Success | Appended::UpTo(_))
+                            | Response::Snapshot { .. }
+                    )
                 ),
             };
             let is_needed =

@@ -59,6 +59,7 @@ pub fn reply(response: Appended, last: Option<LogId>) -> Reply {
         Appended::UpTo(matched) if matched == last => Reply::Success,
         Appended::UpTo(matched) => Reply::PartialSuccess(matched),
         Appended::Conflict { .. } => Reply::Conflict,
+        Appended::Success | Appended::Refused => unreachable!("only 0.9 has this response"),
         Appended::HigherVote(vote) => Reply::HigherVote(vote),
     }
 }

@@ -51,7 +51,7 @@ impl RaftNetworkV2<Types> for Client {
         match select(pin!(cancel), pin!(self.call(Request::Snapshot(whole)))).await {
             Either::Left((closed, _)) => Err(closed.into()),
             Either::Right((response, _)) => match response.map_err(failed)? {
-                Response::Snapshot(vote) => Ok(SnapshotResponse { vote }),
+                Response::Snapshot { vote } => Ok(SnapshotResponse { vote }),
                 other => unreachable!("{other:?} answers a snapshot"),
             },
         }
@@ -77,7 +77,8 @@ pub async fn respond(raft: Raft, request: Request, _is_direct: bool) -> Option<R
         Request::Append(request) => release::append(raft, request).await,
         Request::Snapshot(Chunk { vote, meta, data, .. }) => {
             let snapshot = Snapshot { meta, snapshot: data };
-            Some(Response::Snapshot(raft.install_full_snapshot(vote, snapshot).await.ok()?.vote))
+            let vote = raft.install_full_snapshot(vote, snapshot).await.ok()?.vote;
+            Some(Response::Snapshot { vote })
         }
         Request::Transfer { vote, target, last } => {
             let _ =

@@ -101,6 +101,7 @@ pub fn reply(response: Appended, _last: Option<LogId>) -> Reply {
             log_id: at.expect("a conflict names an entry"),
             hint: hint.map(ConflictHint::new),
         }),
+        Appended::Success | Appended::Refused => unreachable!("only 0.9 has this response"),
         Appended::HigherVote(vote) => Err(AppendError::HigherVote(vote)),
     }
 }

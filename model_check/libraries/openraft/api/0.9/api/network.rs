@@ -40,9 +40,9 @@ impl RaftNetwork<Types> for Client {
             return Err(PayloadTooLarge::new_entries_hint(count / 2).into());
         }
         Ok(match self.append(request).await.map_err(failed)? {
-            Appended::UpTo(matched) if matched == last => Reply::Success,
-            Appended::UpTo(matched) => Reply::PartialSuccess(matched),
-            Appended::Conflict { .. } => Reply::Conflict,
+            Appended::UpTo(matched) if matched != last => Reply::PartialSuccess(matched),
+            Appended::Success | Appended::UpTo(_) => Reply::Success,
+            Appended::Refused | Appended::Conflict { .. } => Reply::Conflict,
             Appended::HigherVote(vote) => Reply::HigherVote(vote),
         })
     }
@@ -55,7 +55,7 @@ impl RaftNetwork<Types> for Client {
         let InstallSnapshotRequest { vote, meta, offset, data, done } = request;
         let request = Request::Snapshot(Chunk { vote, meta, offset, data, done });
         match self.call(request).await.map_err(failed)? {
-            Response::Snapshot(vote) => Ok(InstallSnapshotResponse { vote }),
+            Response::Snapshot { vote } => Ok(InstallSnapshotResponse { vote }),
             Response::WrongChunk(error) => {
                 let error = serde_json::from_value(error).expect("an InstallSnapshotError");
                 Err(RemoteError::new(self.peer, RaftError::APIError(error)).into())
@@ -71,22 +71,22 @@ pub async fn respond(raft: Raft, request: Request, is_direct: bool) -> Option<Re
     match request {
         Request::Vote(request) => raft.vote(request).await.ok().map(Response::Vote),
         Request::Append(request) => {
-            let (at, last) = (request.prev_log_id, last_of(&request));
             Some(Response::Append(match raft.append_entries(request).await.ok()? {
-                Reply::Success => Appended::UpTo(last),
+                Reply::Success => Appended::Success,
                 Reply::PartialSuccess(matched) => Appended::UpTo(matched),
-                Reply::Conflict => Appended::Conflict { at, hint: None },
+                Reply::Conflict => Appended::Refused,
                 Reply::HigherVote(vote) => Appended::HigherVote(vote),
             }))
         }
         Request::Snapshot(Chunk { vote, meta, offset: 0, data, done: true }) if is_direct => {
             let snapshot = Snapshot { meta, snapshot: Box::new(io::Cursor::new(data)) };
-            Some(Response::Snapshot(raft.install_full_snapshot(vote, snapshot).await.ok()?.vote))
+            let vote = raft.install_full_snapshot(vote, snapshot).await.ok()?.vote;
+            Some(Response::Snapshot { vote })
         }
         Request::Snapshot(Chunk { vote, meta, offset, data, done }) => {
             let request = InstallSnapshotRequest { vote, meta, offset, data, done };
             Some(match raft.install_snapshot(request).await {
-                Ok(response) => Response::Snapshot(response.vote),
+                Ok(response) => Response::Snapshot { vote: response.vote },
                 Err(error) => Response::WrongChunk(serde_json::json!(error.into_api_error()?)),
             })
         }
