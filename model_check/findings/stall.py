@@ -51,7 +51,7 @@ GoalKey: TypeAlias = Literal[
 """The stable name of a missed goal. Baselines store these names, so they never change."""
 
 HealingWorkload: TypeAlias = Literal["none", "command", "change", "transfer", "wait", "all"]
-"""What a healing phase asks of a cluster that has caught up; see
+"""The requests of a healing phase to a cluster that has caught up; see
 `model_check.drive.healing.goals`."""
 
 

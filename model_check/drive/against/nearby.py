@@ -69,7 +69,7 @@ class NearbySearch:
             self.work.append([*run.work_left([move.node])])
 
     def finds(self, base: Servers[Any], steps: int, *, is_literal: bool) -> bool:
-        """Return whether the base shows the violation within about so many ``steps``."""
+        """Return whether the base shows the violation within about ``steps`` steps."""
         delivers = not is_literal or self.occurrence.stall is not None
         for number in range(LITERAL_TRIES if is_literal else MOST_TRIES):
             replay = _VariedReplay(self, base, number, delivers=delivers)

@@ -57,7 +57,7 @@ class ServerParts(NamedTuple):
 
     @classmethod
     def in_order(cls, order: Sequence[NodeId], voters: int) -> ServerParts:
-        """The parts of the servers in this ``order``, which begins with so many ``voters``."""
+        """The parts of the servers in this ``order``, which begins with ``voters`` voters."""
         return cls(order[0], order[1 : voters // 2 + 1], order[voters // 2 + 1 :])
 
 

@@ -75,7 +75,7 @@ def workloads(run: Run[MessageT]) -> list[HealingWorkload]:
 
 
 class Asked(NamedTuple):
-    """What a healing phase has asked of the leader of one term, and seen of it."""
+    """A healing phase's requests to the leader of one term, and their results."""
 
     term: Term = -1
     last_index: Index | None = None

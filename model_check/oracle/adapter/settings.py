@@ -85,7 +85,7 @@ def unmet_options(settings: Sequence[SettingPart], options: Mapping[str, str]) -
 
 
 def check_settings(settings: Sequence[SettingPart], servers: int) -> None:
-    """Check the ``settings`` of an ``init_ok`` with so many ``servers``.
+    """Check the ``settings`` of an ``init_ok`` for ``servers`` servers.
 
     Raises:
         ValueError: with the setting, and what to do.

@@ -56,7 +56,7 @@ from spec.observation.events import ObservedEvent
 MOST_DRAWS = 4
 """A run is new if the adapter has refused so many ages for it."""
 MOST_REFUSED_SETTINGS = 12
-"""A run has the adapter's fixed settings if the adapter has refused so many others for it."""
+"""The number of refused draws after which a run gets the adapter's fixed settings."""
 
 
 def provided_events(init: InitOk) -> frozenset[type]:

@@ -34,7 +34,7 @@ SIGNIFICANT, FUTILE = 1000, 0.05
 STAKE = 0.9
 """The share of the evidence that is lost if only the base shows the kind in a pair."""
 SAMPLED = 5
-"""The base takes one in so many seeds of the plan, to learn what it shows, and how often."""
+"""The interval between the plan's seeds that the base takes, to count its own findings."""
 OWN_SEEDS = 3
 """The number of a kind's runs whose seeds the base takes, if that sample lacks the kind."""
 MOST_PAIRS, PAIRS_PER_HIT, PAIRS_AT_ONCE = 300, 16, 2
@@ -172,7 +172,7 @@ class FrequencyComparison:
         record.is_judged = True
 
     def _tested(self, kind: _Kind, record: _KindRecord, test: PairedTest, pairs: int) -> PairedTest:
-        """Return ``test`` after so many ``pairs``, and more for as long as the kind recurs."""
+        """Return ``test`` after ``pairs`` pairs of runs, and more while the kind recurs."""
         settings = cycle(record.seeds)
         while test.pairs < min(MOST_PAIRS, pairs + PAIRS_PER_HIT * test.lead):
             seeds = [
