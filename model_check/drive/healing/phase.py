@@ -5,9 +5,8 @@ arrive and writes are completed before any timer fires (§5.6). Time passes in *
 which stands for an election timeout:
 
 1. Leaders send three heartbeats, abandon transfers, and check their quorum. Leases expire.
-2. The servers that have heard from no leader lose contact, and one of them times out. They take
-   turns, the most up-to-date log first. A pre-candidate loses contact only just before its own
-   timeout: that ends any lease of a leader, but not one that each timeout wrongly begins anew.
+2. The servers that have heard from no leader lose contact, and one of them times out; see
+   `timers`.
 
 This is a lucky order of timeouts, and an operator stops servers that were removed. So plain Raft is
 not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
@@ -20,7 +19,7 @@ reaction to a move.
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict, deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
@@ -30,27 +29,18 @@ from model_check.drive.healing import exemptions
 from model_check.drive.healing.finding import PeriodEnd, with_stall
 from model_check.drive.healing.goals import NO_LEADER, Goals, workloads
 from model_check.drive.healing.limits import RecoveryLimits
-from model_check.drive.healing.unmet import UnmetGoal
+from model_check.drive.healing.timers import PhaseTimers, Timeout
+from model_check.drive.healing.unmet import GoalMissed, UnmetGoal
 from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import MessageT, Servers
 from model_check.drive.stabilize import Stabilized, stabilize
 from model_check.findings.stall import PROGRESS, HealingWorkload, Stall
 from raft_ref import (
-    AppendEntries,
-    Candidate,
     Compact,
-    ContactLost,
-    ElectionTimeout,
-    Follower,
-    HeartbeatTimeout,
-    Leader,
     LeaseExpired,
     NodeId,
     NodeState,
-    PreCandidate,
-    PreVote,
     QuorumCheck,
-    Receive,
     TransferTimeout,
 )
 from raft_ref.event_kinds import EnvironmentEvent
@@ -62,12 +52,6 @@ MOST_STEPS = 100_000
 LONGEST_CIRCLE = 32
 """The number of earlier deliveries of a message whose receiver states are kept, to detect servers
 that answer each other in a loop."""
-LAST_HEARTBEATS = 3
-"""The number of heartbeats that a leader sends after its removal is committed."""
-MOST_IGNORED = 2
-"""The number of its leader's requests that a candidate may drop in one period, as a link may."""
-IN_A_ROW = 4
-"""The number of consecutive election timeouts that each server gets in `_time_out_repeatedly`."""
 MOST_LUCKY_ELECTIONS = 3
 """The number of leaders that may be elected in that way, only to lose their office again."""
 
@@ -164,14 +148,6 @@ class _End(Exception):
         self.undecided = undecided
 
 
-class _Missed(Exception):
-    """Ends a phase with a finding at once: time would not undo it, or would fill the memory."""
-
-    def __init__(self, unmet: UnmetGoal) -> None:
-        super().__init__(unmet)
-        self.unmet = unmet
-
-
 class _Healer(Generic[MessageT]):
     """Takes the moves of one healing phase, and raises `_End` unless progress stops."""
 
@@ -188,17 +164,7 @@ class _Healer(Generic[MessageT]):
         self._begins, self._down, self._workload = len(run.moves), down, workload
         self._linked = frozenset(run.nodes) - down
         self._goals: Goals[MessageT] = Goals(self._run, down, workload)
-        logs = {node: run.states[node - 1].log for node in sorted(self._linked)}
-        self._turns = sorted(logs, key=lambda node: (-logs[node].last_term, -logs[node].last_index))
-        """The servers in the order of their next election timeouts."""
-        self._heard: set[NodeId] = set()
-        """The followers that have heard from the leader of their term in this period."""
-        self._ignored = Counter[tuple[NodeId, NodeId]]()
-        """For each link, the AppendEntries of this period on which a candidate of their term has
-        stayed a candidate (§5.2)."""
-        self._in_contact = set(logs)
-        """The servers that may have heard from a leader since their last `ContactLost`."""
-        self._last_heartbeats = Counter[tuple[NodeId, int]]()
+        self._timers: PhaseTimers[MessageT] = PhaseTimers(self._run, self._goals, self._linked)
         self._unmet, self._is_endless = NO_LEADER, False
         if run.network != "fifo":
             self._run.links.discard([*run.pending, *run.delayed])
@@ -234,7 +200,7 @@ class _Healer(Generic[MessageT]):
             run, undecided = self._run, end.undecided
             if self._has_silent_learner and not run.violated:
                 undecided = undecided or exemptions.SILENT_LEARNER
-        except _Missed as missed:
+        except GoalMissed as missed:
             self._unmet = missed.unmet
             self._period_ends = [self._period_end()]
             run = self._with_stall()
@@ -255,7 +221,7 @@ class _Healer(Generic[MessageT]):
                 self._restart_time_limit()
             elif is_cycle and ends_at_cycle:
                 break
-            elif is_reported and (is_cycle or len(ends) == 4 + 2 * len(self._turns)):
+            elif is_reported and (is_cycle or len(ends) == 4 + 2 * len(self._timers.turns)):
                 if is_reported(likely := self._with_stall()):
                     return likely
                 is_reported = None
@@ -282,21 +248,10 @@ class _Healer(Generic[MessageT]):
         """Let each server without a leader time out several times in a row, and return whether
         that elects one. Candidates that take turns may always spoil each other's election, which
         random timeouts would not."""
-        goals = self._goals
-        silent = goals.up - self._heard if goals.leader() is None else frozenset[NodeId]()
-        for node in filter(silent.__contains__, self._turns):
-            # A voter may ignore requests of lower terms, so timeouts that only reach its term do
-            # not count. No correct server is ahead by more terms than the run has moves.
-            highest = min(max(map(goals.term, silent)), goals.term(node) + len(self._run.moves))
-            tries = 0
-            while tries < IN_A_ROW:
-                term = goals.term(node)
-                self._end_contact(silent)  # the last leader may have been deposed at once
-                self._fire_election_timer(node)
-                if goals.leader() is not None:
-                    return True
-                tries += not term < goals.term(node) <= highest
-        return False
+        if self._goals.leader() is not None:
+            return False
+        self._fire(self._timers.repeated())
+        return self._goals.leader() is not None
 
     def _applies_exemption(self) -> bool:
         """End the phase if a correct Raft may stay stuck. If the other goals can still be checked,
@@ -319,8 +274,7 @@ class _Healer(Generic[MessageT]):
         return False
 
     def _period_end(self) -> PeriodEnd[MessageT]:
-        timer_state = (*self._turns,), frozenset(self._in_contact), self._last_heartbeats.total()
-        state = (*self._run.states,), self._goals.asked, timer_state
+        state = (*self._run.states,), self._goals.asked, self._timers.state
         return PeriodEnd(self._run.copy(), self._unmet, state, self._outlasting)
 
     # --- time ------------------------------------------------------------------------------------
@@ -329,62 +283,23 @@ class _Healer(Generic[MessageT]):
         """Let one election timeout pass: three rounds of heartbeats, the leaders' timers, one
         election."""
         self._periods_left, self._periods = self._periods_left - 1, self._periods + 1
-        self._heard, self._ignored, self._outlasting = set(), Counter(), None
+        self._outlasting = None
+        self._timers.begin_period()
         goals, leaders, first_leader = self._goals, self._goals.leaders(), self._goals.leader()
         # One timer may serve for transfers and for the quorum, so a heartbeat comes between them.
         for timers in ((), (TransferTimeout(),), (QuorumCheck(), LeaseExpired(ALL_ROUNDS))):
-            for leader in goals.leaders():
-                self._heartbeat(leader)
+            self._fire(self._timers.heartbeats())
             self._request_goals()
             for timer in timers:
                 for leader in filter(goals.leaders().__contains__, leaders):
                     self._trigger(leader, timer)
-        self._time_out()
+        self._fire(self._timers.next_election())
         goals.end_period(first_leader)
         self._request_goals()
 
-    def _heartbeat(self, leader: NodeId) -> None:
-        if self._goals.is_removed(leader):
-            key = leader, self._run.states[leader - 1].current_term
-            if self._last_heartbeats[key] == LAST_HEARTBEATS:
-                return
-            self._last_heartbeats[key] += 1
-        self._trigger(leader, HeartbeatTimeout())
-
-    def _time_out(self) -> None:
-        """End the leader contact of the servers that have heard nothing, and let the next one time
-        out."""
-        goals = self._goals
-        leader, leaders = goals.leader(), goals.leaders()
-        silent = goals.up - self._heard - {leader}
-        if leader is not None:  # the others were removed, or are yet to be added
-            silent &= goals.members(leader).servers
-        if QuorumCheck in self._run.servers.events:  # otherwise, this may be their check
-            silent = silent.difference(leaders)
-        self._end_contact(silent)
-        if (late := next(filter(silent.__contains__, self._turns), None)) is not None:
-            self._turns.append(self._turns.pop(self._turns.index(late)))
-            is_candidate = isinstance(goals.state(late).role, Candidate)
-            has_ignored = leader and is_candidate and self._ignored[leader, late] > MOST_IGNORED
-            self._fire_election_timer(late)
-            if has_ignored and leader not in goals.leaders():
-                words = f"the candidate S{late} ignores the leader S{leader}, and deposes it"
-                raise _Missed(UnmetGoal("leader-ignored", words))
-
-    def _end_contact(self, nodes: frozenset[NodeId]) -> None:
-        for node in sorted(nodes):
-            if not isinstance(self._goals.state(node).role, PreCandidate):
-                self._lose_contact(node)
-
-    def _fire_election_timer(self, node: NodeId) -> None:
-        """Let the minimum election timeout pass at a server, and then its whole timeout."""
-        self._lose_contact(node)
-        self._trigger(node, ElectionTimeout())
-
-    def _lose_contact(self, node: NodeId) -> None:
-        if node in self._in_contact and not isinstance(self._goals.state(node).role, Leader):
-            self._in_contact.remove(node)
-            self._trigger(node, ContactLost())
+    def _fire(self, timeouts: Iterable[Timeout]) -> None:
+        for node, event in timeouts:
+            self._trigger(node, event)
 
     def _request_goals(self) -> None:
         """Send the request that each unmet goal needs, once. End the phase if all goals are
@@ -417,11 +332,11 @@ class _Healer(Generic[MessageT]):
             start = len(run.moves)
             met = defaultdict[MessageT, deque[NodeState]](lambda: deque(maxlen=LONGEST_CIRCLE))
             take = partial(self._take_unless_circular, start, met)
-            end = stabilize(run, self._turns, limit=self._limits.moves, take=take)
+            end = stabilize(run, self._timers.turns, limit=self._limits.moves, take=take)
         if end is Stabilized.LIMIT:
             if self._limits.is_overgrown(self._events):
                 self._is_endless = True
-                raise _Missed(UnmetGoal("log-grows", LOGS_GROW))
+                raise GoalMissed(UnmetGoal("log-grows", LOGS_GROW))
             self._periods_left -= 1
             self._lose([sent for sent in run.pending if self._linked.issuperset(sent.link)])
         elif run.network != "fifo":
@@ -464,18 +379,7 @@ class _Healer(Generic[MessageT]):
         self._goals.notice(step)
         if self._limits.makes_progress(step, move.sent_message):
             self._restart_time_limit()
-        if move.sent_message is not None:
-            sender = run.states[move.sent_message.link[0] - 1]
-            self._in_contact.add(move.node)
-            follows = isinstance(sender.role, Leader) and isinstance(step.after.role, Follower)
-            # A leader whose transfer has failed may ask for pre-votes, which resets no timer.
-            campaigns = isinstance(step.event, Receive) and isinstance(step.event.message, PreVote)
-            if follows and not campaigns and sender.current_term == step.after.current_term:
-                self._heard.add(move.node)
-        if isinstance(step.after.role, Candidate) and isinstance(step.event, Receive):
-            request = step.event.message
-            if isinstance(request, AppendEntries) and request.term == step.after.current_term:
-                self._ignored[request.source, move.node] += 1
+        self._timers.notice(move, step)
 
     def _restart_time_limit(self) -> None:
         """Start the time limit again, since a server has made progress."""

@@ -32,3 +32,11 @@ class UnmetGoal(NamedTuple):
     """The server that lags behind the leader, if the goal is about one."""
     promise: LibraryPromise | None = None
     """The library's promise, if the goal is that a call ends."""
+
+
+class GoalMissed(Exception):
+    """Ends a phase with a finding at once: time would not undo it, or would fill the memory."""
+
+    def __init__(self, unmet: UnmetGoal) -> None:
+        super().__init__(unmet)
+        self.unmet = unmet
