@@ -23,7 +23,7 @@ import click
 import msgspec
 from msgspec import Struct
 
-from model_check.cli.conform import PlayOptions, conform_play_command
+from model_check.cli.conform_play import PlayOptions, conform_play_command
 from model_check.cli.options.groups import (
     read_options,
 )

@@ -15,7 +15,7 @@ from msgspec import structs
 
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
-from model_check.cli.conform import JudgeOptions, adapter_failed
+from model_check.cli.conform_shared import JudgeOptions, adapter_failed
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.locations import located
 from model_check.cli.options.groups import (

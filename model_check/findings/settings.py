@@ -64,8 +64,8 @@ def changed_settings(settings: Iterable[SettingValue]) -> list[SettingValue]:
 def settings_phrase(settings: Iterable[SettingValue], most: int | None = None) -> str:
     """Return the words for all ``settings`` of a run; empty if there are none.
 
-    The application's choices follow the library's settings. With ``most``, they form one list, of
-    which only so many are named.
+    The application's choices follow the library's settings. With ``most``, they form one list,
+    which names at most that number of them.
 
     >>> disk = SettingValue("slow_disk", "", "false", ("true",))
     >>> settings_phrase([SettingValue("pre_vote", "PreVote", "false", ("false",)), disk])

@@ -9,7 +9,7 @@ import click
 import pytest
 
 from model_check.cli.check import check_command
-from model_check.cli.conform import conform_explore_command
+from model_check.cli.conform_explore import conform_explore_command
 from model_check.cli.main import run
 from model_check.cli.trace import PROFILE_OF
 from model_check.kernel.option import Option, options_of

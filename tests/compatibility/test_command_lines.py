@@ -10,7 +10,7 @@ from click.shell_completion import ShellComplete
 
 from model_check.cli import bench, output
 from model_check.cli.adjustments import Adjustments, adjust
-from model_check.cli.conform import conform_play_command
+from model_check.cli.conform_play import conform_play_command
 from model_check.cli.main import cli, run
 from model_check.cli.options.budget import deadline_of
 from model_check.compat.command_lines import commands, forms

@@ -1,0 +1,86 @@
+"""``raft-ref conform explore``: check the implementation behind an adapter exhaustively."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+import click
+
+from model_check.cli.command import LongCommand
+from model_check.cli.conform_shared import (
+    CounterexampleOptions,
+    check_and_report,
+    tolerantly,
+)
+from model_check.cli.options.budget import (
+    BudgetOptions,
+)
+from model_check.cli.options.groups import (
+    group_field,
+    option_field,
+    pass_options,
+)
+from model_check.cli.options.search import BeamOptions, completed_means
+from model_check.cli.options.settings import (
+    require_explorable,
+    settings_field,
+)
+from model_check.cli.output import STARTING, live_progress
+from model_check.cli.verbose import verbose_option
+from model_check.kernel.deadline import enforced
+from model_check.kernel.means import Means
+from model_check.kernel.option import options_of
+from model_check.oracle.learn.exploration import Conformance, conform
+from model_check.oracle.learn.table_file import TableError
+from model_check.oracle.setup import ForeignSetup
+from model_check.present.json.conform import (
+    conform_report,
+)
+from model_check.present.text.conformance import text_of_conformance
+from model_check.raft.bounds import OF_THE_CORE, Bounds
+
+
+@dataclass(frozen=True, kw_only=True)
+class _ExploreOptions(CounterexampleOptions):
+    bounds: Bounds = settings_field(
+        Bounds(), *(name for name in options_of(Bounds) if name not in OF_THE_CORE)
+    )
+    means: Means = settings_field(Means(), "engine", "address", "workers", "eager", "reduce")
+    beam: BeamOptions = group_field(BeamOptions)
+    budget: BudgetOptions = group_field(BudgetOptions)
+    table_path: Path | None = option_field(
+        "--table",
+        type=click.Path(dir_okay=False, path_type=Path),
+        help="Keep the answers of the adapter in this file, and reuse those that it holds.",
+    )
+
+
+@click.command("conform explore", cls=LongCommand)
+@verbose_option
+@pass_options(_ExploreOptions)
+def conform_explore_command(options: _ExploreOptions, /) -> int:
+    """Check an implementation of Raft exhaustively within bounds.
+
+    COMMAND starts an adapter, as for raft-ref conform. It is asked once for each distinct step of a
+    server. From the answers, every order of events and messages within the bounds is tried. A
+    counterexample is as short as possible, and is played on a fresh process before it is shown.
+
+    Exit codes: 0 the implementation conforms within the bounds, 1 it violates a property or a rule,
+    or failed on a step, 2 usage error, 3 the adapter failed, 4 inconclusive.
+    """
+    require_explorable(options.space.properties)
+    means = completed_means(options.means, options.beam, options.bounds.servers)
+    prepared = options.prepared_setup()
+    budget = options.budget.for_engine(means.engine)
+
+    def explore(setup: ForeignSetup) -> Conformance:
+        with live_progress(STARTING) as on_progress, enforced(budget.deadline):
+            return conform(setup, budget, means, options.table_path, on_progress)
+
+    try:
+        return check_and_report(
+            options, prepared, tolerantly(explore, options), conform_report, text_of_conformance
+        )
+    except TableError as error:
+        raise click.ClickException(str(error)) from None
