@@ -5,9 +5,9 @@ real time. This is the clock of Go's playground (the build tag ``faketime``). Un
 ``testing/synctest``, it also advances while a goroutine waits for a mutex, so a goroutine may be
 paused while it holds a mutex.
 
-An overlay (``go build -overlay``) replaces three files of Go's runtime by patched copies, each
-without one source of randomness. With a Go whose sources differ, a patch is skipped. A run may then
-not repeat, and the report says so.
+An overlay (``go build -overlay``) replaces some files of Go's runtime by patched copies. Each patch
+removes a source of randomness, or work that only such programs cause. With a Go whose sources
+differ, a patch is skipped. A run may then be slower, or not repeat; the report says if it does not.
 """
 
 from __future__ import annotations
@@ -22,9 +22,10 @@ from model_check.libraries.toolchain import CompileError
 STEERING = Path(__file__).parent / "steering"
 """The folder of the Go files that record a run and inject its faults."""
 
-_RUNTIME_PATCHES = {
+_RUNTIME_PATCHES = (
     # The choice among the cases of a select that are ready.
-    "select.go": (
+    (
+        "select.go",
         r"\b(?:fast|cheap)randn\(",
         "raftrefChoice(",
         """
@@ -36,7 +37,8 @@ func raftrefChoice(n uint32) uint32 {
 """,
     ),
     # The order in which a loop goes through a small map.
-    "rand.go": (
+    (
+        "rand.go",
         r"(?<=func maps_rand\(\) uint64 \{\n\treturn )rand\(\)",
         "raftrefOrder()",
         """
@@ -48,10 +50,14 @@ func raftrefOrder() uint64 {
 """,
     ),
     # A thread that runs in real time takes the processor from a goroutine that computes or writes.
-    "proc.go": (r"\bif retake\(now\)", "if false && retake(now)", ""),
-}
-"""The patch for each file of the runtime: a pattern that must match once, its replacement, and
-code to append."""
+    ("proc.go", r"\bif retake\(now\)", "if false && retake(now)", ""),
+    # Each jump of the clock first visits all goroutines, only to check the scheduler itself.
+    ("proc.go", r"(?s)\tgrunning := 0\n\tforEachG\(.*?\n\t\}\)\n", "\tgrunning := 1\n", ""),
+    # Only the garbage collector adapts this size. It is off, so each message would grow a stack.
+    ("stack.go", r"(?<=var startingStackSize uint32 = )fixedStack", "8192", ""),
+)
+"""The patches: a file of the runtime, a pattern that must match once, its replacement, and code to
+append."""
 
 
 def build_in_virtual_time(root: Path, place: Path, build: Callable[[list[str]], object]) -> None:
@@ -76,11 +82,12 @@ def _overlay_flags(root: Path, place: Path) -> list[str]:
     them."""
     if "toolchain@" in root.name:  # Go allows no overlay of what it has downloaded
         return []
-    replaced = {}
-    for name, (pattern, replacement, appendix) in _RUNTIME_PATCHES.items():
+    replaced: dict[str, str] = {}
+    for name, pattern, replacement, appendix in _RUNTIME_PATCHES:
         source = root / "src" / "runtime" / name
+        latest = Path(replaced.get(str(source), source))
         text, count = re.subn(
-            pattern, replacement, source.read_text("utf-8") if source.exists() else ""
+            pattern, replacement, latest.read_text("utf-8") if latest.exists() else ""
         )
         if count == 1:
             (place / name).write_text(text + appendix, "utf-8")

@@ -24,7 +24,8 @@ type notices struct {
 	// observed and expected count the other observations, by the names of their types.
 	observed, expected map[string]int
 	contactTerm        uint64 // the term of its last contact with a leader
-	reportedMembers    string // as last recorded, with the position of the stored ones
+	// reportedMembers and storedMembers are those of the last step that has recorded the former.
+	reportedMembers, storedMembers *raft.Configuration
 
 	// A second observer takes only changes of the role, through a channel.
 	roleObserver *raft.Observer
@@ -125,8 +126,9 @@ func (node *life) noteRole(before raft.RaftState) {
 func (node *life) checkIdle() {
 	members, index := node.disk.members()
 	reported := node.members()
-	if text := fmt.Sprint(reported, members); text != node.reportedMembers {
-		node.reportedMembers = text
+	if node.reportedMembers == nil || !slices.Equal(reported.Servers, node.reportedMembers.Servers) || !slices.Equal(members.Servers, node.storedMembers.Servers) {
+		copied := reported.Clone()
+		node.reportedMembers, node.storedMembers = &copied, &members
 		clear(node.repeated)
 		node.recordStep(`"event":"other","members":`+asMembers(reported), node.shown)
 	}

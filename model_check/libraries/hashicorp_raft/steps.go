@@ -140,6 +140,9 @@ func (node *life) recordAnswer(request *delivery, response raft.RPCResponse) {
 
 // recordReply records the arrival of a reply, if it may count towards a quorum.
 func (node *life) recordReply(sent *exchange, got reply) {
+	if term, _ := outcomeOf(got.RPCResponse); sent.method == heartbeat && term <= node.term {
+		return
+	}
 	text, term := sent.asReply(got.RPCResponse)
 	if text != "" && term > node.term {
 		node.termSources[term] = text

@@ -16,11 +16,13 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import time
 from collections import defaultdict
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from multiprocessing.connection import wait
 from pathlib import Path
 from threading import Event
 
@@ -181,8 +183,7 @@ def _watch(process: subprocess.Popen[bytes], wire: Path | None, printed: Path, s
     began = last_growth = time.monotonic()
     size = 0
     while not stop.is_set():
-        with suppress(subprocess.TimeoutExpired):
-            process.wait(0.1)
+        if _ends_within(process, 0.1):
             return ""
         now = time.monotonic()
         earlier_size, size = size, 0 if wire is None else wire.stat().st_size
@@ -192,8 +193,25 @@ def _watch(process: subprocess.Popen[bytes], wire: Path | None, printed: Path, s
             return f"it has printed more than {MOST_OUTPUT >> 20} MiB"
         if now - last_growth > STANDSTILL or now - began > RUN_LIMIT:
             process.send_signal(signal.SIGQUIT)  # Go prints its goroutines
-            with suppress(subprocess.TimeoutExpired):
-                process.wait(2)
+            _ends_within(process, 2)
             is_late = now - began > RUN_LIMIT
             return f"it has not ended in {RUN_LIMIT:.0f} s" if is_late else CLOCK_STANDS
     return "an interrupt"
+
+
+def _ends_within(process: subprocess.Popen[bytes], seconds: float) -> bool:
+    """Wait for the process, and return whether it has ended.
+
+    ``Popen.wait`` polls at doubling intervals, which adds up to as much again to a short run.
+    """
+    if sys.platform == "linux" and hasattr(os, "pidfd_open") and process.returncode is None:
+        with suppress(OSError):  # an old kernel
+            descriptor = os.pidfd_open(process.pid)
+            try:
+                wait([descriptor], seconds)
+            finally:
+                os.close(descriptor)
+            seconds = 0
+    with suppress(subprocess.TimeoutExpired):
+        process.wait(seconds)
+    return process.returncode is not None
