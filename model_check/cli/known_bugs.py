@@ -2,6 +2,9 @@
 
 A new bug can have the violations and conditions of a known one. So in a checkout, or in a release
 that was not tested, a name is *confirmed* only if a release that has the bug shows the finding.
+
+An unknown violation that follows a bug which corrupts state is *inferred* to be its consequence. It
+has nothing else in common with that bug, so it loses the name unless the release shows all of it.
 """
 
 from __future__ import annotations
@@ -53,14 +56,19 @@ class BugNames:
         self,
         findings: Sequence[tuple[Signature, Sequence[SettingValue]]],
         is_shown_by: Callable[[tuple[str, ...]], bool],
+        *,
+        is_inferred: bool = False,
     ) -> tuple[KnownMatch, ...]:
         """Return the names of a cause, given the signatures and settings of its ``findings``.
         ``is_shown_by`` tries the cause on the adapter or harness with some command."""
         unusual = frozenset(self._checked.library.unusual_conditions)
-        return tuple(
-            KnownMatch(bug.name, bug.kind, self._is_tested or self._confirms(bug, is_shown_by))
-            for bug in matching_bugs(self._bugs, findings, unusual)
-        )
+        matches = []
+        for bug in matching_bugs(self._bugs, findings, unusual):
+            is_shown = self._is_tested or self._confirms(bug, is_shown_by)
+            if is_inferred and is_shown is False:
+                return ()
+            matches.append(KnownMatch(bug.name, bug.kind, bool(is_shown)))
+        return tuple(matches)
 
     def to_explain(
         self, finding: RungFinding[Finding]
@@ -72,15 +80,19 @@ class BugNames:
             signatures = without_consequences(self._bugs, finding.signatures, settings)
         return [(signature, settings) for signature in signatures]
 
-    def _confirms(self, bug: KnownBug, is_shown_by: Callable[[tuple[str, ...]], bool]) -> bool:
+    def _confirms(
+        self, bug: KnownBug, is_shown_by: Callable[[tuple[str, ...]], bool]
+    ) -> bool | None:
+        """Whether a release with ``bug`` shows the cause; None if none can be consulted."""
         try:
             self._deadline.check()
-            return any(map(is_shown_by, filter(None, map(self._command, bug.versions))))
+            if any(map(self._command, bug.versions)):
+                return any(map(is_shown_by, filter(None, map(self._command, bug.versions))))
         except KeyboardInterrupt as interrupt:  # the findings must not be lost
             self._deadline.interrupted(interrupt)
         except (AdapterFailed, LibraryError) as error:
             click.echo(f"warning: cannot confirm {bug.name} on a release: {error}", err=True)
-        return False
+        return None
 
     def _command(self, version: str) -> tuple[str, ...]:
         if version not in self._commands:
@@ -104,7 +116,10 @@ def with_names(
     for cost in result.costs:
         findings = [finding for finding in result.costed if finding.cost == cost]
         signatures = [each for finding in findings for each in names.to_explain(finding)]
-        known = names.of_cause(signatures, partial(_are_shown_by, findings, subject, deadline))
+        own = [found for finding in findings for found in finding.signatures.of_finding]
+        is_inferred = [found for found, _ in signatures] != own
+        is_shown_by = partial(_are_shown_by, findings, subject, deadline, is_exact=is_inferred)
+        known = names.of_cause(signatures, is_shown_by, is_inferred=is_inferred)
         harms = {*cost.violated}.intersection(CASCADING_VIOLATIONS).difference(dict(cost.lesser))
         if harms and all(match.kind == "harmless deviation" for match in known):
             known = ()  # a signature does not tell a leader that nobody saw from a real one
@@ -123,7 +138,9 @@ def _are_shown_by(
     subject: ForeignSubject,
     deadline: Deadline,
     command: tuple[str, ...],
+    *,
+    is_exact: bool,
 ) -> bool:
     with closing(comparison_with(command)) as release:
-        release.begin(deadline)
-        return all(subject.is_shown_by(release, finding) for finding in findings)
+        release.begin(deadline, presumes=not is_exact)
+        return all(subject.is_shown_by(release, it, with_breaches=is_exact) for it in findings)

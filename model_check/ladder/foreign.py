@@ -244,9 +244,14 @@ class ForeignSubject(Subject[Finding]):
             finding, signatures=signatures, is_old=compared.is_old, accepted_breaches=accepted
         )
 
-    def is_shown_by(self, other: BaseComparison, finding: RungFinding[Finding]) -> bool:
-        """Whether an ``other`` build shows ``finding``, in its run or near it."""
-        return self._compared(other, finding.counterexample, is_thorough=True).is_old
+    def is_shown_by(
+        self, other: BaseComparison, finding: RungFinding[Finding], *, with_breaches: bool = False
+    ) -> bool:
+        """Whether an ``other`` build shows ``finding``, in its run or near it; ``with_breaches``,
+        also every breach of a rule on the way."""
+        is_old, old_breaches = self._compared(other, finding.counterexample, is_thorough=True)
+        lacks_one = len(old_breaches) < len(finding.signatures.breaches)
+        return is_old and not (with_breaches and lacks_one)
 
     def _compared(
         self, base: BaseComparison, found: Finding, *, is_thorough: bool

@@ -4,14 +4,15 @@ Two bugs can have one signature, so each *occurrence* is tried on the base, by t
 
 1. A broken rule or a crash depends on one server. So that server of the base gets the same inputs,
    which works however the builds differ in timing. But a correct server may also fail on a message
-   that only a new bug sends. So this counts only for a violation that the base is known to have,
-   and for a crash only if the base cannot take the same run.
+   that only a new bug sends. So this counts only for a violation that the base is known to have.
+   For a crash, and for the first occurrence under some conditions, it counts only if the base
+   cannot take the same run: the base may have fixed the sender.
 2. The whole run is replayed.
 3. A few runs near it are tried. Then it is shortened, and many runs near the result are tried.
 
-An occurrence that remains is new. Step 3 takes seconds. So of the occurrences that reach it, and
-have the conditions of one that it has found old, only the 1st, 2nd, 4th, 8th... are shortened. The
-others are *presumed* old, and the verdict says so.
+An occurrence that remains is new. Step 3 takes seconds. So of the occurrences that reach it in a
+run that the base cannot follow, and have the conditions of one that it has found old, only the 1st,
+2nd, 4th, 8th... are shortened. The others are *presumed* old, and the verdict says so.
 """
 
 from __future__ import annotations
@@ -45,7 +46,8 @@ from raft_ref import NodeId
 from spec.observation.changed import shallow_copy
 
 FIRST_STEPS, NEARBY_STEPS = 600, 12_000
-"""The steps of the search near a run, before and after the run is shortened."""
+"""The steps of the search near a run, before and after the run is shortened. A run that the base
+takes literally has few variations, and gets all steps at once."""
 
 
 class Build(Protocol):
@@ -81,18 +83,20 @@ class BaseComparison:
     def __reduce__(self) -> tuple[object, ...]:
         return BaseComparison, (self._base, self._changed, self._known)
 
-    def begin(self, deadline: Deadline) -> None:
-        """Forget earlier searches, so that a result does not depend on which worker had them."""
-        self.deadline = deadline
+    def begin(self, deadline: Deadline, *, presumes: bool = True) -> None:
+        """Forget earlier searches, so that a result does not depend on which worker had them.
+        Unless it ``presumes``, only what the base has shown is old."""
+        self.deadline, self._presumes = deadline, presumes
         self.old: OldViolations = Counter()
         self.first_old: dict[Signature, Occurrence] = {}
         """The first old occurrence of each kind."""
         self.new_runs: dict[str, tuple[Run[Any], bool]] = {}
         """By their label, the shortened runs that are new, each with whether it is minimal."""
         self._new_kinds: set[Signature] = set()
-        self._found_nearby = {False: Counter[Signature](), True: Counter[Signature]()}
-        """The conditions of shortened old occurrences, each with the number of later ones. Runs
-        that the base takes literally count apart, since timing seldom explains them."""
+        self._found_nearby = Counter[Signature]()
+        """The conditions of shortened old occurrences, each with the number of later ones."""
+        self._replayed: set[Signature] = set()
+        """The conditions of the old occurrences whose whole runs the base was given."""
         self._takes_inputs = True
         self._live: Run[Any] | None = None
         """The run of `_Inputs` in whose state the base's process is."""
@@ -123,27 +127,42 @@ class BaseComparison:
         if kind not in self.first_old or (replay := self._replay(occurrence)) is None:
             return False
         replay.is_impatient = True
-        if is_old := replay.shows_violation():
-            self.old[kind, _evidence_of(replay)] += 1
-        return is_old
+        if evidence := self._evidence_by(replay):
+            self.old[kind, evidence] += 1
+        return evidence is not None
 
     def _evidence(
         self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool
     ) -> OldEvidence | None:
-        is_crash = occurrence.signature.violates == TOTALITY
-        if not is_crash and self._server_shows(occurrence, run):
+        signature = occurrence.signature
+        trusts_inputs = (
+            signature.violates != TOTALITY
+            and kind_of(signature) not in self._new_kinds
+            and bool(covering(self._replayed, signature))
+        )
+        if trusts_inputs and self._server_shows(occurrence, run):
             return "same inputs"
+        evidence = self._evidence_in_run(
+            occurrence, run, follows_old=follows_old, tries_inputs=not trusts_inputs
+        )
+        if evidence:
+            self._replayed.add(_conditions_of(signature))
+        return evidence
+
+    def _evidence_in_run(
+        self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool, tries_inputs: bool
+    ) -> OldEvidence | None:
         if (replay := self._replay(occurrence)) is None:
             return None
-        if replay.shows_violation():
-            return _evidence_of(replay)
-        if is_crash and not replay.is_literal:
+        if evidence := self._evidence_by(replay):
+            return evidence
+        if tries_inputs and not replay.is_literal:
             if self._server_shows(occurrence, run):
                 return "same inputs"
             self._live = None
             if not self._base.is_open(replay.run.servers):  # it could not read the inputs
                 return self._evidence(occurrence, run, follows_old=follows_old)
-        if follows_old and not replay.is_literal:
+        if self._presumes and follows_old and not replay.is_literal:
             return "presumed"
         kind = kind_of(occurrence.signature)
         is_reported = (
@@ -155,6 +174,14 @@ class BaseComparison:
         if evidence is None:
             self._new_kinds.add(kind)
         return evidence
+
+    def _evidence_by(self, replay: TolerantReplay) -> OldEvidence | None:
+        """Take a replay, in which the base may stall in another way, and return its evidence."""
+        if not replay.shows_violation():
+            return None
+        if (stall := replay.occurrence.stall) and stall.label != replay.run.label:
+            return "presumed" if self._presumes else None
+        return "same run"
 
     def _replay(self, occurrence: Occurrence) -> TolerantReplay | None:
         self._live, base = None, self._base.like(occurrence.servers)
@@ -208,10 +235,11 @@ class BaseComparison:
     def _evidence_nearby(self, replay: TolerantReplay) -> OldEvidence | None:
         """Search near a run whose ``replay`` has not shown the violation."""
         occurrence = replay.occurrence
-        if self._is_found_near(replay, FIRST_STEPS):
+        if self._is_found_near(replay, NEARBY_STEPS if replay.is_literal else FIRST_STEPS):
             return "similar run"
-        earlier = self._found_nearby[replay.is_literal]
-        if alike := [old for old in earlier if old.covers(occurrence.signature)]:
+        earlier = self._found_nearby
+        alike = [old for old in earlier if old.covers(occurrence.signature)]
+        if alike and self._presumes and not replay.is_literal:
             earlier[alike[0]] += 1
             if earlier[alike[0]].bit_count() > 1:
                 return "presumed"
@@ -220,10 +248,10 @@ class BaseComparison:
         run, is_minimal = shortened_within(run, self.deadline)  # it keeps only what replays miss
         short = cast(RunComparison, run.checker.known.base).last_new
         again = self._replay(short) if short else None
-        if again and (again.shows_violation() or self._is_found_near(again, NEARBY_STEPS)):
-            signature = again.occurrence.signature
-            earlier[replace(kind_of(signature), needs=essential(signature.needs))] += 0
-            return "similar run"
+        evidence = self._evidence_by(again) if again else None
+        if again and (evidence or self._is_found_near(again, NEARBY_STEPS)):
+            earlier[_conditions_of(again.occurrence.signature)] += 0
+            return "presumed" if evidence == "presumed" else "similar run"
         self.new_runs.setdefault(run.label, (run, is_minimal))
         return None
 
@@ -243,10 +271,9 @@ class BaseComparison:
         return None if run.violated is None or run.is_known() else run
 
 
-def _evidence_of(replay: TolerantReplay) -> OldEvidence:
-    """Return the evidence of a successful replay, in which the base may have stalled otherwise."""
-    stall = replay.occurrence.stall
-    return "presumed" if stall and stall.label != replay.run.label else "same run"
+def _conditions_of(signature: Signature) -> Signature:
+    """Return the rule and the key of ``signature``, with the conditions that tell causes apart."""
+    return replace(kind_of(signature), needs=essential(signature.needs))
 
 
 class RunComparison:

@@ -187,3 +187,28 @@ def test_a_name_is_unconfirmed_if_the_release_does_not_show_the_run(conform):
     _, out, report = conform([], [forgets_vote(1, 2, 3)], "--stop-at-first")
     assert [match["is_confirmed"] for match in report["causes"][0]["known"]] == [False]
     assert "(unconfirmed, but like known bug amnesia)" in out
+
+
+def test_a_known_bug_that_the_base_has_fixed_at_the_sender_is_new_when_it_returns(conform):
+    Path("toy/findings/known.toml").write_text(KNOWN.replace("RESTART-VOTE", "VOTE-ONCE"))
+    obeys = 'self.bug == "votes-twice"', '"force" in m'
+    forces = "last=self.last()", "last=self.last(), force=True"
+    code, _, report = conform([obeys], [forces], AGAINST, "--stop-at-first")
+    assert (code, old_in(report)) == (1, {})
+
+
+@pytest.mark.parametrize("is_in_release", [True, False])
+def test_what_follows_a_corruption_has_its_name_only_if_the_release_shows_it(
+    conform, is_in_release
+):
+    Path("toy/findings/known.toml").write_text(f"{KNOWN}corrupts_state = true")
+    notes = "vote=vote,", "vote=vote, voted=self.term if self.vote else self.disk.get('voted'),"
+    fails = (
+        "        free =",
+        "        assert self.vote or self.disk.get('voted') != self.term\n        free =",
+    )
+    edits, split = [forgets_vote(1, 2, 3), notes, fails], 3 if is_in_release else 2
+    _, out, report = conform(edits[:split], edits[split:])
+    assert "Totality" in [finding["property"] for finding in report["findings"]]
+    assert all(cause["known"] for cause in report["causes"]) == is_in_release
+    assert "unconfirmed" not in out
