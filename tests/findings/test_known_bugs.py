@@ -12,6 +12,7 @@ from model_check.libraries.known_bugs import (
     shipped_schedules,
     without_consequences,
 )
+from model_check.present.text.paragraph import Paragraph
 from spec.monitor.run import RuleViolation
 from tests.support.paths import FINDINGS
 
@@ -72,3 +73,11 @@ def test_a_bug_that_corrupts_state_explains_only_what_follows(corrupts, breaches
     numbered = tuple((RuleViolation(action, 1, None, None), it) for action, it in breaches)
     left = without_consequences([bug], RunSignatures((found,), numbered), ())
     assert bool(matching_bugs([bug], [(it, ()) for it in left])) == is_named
+
+
+def test_a_summary_that_is_cut_keeps_the_name_of_its_bug():
+    mark = "(known bug campaigns-during-a-snapshot)"
+    text = f"with {'a=true, ' * 8}b=true: {mark} {'crashes ' * 30}at last"
+    lines = Paragraph("[2] CRASH: ", [[text]], indent=4, kept=mark).cut(2).lines
+    assert (len(lines), lines[-1].endswith("at last")) == (2, True)
+    assert mark in " ".join(map(str.strip, lines))

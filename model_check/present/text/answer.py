@@ -50,6 +50,8 @@ class AnswerCause:
     """A line that replaces the title, rows and steps; if empty, the title is used."""
     briefer: Sequence[str] = ()
     """Wordings for a summary that is too long."""
+    mark: str = ""
+    """The words in each wording that name a known bug."""
     rows: Sequence[AnswerRow] = ()
     steps: Sequence[KeyStep] = ()
     settings: Sequence[SettingValue] = ()

@@ -16,6 +16,7 @@ def marked(cause: AnswerCause, matches: Sequence[KnownMatch]) -> AnswerCause:
     mark = f"({known_text(matches)})"
     return replace(
         cause,
+        mark=mark,
         title=f"{mark} {cause.title}",
         summary=f"{mark} {cause.summary or cause.title}",
         briefer=[f"{mark} {wording}" for wording in cause.briefer],

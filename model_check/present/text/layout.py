@@ -211,7 +211,7 @@ def _summaries(cause: AnswerCause) -> Iterator[str]:
 
 
 def _cause_title(number: int, cause: AnswerCause, wordings: Sequence[str]) -> Paragraph:
-    return Paragraph(f"[{number}] {cause.severity}: ", [wordings], indent=4)
+    return Paragraph(f"[{number}] {cause.severity}: ", [wordings], indent=4, kept=cause.mark)
 
 
 def _paragraphs_of_step(step: KeyStep) -> Iterator[Paragraph]:

@@ -22,16 +22,17 @@ class Paragraph:
     """A prefix, such as a label, followed by a list of items. `lines` is its present form.
 
     Each item is given as alternative wordings, the fullest first. All items change to their next
-    wording together.
+    wording together. If possible, `cut` leaves the text whole up to the end of the words ``kept``.
 
     >>> Paragraph("limits: ", [["very " * 30 + "long", "brief"], ["no proof"]]).reworded(1).lines
     ['limits: brief; no proof']
     """
 
     def __init__(
-        self, prefix: str, items: Iterable[Sequence[str]] = (), indent: int = INDENT
+        self, prefix: str, items: Iterable[Sequence[str]] = (), indent: int = INDENT, kept: str = ""
     ) -> None:
         self.prefix, self._indent, self.items = prefix, indent, [*items]
+        self._kept = kept
         levels = range(max(map(len, self.items), default=1))
         self._wordings = [self._wrapped(self._text(level)) for level in levels]
         self.lines, self.briefest = self._wordings[0], self._text(levels[-1])
@@ -71,8 +72,10 @@ class Paragraph:
         self.reworded(most)
         text, half = self.briefest, most * (WIDTH - self._indent) // 2
         total = f" ({len(self.items):,} in all: see details)" if len(self.items) > 1 else ""
+        needed = text.find(self._kept) + len(self._kept) + 1
         while len(self.lines) > most and (half := half - 2 * most) > 0:
-            start, end = text[:half].rsplit(" ", 1)[0], text[-half:].split(" ", 1)[-1]
+            head = needed if half < needed < 2 * half else half
+            start, end = text[:head].rsplit(" ", 1)[0], text[head - 2 * half :].split(" ", 1)[-1]
             self.lines = self._wrapped(f"{start} ... {end}{total}")
         return self
 
