@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options.adapter import AdapterOptions
+from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
 from model_check.cli.options.common import json_option
 from model_check.cli.options.groups import (
     group_field,
@@ -88,7 +88,9 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     """
     require_writable(json_path)
     adapter = options.adapter.with_servers(options.bounds.servers)
-    result = self_test(replace(adapter, voters=options.bounds.voters))
+    adapter = replace(adapter, voters=options.bounds.voters)
+    result = self_test(adapter)
+    refuse_bad_options(adapter, result.failure)
     init = result.init
     visible = visibility(init.provided, init.features) if init and not result.failure else None
     if write_json(self_test_report(result, visible), json_path):

@@ -10,7 +10,7 @@ from typing import TypeVar
 import click
 
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options.adapter import AdapterOptions
+from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
 from model_check.cli.options.groups import (
     group_field,
     option_field,
@@ -131,7 +131,12 @@ def check_and_report(
 def adapter_failed(
     failed: AdapterFailed, setup: ForeignSetup, sinks: Sinks, *, github: bool = False
 ) -> int:
-    """Report the fault of an adapter, and return the exit code."""
+    """Report the fault of an adapter, and return the exit code.
+
+    Raises:
+        click.ClickException: if an ``--option`` is at fault instead.
+    """
+    refuse_bad_options(setup.adapter, failed)
     text = text_of_failure(setup, failed)
     command = click.get_current_context().command.name
     sinks.write(partial(failure_report, command or "", failed), text)

@@ -13,7 +13,7 @@ import click
 
 from model_check.cli.check_replay import report_in
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options.adapter import option_pairs
+from model_check.cli.options.adapter import option_pairs, refuse_bad_options
 from model_check.cli.options.groups import (
     names_in,
     option_field,
@@ -255,7 +255,11 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
     setup = setup_for(schedule, subject.command, profile)
     if subject.library is not None:
         setup = replace(setup, adapter=library_adapter(subject.library, setup.adapter))
-    learner = click.get_current_context().with_resource(Learner(setup.adapter, workers=1))
+    try:
+        learner = click.get_current_context().with_resource(Learner(setup.adapter, workers=1))
+    except AdapterFailed as failed:
+        refuse_bad_options(setup.adapter, failed)
+        raise
     fallbacks = fallbacks_for(limiting_profile(subject.profile, subject.library))
     servers = replace(adapter_subject(setup, learner), fallbacks=fallbacks)
     pages = ExplorerPages(given={"adapter": servers}, arguments=arguments)

@@ -12,7 +12,7 @@ import click
 
 from model_check.cli.answers import show_answer
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options.adapter import AdapterOptions
+from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import json_option
 from model_check.cli.options.groups import (
@@ -207,6 +207,7 @@ def conform_liveness_command(options: _AdapterTableOptions, /) -> int:
             on_worker = partial(_workers_adapter, adapter, name, column.command, arguments)
             return _check(options, request, subject, [column], on_worker)
     except AdapterFailed as failed:
+        refuse_bad_options(adapter, failed)
         setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(servers=adapter.servers)))
         report = failure_report("conform liveness", failed)
         is_free = write_json(report, options.json_path)

@@ -128,7 +128,7 @@ def conform_replay_command(
     report. COMMAND starts an adapter, as for raft-ref conform. An --option given here replaces the
     one in the schedule. If the run has several findings, the saved one is shown.
 
-    With --library, FILE may also be the name of a known bug; --library list shows the names.
+    With --library, FILE may also be the name of a known bug; --library list -v has the names.
 
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.

@@ -74,6 +74,15 @@ def test_a_shipped_adapter_is_complete_and_listed(library, capsys):
     assert f"{library.name}\n  package      {library.package}" in capsys.readouterr().out
 
 
+@pytest.mark.parametrize("words", ["--library list", "--library list -v", "-v --library list"])
+def test_the_list_fits_a_screen_unless_it_is_verbose(words, capsys, monkeypatch):
+    monkeypatch.delenv("RAFT_REF_VERBOSE")
+    assert run(["conform", *words.split()]) == 0
+    out = capsys.readouterr().out
+    assert all(version in out for library in libraries().values() for version in library.versions)
+    assert (out.count("\n") > 40) == ("leads-a-term-twice" in out) == ("-v" in words)
+
+
 @pytest.mark.parametrize(
     ("version", "release", "is_alpha"),
     [(None, "0.9.26", False), ("0.10.3", "0.10.2", False), ("0.10.0-alpha.34", "0.10.2", True)],

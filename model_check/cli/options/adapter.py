@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import shlex
+from dataclasses import dataclass, replace
 
 import click
 
@@ -11,8 +12,8 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.library import LibraryOptions, library_adapter
 from model_check.cli.options.values import POSITIVE
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import STEP_TIMEOUT
+from model_check.oracle.adapter.cluster import Adapter, OptionsRefused
+from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed
 from raft_ref.entry.systems import require
 
 
@@ -25,6 +26,31 @@ def option_pairs(
         if not name or not equals:
             raise click.BadParameter("an option of an adapter looks like NAME=VALUE")
     return tuple(sorted((name, value) for name, _, value in pairs))
+
+
+def refuse_bad_options(adapter: Adapter, failed: AdapterFailed | None) -> None:
+    """Raise a usage error if the adapter has ``failed`` only because of the user's options.
+
+    Error 10 may also refuse a protocol version or a number of servers. So options are blamed only
+    if the adapter starts without them.
+    """
+
+    def starts_with(*options: tuple[str, str]) -> bool:
+        try:
+            replace(adapter, options=options).start().close()
+        except AdapterFailed:
+            return False
+        return True
+
+    options = adapter.options
+    if not (options and isinstance(failed, OptionsRefused)):
+        return
+    blamed = [it for it in options if starts_with(*(other for other in options if other != it))]
+    if (blamed or starts_with()) and not starts_with(*options):
+        words = " ".join(f"--option {shlex.quote('='.join(it))}" for it in blamed or options)
+        raise click.ClickException(
+            f"the adapter refuses {words} ({failed}): give another value, or leave it out"
+        )
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import shlex
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 from textwrap import TextWrapper
+from typing import Any
 
 import click
 
 from model_check.cli.options.groups import option_field, parameter_field
 from model_check.cli.output import live_status
+from model_check.cli.verbose import is_verbose
 from model_check.libraries.build import TOOLCHAINS, built
 from model_check.libraries.catalogue import (
     Library,
@@ -29,16 +31,32 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.settings import BASE
 from model_check.present.text.paragraph import WIDTH
-from model_check.present.text.summary import as_rows
+from model_check.present.text.summary import as_rows, count
 from raft_ref.entry.systems import require
 from spec.monitor.profiles import PAPER, Profile, profile_named
+
+
+class _LibraryOption(click.Option):
+    """``--library``, which is read before all other options but ``--verbose``."""
+
+    def handle_parse_result(
+        self, ctx: click.Context, opts: Mapping[str, Any], args: list[str]
+    ) -> tuple[Any, list[str]]:
+        for parameter in ctx.command.params:
+            if parameter.name == "verbose":
+                parameter.handle_parse_result(ctx, opts, args)
+        return super().handle_parse_result(ctx, opts, args)
 
 
 def _on_library(context: click.Context, _option: object, text: str | None) -> str | None:
     """List the libraries, or set the default of ``--network`` before that option is read."""
     if text == "list" and not context.resilient_parsing:
-        click.echo("\n\n".join(map(_described, libraries().values())))
-        click.echo("\nTo see a known finding: raft-ref conform replay NAME --library LIBRARY")
+        click.echo("\n\n".join(map(_described, libraries().values())) + "\n")
+        if not is_verbose():
+            click.echo(
+                "--verbose adds the options' values, the findings' names, profiles and sources."
+            )
+        click.echo("To see a known finding: raft-ref conform replay NAME --library LIBRARY")
         context.exit()
     if text and (library := libraries().get(text.partition("@")[0])):
         context.default_map = {"network": library.network}
@@ -54,6 +72,8 @@ def _described(library: Library) -> str:
     ]
     if library.has_threads:
         rows.append(("runs", "on its own threads, in virtual time; only plain conform checks it"))
+    elif not is_verbose():
+        rows.append(("--option", ", ".join([*library.options, "and its settings"])))
     else:
         rows += ("profile", library.profile), ("network", library.network)
         rows += (("--option", f"{name}: {values}") for name, values in library.options.items())
@@ -61,9 +81,13 @@ def _described(library: Library) -> str:
             ("settings", f"further options: raft-ref adapter test --library {library.name}")
         )
     known = known_bugs_of(library)
-    rows.append(("known bugs", ", ".join(bug.name for bug in known if bug.kind == "bug")))
-    rows.append(("not bugs", ", ".join(bug.name for bug in known if bug.kind != "bug")))
+    bugs = [bug.name for bug in known if bug.kind == "bug"]
+    others = [bug.name for bug in known if bug.kind != "bug"]
     wrapper = TextWrapper(WIDTH, subsequent_indent=" " * 15, break_on_hyphens=False)
+    if not is_verbose():
+        counts = f"{count(len(bugs), 'known bug')}, {count(len(others), 'other finding')}"
+        return "\n".join([f"{library.name}: {counts}", *map(wrapper.fill, as_rows(rows))])
+    rows += ("known bugs", ", ".join(bugs)), ("not bugs", ", ".join(others))
     directory = ("harness" if library.has_threads else "adapter", str(library.directory))
     return "\n".join([library.name, *map(wrapper.fill, as_rows(rows)), *as_rows([directory])])
 
@@ -75,11 +99,12 @@ class LibraryOptions:
     library_name: str | None = option_field(
         "--library",
         metavar="NAME[@VERSION]",
+        cls=_LibraryOption,
         is_eager=True,
         callback=_on_library,
         help=f"Instead of a command: one of {', '.join(libraries())}. Build the adapter that is "
         "shipped for this library, and use its profile and network by default. --library list "
-        "shows their versions, options and known bugs.",
+        "shows their versions and options, and with --verbose their known bugs.",
     )
     source: Path | None = option_field(
         "--source",

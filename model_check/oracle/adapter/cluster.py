@@ -232,7 +232,7 @@ class Cluster(AdapterProcess):
             raise OptionsRefused(*fault.args) if reply.code == ErrorReply.NOT_SUPPORTED else fault
         assert isinstance(reply, InitOk)
         if fault_of_options := unmet_options(reply.settings, init.options):
-            raise AdapterFailed(fault_of_options)
+            raise OptionsRefused(fault_of_options)
         if [each.node for each in reply.states] != init.nodes:
             raise self.failed(f"init_ok must give the states of {init.nodes}, in this order", reply)
         if init.voters is not UNSET and MEMBERSHIP.isdisjoint(reply.features):

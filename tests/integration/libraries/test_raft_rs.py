@@ -26,7 +26,7 @@ def test_the_adapter_passes_its_self_test(options: tuple[str, ...]) -> None:
 
 def test_an_unknown_switch_is_named() -> None:
     code, text = replayed("repeated-read", "--option=without=prevote")
-    assert code > 1
+    assert code == 2
     assert "no switch prevote; use pre_vote" in text
 
 
