@@ -262,6 +262,8 @@ def _(s):
     is_owed = s.message.term > s.old.term and last_entry(s.message) >= s.old.position
     is_given = s.new.term == s.message.term and s.new.vote == s.message.source
     is_sticky = has_leader(s) or getattr(s.old.state.role, "in_contact", False)
+    if 1 in s.old.voters and s.new.term == s.message.term:
+        is_owed = is_owed and last_entry(s.message) != s.old.position
     return is_owed and {1, s.message.source} - s.old.voters and not (is_sticky or is_given)
 
 

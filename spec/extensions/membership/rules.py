@@ -309,17 +309,20 @@ def campaign_member(step: ObservedStep) -> Mismatch | None:
 )
 def vote_stranger(step: ObservedStep) -> Mismatch | None:
     """A server without a leader votes for an up-to-date candidate of a later term, even if one of
-    the two has no vote in the server's configuration."""
+    the two has no vote in the server's configuration. A voter that enters the term may refuse an
+    equal log."""
     request, before, after = step.received(RequestVote), step.before, step.after.state
     if request is None or request.term <= before.state.current_term or step.has_leader:
         return None
     if isinstance(before.state.role, Follower) and before.state.role.in_contact:
         return None  # a contact that only time ends may outlast the leader's term
     log = before.state.log
-    is_behind = (request.last_log_term, request.last_log_index) < (log.last_term, log.last_index)
+    theirs, own = (request.last_log_term, request.last_log_index), (log.last_term, log.last_index)
+    if theirs == own and before.members.is_voter(before.id) and after.current_term == request.term:
+        return None  # it may have a higher priority, and can campaign in the candidate's place
     are_voters = before.members.is_voter(request.source) and before.members.is_voter(before.id)
     has_voted = (after.current_term, after.voted_for) == (request.term, request.source)
-    if is_behind or are_voters or has_voted:
+    if theirs < own or are_voters or has_voted:
         return None
     vote = vote_text(after) if after.current_term == request.term else "none"
     return Mismatch(f"the vote in term {request.term}", f"for S{request.source}", vote, key="vote")

@@ -54,5 +54,10 @@ def test_a_harmless_deviation_names_no_real_harm(schedule):
     assert names_of(schedule, has_full_harm=True) == []
 
 
+@pytest.mark.parametrize("schedule", ["priority-over-a-newer-log", "priority-of-a-non-voter"])
+def test_one_refusal_of_a_server_that_cannot_win_is_named(schedule):
+    assert names_of(schedule) == ["priority-blocks-elections"]
+
+
 def test_a_majority_that_needs_a_member_in_a_later_term_has_the_same_symptom():
     assert names_of("promoted-member-in-a-later-term") == ["member-in-a-later-term"]
