@@ -78,6 +78,10 @@ CONSEQUENCES: Mapping[str, str] = {
 }
 """All consequences, by the name of the violated property or rule, the worst first."""
 
+OF_LEADERS = "ElectionSafety", "LeaderCompleteness"
+"""The properties whose lesser harm is a leader that nobody saw. A server that keeps all rules can
+be such a leader: it wins alone, and crashes before it writes its term."""
+
 SURVIVED = "survived"
 """The first word by which an adapter marks a failure that the implementation catches, after which
 it keeps running."""
@@ -147,7 +151,8 @@ class Cost:
     @property
     def kind(self) -> CostKind:
         """The kind of the worst consequence."""
-        if not self.violated:
+        unseen = dict(self.lesser).keys() & (() if self.rules else OF_LEADERS)
+        if unseen.issuperset(self.violated):
             return "none" if self.stopped_by is None else "unknown"
         kinds: dict[str, CostKind] = {
             TOTALITY: "failure",

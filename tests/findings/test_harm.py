@@ -99,6 +99,15 @@ def test_no_entry_is_lost_by_a_leader_that_a_crash_has_undone(written_term, late
     assert shown("LeaderCompleteness", at(2, TICK, after=leader), crash, *later, commit) == expected
 
 
+def test_an_unseen_leader_is_harmless_only_if_nothing_else_is_wrong():
+    lesser = (("ElectionSafety", harm.UNSEEN_LEADER.words),)
+    cost = Cost(rules=(), violated=("ElectionSafety",), lesser=lesser, fail_on="safety")
+    assert (cost.kind, cost.fails) == ("none", False)
+    assert replace(cost, lesser=()).fails
+    assert replace(cost, rules=("VOTE-ONCE",)).fails
+    assert replace(cost, violated=("ElectionSafety", "LogMatching")).fails
+
+
 def test_entries_are_said_to_be_applied_only_if_both_are():
     first = at(1, TICK, Apply(1, A))
     assert shown("StateMachineSafety", first, commits(B)) == harm.NOT_YET_APPLIED

@@ -17,7 +17,14 @@ from functools import cached_property
 from typing import Any
 
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
-from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, SAFETY_VIOLATIONS, THROWS, Cost
+from model_check.findings.cost import (
+    CONSEQUENCES,
+    DATA_DAMAGE,
+    OF_LEADERS,
+    SAFETY_VIOLATIONS,
+    THROWS,
+    Cost,
+)
 from model_check.findings.harm import LesserHarm, lesser_harm
 from model_check.findings.promises import PromiseViolation, is_promise, promise_of
 from model_check.findings.severity import severity_of
@@ -160,7 +167,9 @@ class ExplainedRun:
         """Return the cause in words: in full for the worst cause, and as a summary for others. The
         ``briefer`` summaries are used when the screen is full."""
         names = [self._violation.property] if self.harm else self._rules
-        severity = severity_of(names, self.harmful)
+        is_unseen = self._violation.property in OF_LEADERS and self._lesser_harm and not self._rules
+        is_harmless = is_unseen and (self.cost is None or self.cost.kind != "safety")
+        severity = "minor" if is_harmless else severity_of(names, self.harmful)
         is_minor, search = severity == "minor", self._describe_search_for_harm()
         conditions = "" if is_minor else self._describe_conditions()
         if self.harm:

@@ -48,6 +48,7 @@ def test_an_unknown_switch_is_named() -> None:
         ("campaigns-during-a-snapshot", "unexpected error getting unapplied entries"),
         ("sole-voter-with-unwritten-entry", "raft.rs:1214: assertion"),
         (FILES / "forwarded-command.txt", "violates: READ-REPLY"),
+        ("leads-in-memory", "[1] minor: "),
         ("auto-leave-during-a-transfer", "at worst, the transfer fails"),
     ],
 )
