@@ -12,6 +12,7 @@ mod promises;
 mod api;
 mod calls;
 mod check_elections;
+mod check_messages;
 mod check_ready;
 mod check_replication;
 mod check_requests;
@@ -279,7 +280,7 @@ impl Peer {
         let (index, term) = (self.node.raft.raft_log.last_index() + 1, self.node.raft.term);
         let data = command.as_bytes();
         let result = self
-            .submit(Call::Other, data.len(), &mut |node| node.propose(Vec::new(), data.to_vec()));
+            .submit(Call::Propose, data.len(), &mut |node| node.propose(Vec::new(), data.to_vec()));
         if result == Err(raft::Error::ProposalDropped) {
             self.effects.answers.push(Answer::Refused { command });
         } else if result.is_ok() && self.node.raft.raft_log.last_index() >= index {
@@ -302,7 +303,7 @@ impl Peer {
         let size = single.as_ref().map_or(change.compute_size(), |single| single.compute_size());
         let fits = !self.node.raft.has_pending_conf()
             && self.members().outgoing.is_empty() != change.changes.is_empty();
-        let result = self.submit(Call::Other, size as usize, &mut |node| match &single {
+        let result = self.submit(Call::Propose, size as usize, &mut |node| match &single {
             Some(single) => node.propose_conf_change(new.context(), single.clone()),
             None => node.propose_conf_change(new.context(), change.clone()),
         });

@@ -13,6 +13,7 @@ pub enum Call<'a> {
     Step(&'a Message),
     Tick,
     Campaign,
+    Propose,
     Read,
     Transfer(Id),
     ReportSnapshot(Id, SnapshotStatus),
@@ -33,6 +34,10 @@ pub struct Before {
     pub last_index: u64,
     pub committed: u64,
     pub persisted: u64,
+    pub applied: u64,
+    pub pending_change: u64,
+    /// The value of `Store::delays`.
+    pub delays: u64,
     pub transferee: Option<Id>,
     pub requested_snapshot: u64,
     pub pending_reads: usize,
@@ -123,6 +128,9 @@ impl Peer {
             last_index: raft.raft_log.last_index(),
             committed: raft.raft_log.committed,
             persisted: raft.raft_log.persisted,
+            applied: raft.raft_log.applied,
+            pending_change: raft.pending_conf_index,
+            delays: raft.store().delays.get(),
             transferee: raft.lead_transferee,
             requested_snapshot: raft.pending_request_snapshot,
             pending_reads: raft.pending_read_count(),
@@ -140,6 +148,7 @@ impl Peer {
         self.check_requests(&done);
         self.check_persisted(&done);
         self.check_replication(&done, waiting);
+        self.check_messages(&done, waiting);
         if self.leads() && done.before.role != StateRole::Leader {
             self.settings.later.configure_leader(&mut self.node.raft);
         }

@@ -6,6 +6,7 @@ use crate::settings::{CAMPAIGN_TICKS, ELECTION_TICKS};
 use crate::{storage::is_change, Peer};
 use raft::eraftpb::MessageType::{self, *};
 use raft::{eraftpb::Message, StateRole::*, CAMPAIGN_TRANSFER, INVALID_ID};
+use std::collections::BTreeSet;
 
 const FROM_LEADER: &[MessageType] = &[MsgAppend, MsgHeartbeat, MsgSnapshot];
 
@@ -14,7 +15,9 @@ impl Peer {
         self.check_leader_id(done);
         self.check_timer(done);
         self.check_campaign(done);
+        self.check_vote_requests(done);
         self.check_vote(done);
+        self.check_quorum(done);
         self.check_result(done);
         self.check_commit_by_vote(done);
         self.check_transfer(done);
@@ -38,6 +41,7 @@ impl Peer {
         let must_restart = done.received(FROM_LEADER).is_some() && !self.leads()
             || raft.vote != before.vote && raft.vote != INVALID_ID
             || raft.state != before.role && self.leads()
+            || raft.term != before.term && raft.state == Candidate
             || starts_transfer;
         let may_restart = (raft.term, raft.state) != (before.term, before.role)
             || matches!(done.call, Call::Tick | Call::Campaign)
@@ -85,13 +89,40 @@ impl Peer {
         }
     }
 
+    fn check_vote_requests(&self, done: &Completed) {
+        let Some(first) = done.sent(MsgRequestVote).or(done.sent(MsgRequestPreVote)) else {
+            return;
+        };
+        let raft = &self.node.raft;
+        let requests = done.made.iter().filter(|it| it.msg_type == first.msg_type);
+        let asked = BTreeSet::from_iter(requests.map(|it| it.to));
+        let voters = raft.prs().conf().voters().ids();
+        let others = BTreeSet::from_iter(voters.iter().filter(|&id| id != raft.id));
+        require_eq!(VOTE_REQUESTS, asked, others, "the set of receivers");
+        let is_told = matches!(done.call, Call::Step(message) if message.msg_type == MsgTimeoutNow);
+        let is_forced = first.msg_type == MsgRequestVote && first.context == CAMPAIGN_TRANSFER;
+        require_eq!(VOTE_REQUESTS, is_forced, is_told, "whether the request is a transfer's");
+    }
+
+    /// Checks that a leader outlasts its election timeout exactly if a quorum was active.
+    fn check_quorum(&self, done: &Completed) {
+        let (raft, before) = (&self.node.raft, &done.before);
+        let is_due = done.call == Call::Tick && before.elapsed + 1 >= ELECTION_TICKS;
+        if is_due && before.role == Leader && self.config().check_quorum && raft.promotable() {
+            let was_active = |id| done.earlier(id).map(|old| old.is_active || id == raft.id);
+            let has_quorum = self.members().election_result(&was_active) == Some(true);
+            require_eq!(LEADER_TIMER, self.leads(), has_quorum, "whether it still leads");
+            let active = self.followers(|progress| progress.recent_active);
+            require!(RECENT_ACTIVE, active.is_empty(), "{active:?} stay active after the check");
+        }
+    }
+
     /// Returns the index of the last change of members up to `last`, if it is not applied.
     pub fn unapplied_change(&self, last: u64) -> Option<u64> {
         let log = &self.node.raft.raft_log;
         let unapplied = (log.applied + 1).max(log.first_index())..=last;
-        let image = log.store.image();
-        let stored =
-            image.entries.iter().map(|it| &**it).filter(|it| it.index < log.unstable.offset);
+        let stored = log.store.entries.read();
+        let stored = stored.iter().filter(|it| it.index < log.unstable.offset);
         let mut entries = stored.chain(log.unstable_entries());
         entries.rfind(|it| is_change(it) && unapplied.contains(&it.index)).map(|it| it.index)
     }
@@ -110,8 +141,12 @@ impl Peer {
             let is_loyal = self.config().check_quorum && before.elapsed < ELECTION_TICKS;
             !(is_loyal && has_leader) || request.context == CAMPAIGN_TRANSFER
         } else {
-            request.term == before.term && !has_leader && [INVALID_ID, from].contains(&before.vote)
+            let is_undecided = before.vote == INVALID_ID && !has_leader;
+            request.term == before.term && (is_undecided || before.vote == from)
         };
+        require!(VOTES, is_free || !grants, "server {from} gets a vote that is not free");
+        let is_heard = is_free || request.term == before.term;
+        require!(VOTES, !is_heard || answer.is_some(), "server {from} gets no answer");
         let (own, other) = ((log.last_term(), log.last_index()), (request.log_term, request.index));
         let outranks = self.config().priority > self.settings.config(from).priority;
         if outranks && other == own && self.node.raft.promotable() {

@@ -13,6 +13,7 @@ impl Peer {
         if !self.leads() {
             self.in_flight.clear();
             self.check_answer(done);
+            self.check_request_kept(done);
             return self.check_restore(done);
         }
         self.check_batches(done, waiting);
@@ -25,6 +26,7 @@ impl Peer {
         for (&id, now) in raft.prs().iter().filter(|(&id, _)| id != raft.id) {
             let Some(old) = done.earlier(id) else {
                 require!(RECENT_ACTIVE, now.recent_active, "the new member {id} is not active");
+                require_eq!(ACKNOWLEDGEMENT, now.matched, 0, "the matched index of server {id}");
                 continue;
             };
             let answer = done.received(&[MsgAppendResponse, MsgHeartbeatResponse]);
@@ -55,6 +57,8 @@ impl Peer {
                 (state, matched, 0),
                 "(state, matched, snapshot) of server {id}"
             );
+            let is_fresh = id == raft.id || !now.recent_active && now.ins.count() == 0;
+            require!(NEW_PROGRESS, is_fresh, "server {id} is active, or has appends in flight");
         }
         if let Some(index) = self.unapplied_change(last) {
             require!(
@@ -73,7 +77,8 @@ impl Peer {
                 let first = waiting.iter().find(|it| it.msg_type == MsgAppend && it.to == to);
                 let last = first.filter(|it| it.term == new.term).and_then(|it| it.entries.last());
                 // A later part of the call may have extended the waiting append up to the new one.
-                let is_only = done.made.len() == 1 || done.call == Call::Other;
+                let is_only =
+                    done.made.len() == 1 || matches!(done.call, Call::Propose | Call::Other);
                 let continues = is_only && last.is_some_and(|entry| entry.index == new.index);
                 require!(BATCH_APPEND, !continues, "a second append waits for server {to}");
             } else if let Some(size) = excessive_size(&new.entries, limit) {
@@ -173,6 +178,15 @@ impl Peer {
             let expected = (index, log.term(index).unwrap_or(0));
             let hint = (answer.reject_hint, answer.log_term);
             require_eq!(REJECT_HINT, hint, expected, "the hint's (index, term)");
+        }
+    }
+
+    /// Checks that a follower's request for a snapshot outlasts its leader and its term.
+    fn check_request_kept(&self, done: &Completed) {
+        let (raft, index) = (&self.node.raft, done.before.requested_snapshot);
+        if index > 0 && raft.state == StateRole::Follower && raft.snap().is_none() {
+            let is_kept = raft.pending_request_snapshot != 0;
+            require!(SNAPSHOT_REQUEST, is_kept, "the request for index {index} is forgotten");
         }
     }
 
@@ -318,10 +332,12 @@ impl Follower<'_> {
         for last in self.sent(MsgAppend).filter_map(|it| it.entries.last()) {
             in_flight.push_back(last.index);
             let count = in_flight.len();
+            let next = self.now.next_idx;
+            require!(PIPELINE, next > last.index, "server {id} will get entry {next} again");
             require!(WINDOW, count <= limit, "server {id} has {count}; the limit is {limit}");
         }
         // With batch_append, one message may take several slots.
-        if !self.peer.config().batch_append && self.acknowledged().is_some() {
+        if !self.peer.config().batch_append {
             let (count, is_full) = (in_flight.len(), self.now.is_paused());
             require!(
                 WINDOW_FREED,

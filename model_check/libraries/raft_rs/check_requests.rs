@@ -52,7 +52,8 @@ impl Peer {
         } else {
             raft.leader_id != INVALID_ID && self.settings.later.forwards_proposals(raft.id)
         };
-        let may_accept = must_accept || self.leads() && raft.prs().get(raft.id).is_some();
+        let is_open = raft.prs().get(raft.id).is_some() && raft.lead_transferee.is_none();
+        let may_accept = must_accept || self.leads() && is_open;
         let (last_index, waiting) = (raft.raft_log.last_index(), raft.msgs.len());
         let result = self.call(call, propose);
         let raft = &self.node.raft;
@@ -77,6 +78,7 @@ impl Peer {
             self.uncommitted_bytes = 0;
             return self.check_forwarding(done);
         }
+        self.check_pending_change(done);
         let (raft, limit) = (&self.node.raft, self.config().max_uncommitted_size);
         let newest = raft.raft_log.unstable_entries().iter().rev();
         for entry in newest.take_while(|entry| entry.index > done.before.last_index) {
@@ -86,6 +88,19 @@ impl Peer {
             self.uncommitted_bytes = total;
             let is_noted = !is_change(entry) || raft.pending_conf_index >= index;
             require!(ONE_CHANGE, is_noted, "the new change {index} is not pending");
+        }
+    }
+
+    fn check_pending_change(&self, done: &Completed) {
+        let (raft, log, before) = (&self.node.raft, &self.node.raft.raft_log, &done.before);
+        let index = raft.pending_conf_index;
+        require_eq!(ONE_CHANGE, raft.has_pending_conf(), index > log.applied, "has_pending_conf()");
+        if before.role == StateRole::Leader && index != before.pending_change {
+            require!(ONE_CHANGE, before.pending_change <= log.applied, "the pending index moves");
+        }
+        if (before.applied + 1..=log.applied).contains(&index) && raft.lead_transferee.is_none() {
+            let stays = *raft.prs().conf().auto_leave();
+            require!(AUTO_LEAVE, !stays, "nothing is appended once entry {index} is applied");
         }
     }
 

@@ -13,11 +13,12 @@ use serde_json::json;
 impl Members {
     /// Converts a configuration from the library's form.
     pub fn of(state: &ConfState) -> Self {
-        Self {
-            voters: state.voters.iter().copied().collect(),
-            outgoing: state.voters_outgoing.iter().copied().collect(),
-            learners: state.learners.iter().chain(&state.learners_next).copied().collect(),
-        }
+        // For a few ids, inserting is cheaper than `collect`, which sorts a copy first.
+        let mut members = Self::default();
+        members.voters.extend(&state.voters);
+        members.outgoing.extend(&state.voters_outgoing);
+        members.learners.extend(state.learners.iter().chain(&state.learners_next));
+        members
     }
 
     /// Converts the configuration to the library's form.

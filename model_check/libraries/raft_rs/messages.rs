@@ -11,6 +11,7 @@ use crate::{reads, storage::describe_entry, Peer};
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType::*};
 use serde_json::json;
+use std::fmt::Write as _;
 
 /// The kind of message by which a follower passes a client's command to its leader.
 pub const FORWARDED_COMMAND: &str = "ForwardedCommand";
@@ -20,7 +21,8 @@ pub const FORWARDED_TRANSFER: &str = "ForwardedTransfer";
 /// Returns the payload of a message: `ROUND:PROTOBUF_IN_HEX`.
 fn encode(round: u64, message: &Message) -> String {
     let bytes = message.write_to_bytes().expect("an encoded message");
-    let mut text = format!("{round}:");
+    let mut text = String::with_capacity(2 * bytes.len() + 8);
+    let _ = write!(text, "{round}:");
     let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
     text.extend(digits.map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)])));
     text
@@ -29,8 +31,11 @@ fn encode(round: u64, message: &Message) -> String {
 /// Returns the round and the message in a payload, or `None` if it is malformed.
 pub fn decode(payload: &str) -> Option<(u64, Message)> {
     let (round, hex) = payload.split_once(':')?;
-    let byte = |offset| u8::from_str_radix(hex.get(offset..offset + 2)?, 16).ok();
-    let bytes: Vec<u8> = (0..hex.len()).step_by(2).map(byte).collect::<Option<_>>()?;
+    let mut bytes = Vec::with_capacity(hex.len() / 2);
+    for pair in hex.as_bytes().chunks(2) {
+        let digit = |slot: usize| char::from(*pair.get(slot)?).to_digit(16);
+        bytes.push((16 * digit(0)? + digit(1)?) as u8);
+    }
     Some((round.parse().ok()?, Message::parse_from_bytes(&bytes).ok()?))
 }
 
@@ -50,8 +55,14 @@ impl Peer {
     /// Stores a description of each message that the node has queued. This cannot wait until they
     /// are sent, since the term, the round and the log may change before then.
     pub fn note_unsent(&mut self) {
-        let made = &self.node.raft.msgs;
-        self.unsent = made.iter().cloned().zip(self.describe_each(made)).collect();
+        self.unsent.truncate(self.node.raft.msgs.len());
+        for (slot, made) in self.node.raft.msgs.iter().enumerate() {
+            match self.unsent.get(slot) {
+                Some((noted, _)) if noted == made => {}
+                Some(_) => self.unsent[slot] = (made.clone(), self.describe_new(made)),
+                None => self.unsent.push((made.clone(), self.describe_new(made))),
+            }
+        }
     }
 
     /// Describes messages, using the descriptions from `note_unsent` where they still apply.

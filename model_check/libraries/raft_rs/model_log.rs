@@ -273,7 +273,12 @@ fn check_panics() {
         Entry { index, term, ..Entry::default() }
     }
     type Misuse = fn(&mut RawNode<Store>);
-    let calls: [(&str, Misuse); 11] = [
+    let calls: [(&str, Misuse); 14] = [
+        ("loading a commit beyond the log", |it| {
+            it.raft.load_state(&HardState { commit: 4, ..HardState::default() })
+        }),
+        ("appending below the commit index", |it| _ = it.raft.raft_log.append(&[entry(2, 2)])),
+        ("leading without an election", |it| it.raft.become_leader()),
         ("a commit beyond the log", |it| it.raft.raft_log.commit_to(4)),
         ("applying beyond the commit index", |it| it.advance_apply_to(3)),
         ("replacing a committed entry", |it| {

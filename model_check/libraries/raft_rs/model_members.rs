@@ -155,7 +155,11 @@ fn compare_quorums(tracker: &mut ProgressTracker, model: &Members, random: &mut 
     let expected = result.map_or("Pending", |is_won| if is_won { "Won" } else { "Lost" });
     let found = format!("{:?}", tracker.tally_votes().2); // its type is private
     require_eq!(QUORUMS, found, expected, "the result of {model:?} with {votes:?}");
-    let (ids, count) = (tracker.conf().voters().ids(), (&model.voters | &model.outgoing).len());
+    let voters = &model.voters | &model.outgoing;
+    let tally = |vote| voters.iter().filter(|&&id| votes[id as usize - 1] == Some(vote)).count();
+    let (granted, refused, _) = tracker.tally_votes();
+    require_eq!(QUORUMS, [granted, refused], [true, false].map(tally), "the tally of {model:?}");
+    let (ids, count) = (tracker.conf().voters().ids(), voters.len());
     require_eq!(QUORUMS, (ids.len(), ids.is_empty()), (count, false), "(len, is_empty) of ids()");
     let is_voter = model.voter_sets().any(|voters| voters.contains(&1));
     require_eq!(QUORUMS, ids.contains(1), is_voter, "ids().contains(1) of {model:?}");

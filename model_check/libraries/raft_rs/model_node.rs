@@ -35,6 +35,9 @@ pub fn compare(random: &mut Random) {
     check_older_peers();
     check_lease_reads();
     check_regrouping();
+    check_proposals();
+    check_non_members();
+    check_new_timeouts();
     for count in 1..5 {
         let (later, at_once) = (catch_up(count, true), catch_up(count, false));
         require_eq!(FETCH, later, at_once, "the last entry that is sent");
@@ -99,6 +102,21 @@ fn check_election_timer(node: &mut RawNode<Store>, config: &Config) {
     }
 }
 
+/// Checks that a new follower or candidate draws its timeout again, which ends split votes.
+fn check_new_timeouts() {
+    let changes: [fn(&mut Raft<Store>); 2] =
+        [|raft| raft.become_follower(raft.term, 2), |raft| raft.become_candidate()];
+    for change in changes {
+        let raft = &mut node(3).raft;
+        let first = raft.randomized_election_timeout();
+        let is_drawn = (0..100).any(|_| {
+            change(raft);
+            raft.randomized_election_timeout() != first
+        });
+        require!(ELECTION_TIMER, is_drawn, "a new {:?} keeps its timeout", raft.state);
+    }
+}
+
 fn make_leader(node: &mut RawNode<Store>) {
     node.raft.become_follower(node.raft.term, raft::INVALID_ID);
     node.raft.become_candidate();
@@ -146,6 +164,32 @@ fn check_batch(random: &mut Random) {
     require_eq!(ONE_CHANGE, changes, Vec::from_iter(first), "the list of a batch's changes");
     let is_noted = Some(leader.raft.pending_conf_index) >= first;
     require!(ONE_CHANGE, is_noted, "the change in a batch is not pending");
+}
+
+/// Checks proposals with a context or without data, at the limit of uncommitted bytes.
+fn check_proposals() {
+    let config = Config { max_uncommitted_size: 4, ..Config::new(1) };
+    let Ok(mut node) = try_node(&config, 3) else { return };
+    make_leader(&mut node);
+    let taken = [9, 1, 0].map(|size| node.propose(vec![7; 50], vec![1; size]).is_ok());
+    require_eq!(UNCOMMITTED, taken, [true, false, true], "is_ok() for 9, 1 and 0 of 4 bytes");
+    let unstable = &node.raft.raft_log.unstable;
+    let is_kept = unstable.entries.iter().all(|entry| entry.context[..] == [7; 50]);
+    require!(PROPOSAL, is_kept, "an entry lacks its context");
+    let least: usize = unstable.entries.iter().map(|it| it.data.len() + it.context.len()).sum();
+    require!(UNSTABLE_SIZE, unstable.entries_size >= least, "it is below {least}");
+}
+
+/// Passes a non-member's answers to `Raft::step`, which lacks the filter of `RawNode::step`.
+fn check_non_members() {
+    let mut node = node(3);
+    make_leader(&mut node);
+    for msg_type in [MsgAppendResponse, MsgHeartbeatResponse, MsgRequestVoteResponse] {
+        for reject in [false, true] {
+            let _ = node.raft.step(Message { index: 1, reject, ..message(msg_type, 4, 1) });
+            require!(REFUSAL, !node.has_ready(), "a non-member's {msg_type:?} has an effect");
+        }
+    }
 }
 
 /// Checks a node that knows no members: it never campaigns, but votes and answers its leader.

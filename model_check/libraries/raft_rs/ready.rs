@@ -44,12 +44,12 @@ impl Peer {
     /// Returns whether the node has changes that wait for the disk. It goes on taking events, and
     /// later hands out all their changes in one `Ready`.
     pub fn is_batching(&self) -> bool {
+        let has_any = || self.settings.application.late_ready && self.node.has_ready();
         let waits = match self.is_asynchronous() {
-            true => self.settings.application.busy_disk == "wait" && !self.writes.is_empty(),
+            true => !self.writes.is_empty() && self.settings.application.busy_disk == "wait",
             false => self.settings.has("disk"),
         };
-        let has_any = self.settings.application.late_ready && self.node.has_ready();
-        waits && (has_any || self.handed.needs_sync(&self.node.raft))
+        waits && (self.handed.needs_sync(&self.node.raft) || has_any())
     }
 
     /// Takes the node's next `Ready`, does or queues its work, and returns whether there was any.
@@ -232,7 +232,9 @@ impl Peer {
     }
 
     fn send(&mut self, messages: Vec<Message>) {
-        self.effects.messages.extend(self.describe(messages));
+        if !messages.is_empty() {
+            self.effects.messages.extend(self.describe(messages));
+        }
     }
 
     fn is_asynchronous(&self) -> bool {

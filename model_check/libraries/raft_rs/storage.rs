@@ -8,7 +8,8 @@
 use crate::faults::Faults;
 use crate::protocol::{self, Log, Members, Position, Stored};
 use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError};
-use std::{cell::RefCell, rc::Rc};
+use std::cell::{Cell, Ref, RefCell};
+use std::rc::Rc;
 
 /// A log in raft-ref's form. It is updated with each write, since converting a long log is slow.
 #[derive(Clone, Default)]
@@ -77,12 +78,36 @@ fn command_in(entry: &Entry) -> Option<&[u8]> {
     (!is_change(entry) && !entry.data.is_empty()).then_some(&entry.data)
 }
 
+/// A list of entries whose copies are prefixes of one vector, so that an append copies nothing.
+#[derive(Clone, Default)]
+pub struct SharedEntries {
+    all: Rc<RefCell<Vec<Entry>>>,
+    length: usize,
+}
+
+impl SharedEntries {
+    pub fn read(&self) -> Ref<'_, [Entry]> {
+        Ref::map(self.all.borrow(), |all| &all[..self.length])
+    }
+
+    /// Replaces all but the first `kept` entries. Other copies stay as they are.
+    fn write(&mut self, kept: usize, entries: Vec<Entry>) {
+        self.length = self.length.min(kept);
+        if self.length < self.all.borrow().len() {
+            let prefix = self.read().to_vec();
+            self.all = Rc::new(prefix.into());
+        }
+        self.length += entries.len();
+        self.all.borrow_mut().extend(entries);
+    }
+}
+
 /// The contents of a storage at one moment. Copies share their log.
 #[derive(Clone, Default)]
 pub struct Image {
     pub hard_state: HardState,
     pub log_view: Rc<LogView>,
-    pub entries: Rc<Vec<Rc<Entry>>>,
+    pub entries: SharedEntries,
 }
 
 impl Image {
@@ -95,13 +120,13 @@ impl Image {
     }
 
     pub fn last_index(&self) -> u64 {
-        self.log_view.base.index + self.entries.len() as u64
+        self.log_view.base.index + self.entries.length as u64
     }
 
     /// Returns whether the log has this entry, or the snapshot covers its index.
     pub fn has(&self, index: u64, term: u64) -> bool {
         let Some(slot) = index.checked_sub(self.log_view.base.index + 1) else { return true };
-        self.entries.get(slot as usize).is_some_and(|entry| entry.term == term)
+        self.entries.read().get(slot as usize).is_some_and(|entry| entry.term == term)
     }
 }
 
@@ -113,9 +138,11 @@ pub struct Store {
     pub applied: u64,
     /// The log, as it was read back from `memory` after each write.
     pub log_view: Rc<LogView>,
-    entries: Rc<Vec<Rc<Entry>>>,
+    pub entries: SharedEntries,
     auto_leave: bool,
     pub faults: RefCell<Faults>,
+    /// How often entries or a snapshot were temporarily unavailable.
+    pub delays: Cell<u64>,
 }
 
 impl Store {
@@ -127,10 +154,10 @@ impl Store {
             let members = log_view.base_members.conf_state(auto_leave);
             memory.wl().apply_snapshot(snapshot(base, members))?;
         }
-        memory.wl().append(&Vec::from_iter(entries.iter().map(|entry| Entry::clone(entry))))?;
+        memory.wl().append(&entries.read())?;
         memory.wl().set_hardstate(hard_state);
-        let mut store =
-            Self { memory, applied, log_view, entries, auto_leave, faults: RefCell::default() };
+        let (faults, delays) = Default::default();
+        let mut store = Self { memory, applied, log_view, entries, auto_leave, faults, delays };
         store.read_back(base.index + 1)?;
         Ok(store)
     }
@@ -182,9 +209,7 @@ impl Store {
         let read =
             if low < high { self.memory.entries(low, high, None, context)? } else { Vec::new() };
         Rc::make_mut(&mut self.log_view).write(low, &read);
-        let entries = Rc::make_mut(&mut self.entries);
-        entries.truncate((low - first) as usize);
-        entries.extend(read.into_iter().map(Rc::new));
+        self.entries.write((low - first) as usize, read);
         Ok(())
     }
 
@@ -213,8 +238,11 @@ impl Storage for Store {
         if low < self.first_index()? {
             return Err(StorageError::Compacted.into());
         }
-        let context = self.faults.borrow_mut().before_fetch(low, self.applied, context)?;
-        self.memory.entries(low, high, max_size, context)
+        let context = self.faults.borrow_mut().before_fetch(low, self.applied, context);
+        if let Err(raft::Error::Store(StorageError::LogTemporarilyUnavailable)) = context {
+            self.delays.set(self.delays.get() + 1);
+        }
+        self.memory.entries(low, high, max_size, context?)
     }
 
     fn term(&self, index: u64) -> Result<u64> {
@@ -244,6 +272,7 @@ impl Storage for Store {
             return Ok(snapshot(*base, base_members.conf_state(self.auto_leave)));
         }
         if index < needed || self.faults.borrow_mut().delays_snapshot(to) {
+            self.delays.set(self.delays.get() + 1);
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }
         Ok(snapshot(Position { index, term: self.term(index)? }, self.conf_state()))

@@ -15,7 +15,10 @@ from tests.support.libraries import LIBRARIES, adapter_command, played_on
 
 NAME = "raft-rs"
 MUTANTS = read_edits(NAME, "mutants.toml")
-RUNS = [LIBRARIES / "raft_rs" / name for name in ("every-call.txt", "slow-storage.txt")]
+RUNS = [
+    LIBRARIES / "raft_rs" / name
+    for name in ("every-call.txt", "slow-storage.txt", "change-and-transfer.txt")
+]
 
 
 @pytest.fixture(scope="module")
