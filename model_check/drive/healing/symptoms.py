@@ -76,20 +76,24 @@ def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallS
         return StallSymptom("no-campaign", f"S{node} asks no running server for a vote")
     own = [request for request in requests if request.source == node]
     is_vote = any(isinstance(request, RequestVote) for request in own)
-    granted = {
-        reply.source: reply.vote_granted
+    replies = {
+        reply.source: reply
         for reply in messages
         if isinstance(reply, RequestVoteReply | PreVoteReply)
         and (reply.destination, isinstance(reply, RequestVoteReply)) == (node, is_vote)
     }
     vote = "vote" if is_vote else "pre-vote"
     for voter in sorted({request.destination for request in own}):
-        if granted.get(voter) or cluster.last_entry(voter) > cluster.last_entry(node):
+        reply = replies.get(voter)
+        if (reply and reply.vote_granted) or cluster.last_entry(voter) > cluster.last_entry(node):
             continue
-        if voter in granted:
-            words = f"S{voter} refuses its {vote} to S{node}, whose log is up-to-date"
-            return StallSymptom("vote-refused", words)
-        return StallSymptom("vote-ignored", f"S{voter} ignores the {vote} requests of S{node}")
+        if reply is None:
+            return StallSymptom("vote-ignored", f"S{voter} ignores the {vote} requests of S{node}")
+        if not is_vote and reply.term > max(request.term for request in own):
+            words = f"S{node} ignores the later term for which S{voter} refuses its pre-vote"
+            return StallSymptom("pre-vote-outdated", words)
+        words = f"S{voter} refuses its {vote} to S{node}, whose log is up-to-date"
+        return StallSymptom("vote-refused", words)
     return StallSymptom()
 
 

@@ -84,6 +84,7 @@ final class Adapter implements Protocol.Server {
     else if (type.equals("persist")) persist();
     else if (!isShutDown()) dispatch(event, received);
     else if (received != null) node.handle(received); // it must ignore the message
+    queries.afterEvent(received);
     timers.afterEvent();
     while (!settings.slowDisk && isWriting()) persist();
     if (store.hasFailed() && !hadFailed) {
@@ -96,7 +97,7 @@ final class Adapter implements Protocol.Server {
 
   private void checkStep(RaftMessage received) {
     reports.afterStep(node);
-    queries.afterStep(received);
+    queries.checkWaits(false);
     if (isShutDown()) futures.checkAllEnded();
     else checks.afterStep(received);
     for (Component component : List.of(store, transport, machine, reports)) {
@@ -134,6 +135,7 @@ final class Adapter implements Protocol.Server {
     checks = new StepChecks(node);
     futures.call("start", Promise.LIFECYCLE).check(node.start(), done -> {});
     machine.forgetInstalled();
+    queries.afterEvent(null);
     timers.afterEvent();
     out.restored = null; // only a leader's snapshot is reported
   }

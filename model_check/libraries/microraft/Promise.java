@@ -34,6 +34,9 @@ enum Promise {
       "The answers that allow a lease query are younger than the heartbeat timeout."),
   BATCH_SIZE("RaftConfig.appendEntriesRequestBatchSize",
       "An append has at most appendEntriesRequestBatchSize entries."),
+  /** Apart from BATCH_SIZE, so that a known off-by-one does not hide a limit that is ignored. */
+  BATCH_SPLIT("RaftConfig.appendEntriesRequestBatchSize",
+      "Entries that exceed appendEntriesRequestBatchSize by two or more take several appends."),
   BACKOFF("FollowerState.setRequestBackoff",
       "After sending entries, a leader waits for the answer or the end of its backoff."),
   SNAPSHOT_INTERVAL("RaftStore.persistSnapshotChunk",

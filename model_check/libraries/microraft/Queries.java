@@ -26,6 +26,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 
 /**
  * Queries a running MicroRaft node with each policy, and checks the documented outcomes. A query
@@ -34,15 +35,18 @@ import java.util.function.LongConsumer;
 final class Queries {
   private record Wait(long index, CompletableFuture<Ordered<Object>> future) {}
 
-  /** A follower's last answer to this leader. Fingerprint hashes the timestamp by its age. */
-  private record Answer(long arrivalTimestamp) {}
+  /**
+   * The time of a follower's last answer to this leader, or else of the election or its addition.
+   * Fingerprint hashes the timestamp by its age.
+   */
+  private record Contact(long lastTimestamp, boolean isAnswer) {}
 
   private final RaftNodeImpl node;
   private final RaftState state;
   private final Futures futures;
   private final Set<Long> pendingReads = new LinkedHashSet<>();
   private final List<Wait> waits = new ArrayList<>();
-  private final Map<Integer, Answer> answers = new TreeMap<>();
+  private final Map<Integer, Contact> contacts = new TreeMap<>();
 
   Queries(RaftNodeImpl node, Futures futures) {
     this.node = node;
@@ -61,12 +65,15 @@ final class Queries {
     query(EVENTUAL_CONSISTENCY, state.commitIndex() + ahead, result -> {});
   }
 
+  /**
+   * Makes a lease query. Without a majority of recent answers, it comes too early if new followers
+   * make up the difference, and otherwise too late.
+   */
   void lease() {
     query(LEADER_LEASE, state.commitIndex(), result -> {
-      int ever = votersHeardWithin(Long.MAX_VALUE), all = state.votingMemberCount();
-      int recent = votersHeardWithin(1000 * node.getConfig().getLeaderHeartbeatTimeoutSecs());
-      int expired = ever - recent;
-      Promise promise = 2 * expired >= all ? Promise.LEASE_EXPIRES : Promise.LEASE_BEGINS;
+      int recent = votersWithRecent(Contact::isAnswer), all = state.votingMemberCount();
+      boolean isEarly = 2 * votersWithRecent(contact -> true) > all;
+      Promise promise = isEarly ? Promise.LEASE_BEGINS : Promise.LEASE_EXPIRES;
       promise.check(2 * recent > all,
           "the query runs at index %s, confirmed by %s of %s voters", result, recent, all);
     });
@@ -127,17 +134,23 @@ final class Queries {
     waits.removeIf(wait -> haveTimedOut || wait.future.isDone());
   }
 
-  /** Updates the record of a leader's answers. The message is null if the step received none. */
-  void afterStep(RaftMessage received) {
+  /** Updates a leader's contacts, before time passes. The message is null if none was received. */
+  void afterEvent(RaftMessage received) {
     boolean isAnswer = received instanceof AppendEntriesSuccessResponse
         || received instanceof AppendEntriesFailureResponse
         || received instanceof InstallSnapshotResponse;
     if (state.role() != RaftRole.LEADER) {
-      answers.clear();
-    } else if (isAnswer && received.getTerm() == state.term()) {
-      answers.put(Endpoint.idOf(received.getSender()), new Answer(node.getClock().millis()));
+      contacts.clear();
+      return;
     }
-    checkWaits(false);
+    long now = node.getClock().millis();
+    if (isAnswer && received.getTerm() == state.term()) {
+      contacts.put(Endpoint.idOf(received.getSender()), new Contact(now, true));
+    }
+    contacts.keySet().removeIf(id -> !state.isKnownMember(new Endpoint(id)));
+    for (RaftEndpoint follower : state.remoteMembers()) {
+      contacts.putIfAbsent(Endpoint.idOf(follower), new Contact(now, false));
+    }
   }
 
   List<Long> pendingReads() {
@@ -145,19 +158,20 @@ final class Queries {
   }
 
   Object fingerprint() {
-    return List.of(pendingReads, waits, answers);
+    return List.of(pendingReads, waits, contacts);
   }
 
   private static void checkMinimum(long index, long minimum) {
     Promise.MIN_COMMIT_INDEX.check(index >= minimum, "it runs at %s, before %s", index, minimum);
   }
 
-  /** Returns the number of voters that have answered within a time, including the leader. */
-  private int votersHeardWithin(long millis) {
+  /** Returns the number of voters with such a contact within the timeout, including the leader. */
+  private int votersWithRecent(Predicate<Contact> counts) {
+    long since = node.getClock().millis() - 1000 * node.getConfig().getLeaderHeartbeatTimeoutSecs();
     int count = 0;
     for (RaftEndpoint voter : state.votingMembers()) {
-      Answer last = answers.get(Endpoint.idOf(voter));
-      boolean isRecent = last != null && node.getClock().millis() - last.arrivalTimestamp < millis;
+      Contact last = contacts.get(Endpoint.idOf(voter));
+      boolean isRecent = last != null && last.lastTimestamp > since && counts.test(last);
       if (isRecent || voter.equals(state.localEndpoint())) count++;
     }
     return count;

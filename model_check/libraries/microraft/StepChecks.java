@@ -27,7 +27,8 @@ final class StepChecks {
     var config = node.getConfig();
     if (message instanceof AppendEntriesRequest append && !append.getLogEntries().isEmpty()) {
       int size = append.getLogEntries().size(), limit = config.getAppendEntriesRequestBatchSize();
-      Promise.BATCH_SIZE.check(size <= limit, "it has %s entries, the limit is %s", size, limit);
+      Promise promise = size > limit + 1 ? Promise.BATCH_SPLIT : Promise.BATCH_SIZE;
+      promise.check(size <= limit, "it has %s entries, the limit is %s", size, limit);
       var leader = state.leaderState();
       var follower = leader == null ? null : leader.getFollowerStateOrNull(target);
       Promise.BACKOFF.check(follower == null || follower.isRequestBackoffSet(),
