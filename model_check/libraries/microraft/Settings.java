@@ -14,6 +14,8 @@ import java.util.function.BiFunction;
  */
 final class Settings {
   private static final RaftConfig DEFAULTS = RaftConfig.DEFAULT_RAFT_CONFIG;
+  /** A limit of pending entries that leaves room in the log for any short run. */
+  private static final int AMPLE_PENDING = 500;
 
   final List<Integer> nodes;
   final List<RaftEndpoint> voters = new ArrayList<>();
@@ -51,9 +53,10 @@ final class Settings {
     var batch = setting("batch_size", DEFAULTS.getAppendEntriesRequestBatchSize())
         .name("appendEntriesRequestBatchSize").perServer();
     // These two give the capacity of the log, and a follower needs room for its leader's entries.
-    // So all servers draw the same. A tenth of the commits stays in the log after a snapshot.
+    // So servers differ only if there is ample room. A tenth of the commits stays in the log after
+    // a snapshot.
     var commits = setting("commits_per_snapshot", DEFAULTS.getCommitCountToTakeSnapshot())
-        .name("commitCountToTakeSnapshot");
+        .name("commitCountToTakeSnapshot").perServer();
     var pending = setting("max_pending_entries", DEFAULTS.getMaxPendingLogEntryCount())
         .name("maxPendingLogEntryCount");
     if (wide) {
@@ -75,6 +78,11 @@ final class Settings {
     for (int id : nodes) {
       if (number(timeout, id) <= number(period, id)) {
         throw refusal("option heartbeat_timeout must be greater than heartbeat_period");
+      }
+      boolean isMixed = cluster.options().getOrDefault(commits.option, "").contains(",");
+      if (isMixed && number(pending, id) < AMPLE_PENDING) {
+        throw refusal("option commits_per_snapshot must be the same at all servers, unless "
+            + "max_pending_entries is at least " + AMPLE_PENDING);
       }
       var config = RaftConfig.newBuilder()
           .setAppendEntriesRequestBatchSize(number(batch, id))

@@ -9,8 +9,10 @@ from pathlib import Path
 import pytest
 
 from model_check.libraries.catalogue import choose
+from model_check.libraries.checkout import mirror
 from model_check.libraries.known_bugs import shipped_schedules
 from model_check.libraries.maven import Maven
+from model_check.libraries.release import release_files
 from spec.observation.observed_step import ShutDown
 from tests.support.libraries import (
     LIBRARIES,
@@ -18,6 +20,7 @@ from tests.support.libraries import (
     answers_of,
     played_on,
     report_on,
+    require_tools,
     run_on,
 )
 
@@ -94,6 +97,42 @@ def test_a_sole_voter_may_take_a_snapshot_as_it_starts(slow_disk: str, tmp_path:
     )
     played = played_on(NAME, schedule, slow_disk=slow_disk, commits_per_snapshot="4")
     assert played.verdict == "played", played.reason
+
+
+def test_the_fixed_settings_are_reduced_although_the_servers_differ() -> None:
+    done = run_on(NAME, "conform", "replay", "pre-votes-never-learn-the-term")
+    assert "with default settings" in done.stdout
+
+
+WORSE_BUGS = {
+    "RaftNodeImpl": (b"nextIndex + appendEntriesRequestBatchSize", b"lastLogIndex"),
+    "state/LeaderState": (b"+ 1, currentTimeMillis)", b"+ 1, currentTimeMillis + 60_000)"),
+    "handler/PreVoteRequestHandler": (b"state.term() > nextTerm", b"nextTerm > 1"),
+}
+
+
+@pytest.mark.parametrize(
+    ("run", "words"),
+    [
+        ("option batch_size=1; timeout 1; settle; request 1 x4; settle", "batch-split"),
+        (
+            "timeout 1; deliver newest RequestVote 1 -> 2; deliver newest RequestVoteReply 2 -> 1; "
+            "custom 1 queryLeaseLate",
+            "lease-expires",
+        ),
+        ("timeout 1; settle; heal without 1", "vote-refused"),
+    ],
+)
+def test_a_new_bug_beside_a_known_one_has_another_key(run: str, words: str, tmp_path: Path) -> None:
+    require_tools(NAME)
+    files = dict(release_files(NAME, "0.9"))
+    for name, edit in WORSE_BUGS.items():
+        path = f"src/main/java/io/microraft/impl/{name}.java"
+        files[path] = files[path].replace(*edit)
+    mirror(files, source := tmp_path / NAME)
+    (schedule := tmp_path / "run.txt").write_text(run.replace("; ", "\n"))
+    findings = played_on(NAME, schedule, source).replay.findings
+    assert words in repr([finding.violation for finding in findings])
 
 
 def output_of(tool: str, *arguments: str | Path) -> str:
