@@ -28,6 +28,7 @@ from model_check.ladder.subject import RungFinding, RungResult, Subject
 from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS, WIDE_LIMITS
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
+from model_check.oracle.adapter.reuse import start_or_reuse
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.guided.adapter import AdapterServers
@@ -88,7 +89,7 @@ class AdapterSearches:
         """Whether the adapter starts with the cluster of ``setup``."""
         if setup.adapter != self.setup.adapter:
             try:
-                setup.adapter.start().close()
+                start_or_reuse(setup.adapter).close()
             except AdapterFailed:
                 return False
         return True

@@ -178,6 +178,11 @@ class LibraryAdapter(Adapter):
     choice: LibraryChoice
     is_shipped = True
 
+    @property
+    def reuses_processes(self) -> bool:
+        """Whether it runs on a JVM. A native program is at full speed within milliseconds."""
+        return self.choice.library.language == "java"
+
 
 def choice_of(adapter: Adapter) -> LibraryChoice | None:
     """Return the library behind ``adapter``; None if the adapter is the user's own."""

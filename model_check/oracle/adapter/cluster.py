@@ -85,6 +85,11 @@ class Adapter:
     """Whether it comes with raft-ref, and so is known to do all that the protocol asks."""
 
     @property
+    def reuses_processes(self) -> bool:
+        """Whether searches share its processes; see `model_check.oracle.adapter.reuse`."""
+        return False
+
+    @property
     def initial_voters(self) -> frozenset[NodeId]:
         """The voters at the start."""
         return frozenset(range(1, (self.voters or self.servers) + 1))
@@ -187,6 +192,10 @@ class Cluster(AdapterProcess):
     def __init__(self, adapter: Adapter) -> None:
         super().__init__(adapter.command, adapter.step_timeout)
         self._msg_ids = count(1)
+        self.begin(adapter)
+
+    def begin(self, adapter: Adapter) -> None:
+        """Start the servers of ``adapter`` in this process, or else close it."""
         self.age: ClusterAge | None = None
         """The age to which a reset returns a server."""
         self._adapter = adapter
@@ -199,6 +208,10 @@ class Cluster(AdapterProcess):
         except BaseException:
             self.close()
             raise
+
+    def discard(self) -> None:
+        """Close a process that may be damaged, and so must not be reused."""
+        self.close()
 
     def configure(self, settings: ChosenSettings) -> None:
         """Send ``init``, which replaces all servers by new ones with these ``settings``.

@@ -1,4 +1,4 @@
-"""Turns a run with a violation into a finding, by repeating it on new processes of the adapter."""
+"""Turns a run with a violation into a finding, by repeating it on a new process of the adapter."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from model_check.oracle.adapter.observed import (
     ObservedState,
 )
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.reuse import start_or_reuse
 from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.finding import (
     Finding,
@@ -34,7 +35,7 @@ from spec.rules import RULES_BY_ID
 
 
 def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
-    """The violation of ``run``, as `recheck` finds it on a new process, and another repeats it.
+    """The violation of ``run``, as `recheck` finds it on new servers and a new process repeats it.
 
     Raises:
         AdapterFailed: if it does not.
@@ -44,7 +45,7 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     # In a shortened run, something else may be violated first.
     space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
     baseline = setup.baseline if name in RULES_BY_ID or is_promise(name) else ()
-    with closing(setup.adapter.start()) as cluster:
+    with closing(start_or_reuse(setup.adapter)) as cluster:
         reader = StepReader.of(setup.adapter, cluster)
         alone = replace(setup, space=space, baseline=baseline).declaring(reader.init.features)
         servers = LiveServers(cluster, reader)

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from model_check.oracle.adapter.cluster import Adapter, OptionsRefused, StepFailed
 from model_check.oracle.adapter.old_start import AgeRefused
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.reuse import start_or_reuse
 from model_check.oracle.adapter.settings import ChosenSettings
 from model_check.oracle.foreign.reader import StepReader
 from model_check.raft.age import ClusterAge
@@ -16,7 +17,7 @@ class SharedProcess:
     """A process of ``adapter``, which is replaced when a failure has ended or damaged it."""
 
     def __init__(self, adapter: Adapter) -> None:
-        self._adapter, self.cluster = adapter, adapter.start()
+        self._adapter, self.cluster = adapter, start_or_reuse(adapter)
         self.failed: StepFailed | None = None
         """The last failure of a server in it."""
         self.waste = 0
@@ -36,7 +37,7 @@ class SharedProcess:
                 self._prepare(age, settings)
                 return work()
             except AdapterFailed as failed:
-                if self.failed is None or isinstance(failed, OptionsRefused):
+                if self.failed is None or isinstance(failed, AgeRefused | OptionsRefused):
                     raise
         # A server that has failed may have damaged a process that still runs.
         self._replace()
@@ -72,5 +73,5 @@ class SharedProcess:
 
     def _replace(self) -> None:
         self.generation += 1
-        self.cluster.close()
+        self.cluster.discard()
         self.cluster, self.failed = self._adapter.start(), None

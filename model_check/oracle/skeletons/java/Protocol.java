@@ -369,6 +369,7 @@ final class Protocol {
     var cluster = new Cluster(request.nodes, voters, new HashMap<>(request.options));
     adapter = start.apply(cluster);
     adapter.reports.add("repeat");
+    servers.clear();
     provided.clear();
     provided.addAll(
         List.of("election_timeout", "heartbeat_timeout", "propose", "deliver", "restart"));
