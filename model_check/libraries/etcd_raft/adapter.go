@@ -26,10 +26,12 @@ func main() {
 
 var quietLogger = withoutInfo{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}}
 
-// withoutInfo is a logger that drops informational lines, to save the time for formatting them.
+// withoutInfo is a logger that drops information and warnings, to save the time for formatting them.
 type withoutInfo struct{ raft.Logger }
 
 func (withoutInfo) Infof(string, ...any) {}
+
+func (withoutInfo) Warningf(string, ...any) {}
 
 // start reads the options of a cluster, and returns the adapter's capabilities with a constructor
 // for its servers.
@@ -66,6 +68,8 @@ type volatile struct {
 	node    node
 	raw     *raft.RawNode
 	storage storage
+	// current is the state of the node after its last call.
+	current view
 	// stable is the log of storage, as it was read back after each write.
 	stable storedState
 	// written is the content of the disk, including the writes that needed no sync.
@@ -111,7 +115,7 @@ func (s *server) dispatch(event Event) {
 	case "propose":
 		s.propose(event.Command)
 	case "read":
-		if s.raw.BasicStatus().Lead != raft.None {
+		if s.current.Lead != raft.None {
 			s.read(event.Read)
 		}
 	case "change":
@@ -155,14 +159,14 @@ func (s *server) transfer(target uint64) {
 	s.do(call{kind: pb.MsgTransferLeader, from: target}, func() { s.node.TransferLeader(target) })
 }
 
-func (s *server) leads() bool { return s.raw.BasicStatus().RaftState == raft.StateLeader }
+func (s *server) leads() bool { return s.current.leads() }
 
 // otherLeader returns the leader that this server follows, or raft.None.
 func (s *server) otherLeader() uint64 {
 	if s.leads() {
 		return raft.None
 	}
-	return s.raw.BasicStatus().Lead
+	return s.current.Lead
 }
 
 func check(err error) {
@@ -174,4 +178,11 @@ func check(err error) {
 func must[T any](value T, err error) T {
 	check(err)
 	return value
+}
+
+func choose[T any](condition bool, ifTrue, ifFalse T) T {
+	if condition {
+		return ifTrue
+	}
+	return ifFalse
 }

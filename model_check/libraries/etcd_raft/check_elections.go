@@ -107,13 +107,13 @@ func (s *server) checkLeader(o *observation) {
 	if o.keepsLeading() {
 		s.require(stepDownOnRemoval, !s.stepsDown || o.after.isVoter(id), "the leader stays without a vote")
 		for _, other := range s.nodes {
-			if _, isMember := o.after.progress[other]; isMember && other != id && o.kind == pb.MsgBeat {
+			if o.after.member(other).exists && other != id && o.kind == pb.MsgBeat {
 				s.require(heartbeats, o.lastSent(pb.MsgHeartbeat, other) != nil, "server %d gets no heartbeat", other)
 			}
 		}
 	} else if o.term <= o.before.term && o.after.isVoter(id) {
-		isActive := func(other uint64) bool { return other == id || o.before.progress[other].RecentActive }
-		fails := o.kind == pb.MsgCheckQuorum && s.config.CheckQuorum && !membersOf(s.confState()).hasQuorum(isActive)
+		isActive := func(other uint64) bool { return other == id || o.before.member(other).RecentActive }
+		fails := o.kind == pb.MsgCheckQuorum && s.config.CheckQuorum && !s.members().hasQuorum(isActive)
 		s.require(leaderStays, fails, "the leader steps down in term %d without a cause", o.before.term)
 	}
 }
@@ -152,7 +152,7 @@ func (s *server) checkCount(o *observation) {
 	if _, hasReplied := o.votes[o.from]; !hasReplied {
 		o.votes[o.from] = !o.isRejection
 	}
-	members := membersOf(s.confState())
+	members := s.members()
 	canWin := members.hasQuorum(func(id uint64) bool { isGranted, hasReplied := o.votes[id]; return isGranted || !hasReplied })
 	hasWon := members.hasQuorum(func(id uint64) bool { return o.votes[id] })
 	s.require(countsVotes, canWin == (o.after.RaftState != raft.StateFollower) && !(hasWon && o.votes[s.config.ID] && o.keepsRole()),

@@ -32,15 +32,17 @@ var (
 
 // checkReady checks a Ready that was just taken. It may look empty if the node had responses to itself.
 func (s *server) checkReady(ready raft.Ready, hadResponses bool) {
-	status, told := s.raw.BasicStatus(), &s.monitor
-	hard, hasHard, hasSnapshot := hardStateOf(status.HardState), !raft.IsEmptyHardState(ready.HardState), !raft.IsEmptySnap(ready.Snapshot)
+	s.refreshView()
+	status, told := &s.current, &s.monitor
+	hard, hasHard, hasSnapshot := status.hardState, !raft.IsEmptyHardState(ready.HardState), !raft.IsEmptySnap(ready.Snapshot)
 	items := len(ready.Entries) + len(ready.CommittedEntries) + len(ready.Messages) + len(ready.ReadStates)
 	s.require(hasReady, ready.SoftState != nil || hasHard || hasSnapshot || items > 0 || hadResponses, "a Ready is empty")
-	s.require(readyStates, (ready.SoftState != nil) == (status.SoftState != told.soft) &&
-		(ready.SoftState == nil || *ready.SoftState == status.SoftState), "the SoftState was %v, is %v, and is given as %v",
-		told.soft, status.SoftState, ready.SoftState)
-	s.require(readyStates, hasHard == (hard != told.hard) && (!hasHard || hardStateOf(ready.HardState) == hard),
-		"the HardState was %+v and is %+v, which the Ready does not reflect", told.hard, hard)
+	if (ready.SoftState != nil) != (status.SoftState != told.soft) || ready.SoftState != nil && *ready.SoftState != status.SoftState {
+		s.require(readyStates, false, "the SoftState was %v, is %v, and is given as %v", told.soft, status.SoftState, ready.SoftState)
+	}
+	if hasHard != (hard != told.hard) || hasHard && hardStateOf(ready.HardState) != hard {
+		s.require(readyStates, false, "the HardState was %+v and is %+v, which the Ready does not reflect", told.hard, hard)
+	}
 	needsSync := len(ready.Entries) > 0 || hard.term != told.hard.term || hard.vote != told.hard.vote
 	s.require(mustSync, ready.MustSync == needsSync || ready.MustSync && hasSnapshot, "MustSync is %t, not %t", ready.MustSync, needsSync)
 	told.soft, told.hard = status.SoftState, hard
@@ -76,9 +78,9 @@ func (m *monitor) noteApplied(entries []pbEntry) {
 
 // checkIdle checks a node that offers no Ready.
 func (s *server) checkIdle() {
-	status, told := s.raw.BasicStatus(), s.monitor
-	hard := hardStateOf(status.HardState)
-	s.require(appliedIndex, status.Applied == told.applied, "Status.Applied is %d, not %d", status.Applied, told.applied)
+	status, told := &s.current, &s.monitor
+	hard := status.hardState
+	s.require(appliedIndex, status.applied == told.applied, "Status.Applied is %d, not %d", status.applied, told.applied)
 	s.require(hasReady, status.SoftState == told.soft && hard == told.hard, "a new state is not handed out")
 	s.require(hasReady, len(s.unsent())+len(s.unsentResponses())+len(s.unreturnedReads()) == 0,
 		"messages or read states are not handed out")

@@ -67,15 +67,18 @@ func (f followerStep) isReply() bool {
 }
 
 func (s *server) checkReplication(o *observation) {
-	flows := s.monitor.flows
-	if s.monitor.flows = nil; !o.after.leads() {
+	if !o.after.leads() {
+		s.monitor.flows = nil
 		s.checkHint(o)
 		return
 	}
-	s.monitor.flows = map[uint64]flow{}
+	if s.monitor.flows == nil {
+		s.monitor.flows = map[uint64]flow{}
+	}
 	for _, id := range s.nodes {
-		progress, isMember := o.after.progress[id]
-		if !isMember {
+		progress := o.after.member(id).Progress
+		if !o.after.member(id).exists {
+			delete(s.monitor.flows, id)
 			continue
 		}
 		s.require(progressIndexes, progress.Match < progress.Next || isBefore36,
@@ -85,7 +88,7 @@ func (s *server) checkReplication(o *observation) {
 			s.require(progressStates, progress.State == tracker.StateReplicate, "the leader is in %v", progress.State)
 			continue
 		}
-		old, wasMember := o.before.progress[id]
+		old, wasMember := o.before.member(id).Progress, o.before.member(id).exists
 		if !wasMember || !o.keepsLeading() {
 			old = tracker.Progress{Next: progress.Next, RecentActive: !wasMember}
 		}
@@ -94,7 +97,7 @@ func (s *server) checkReplication(o *observation) {
 			step.input = o.kind
 		}
 		s.checkProgress(step)
-		s.monitor.flows[id] = s.checkFlow(step, flows[id])
+		s.monitor.flows[id] = s.checkFlow(step, s.monitor.flows[id])
 	}
 	s.checkCommit(o)
 }
@@ -227,10 +230,11 @@ func (s *server) checkHint(o *observation) {
 }
 
 func (s *server) checkCommit(o *observation) {
-	if !o.after.isVoter(s.config.ID) || !slices.Contains([]pb.MessageType{pb.MsgAppResp, callAcknowledge, callApplyChange}, o.kind) {
+	if o.after.commit == o.after.last || !o.after.isVoter(s.config.ID) ||
+		!slices.Contains([]pb.MessageType{pb.MsgAppResp, callAcknowledge, callApplyChange}, o.kind) {
 		return
 	}
-	index := membersOf(s.confState()).quorumIndex(func(id uint64) uint64 { return o.after.progress[id].Match })
+	index := s.members().quorumIndex(func(id uint64) uint64 { return o.after.member(id).Match })
 	s.require(commitsOnQuorum, index <= o.after.commit || s.termAt(index) != o.after.term,
 		"a quorum has entry %d, and the commit index is %d", index, o.after.commit)
 }

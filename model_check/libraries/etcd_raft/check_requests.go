@@ -40,7 +40,7 @@ var (
 )
 
 func (s *server) checkRequests(o *observation) {
-	if _, isMember := o.before.progress[o.from]; errors.Is(o.err, raft.ErrStepPeerNotFound) {
+	if isMember := o.before.member(o.from).exists; errors.Is(o.err, raft.ErrStepPeerNotFound) {
 		isRequest := o.isFromLeader() || slices.Contains([]pb.MessageType{pb.MsgVote, pb.MsgPreVote, pb.MsgProp}, o.kind)
 		s.require(invalidMessages, !isMember && !isRequest, "%v of server %d is refused", o.kind, o.from)
 	}
@@ -49,12 +49,12 @@ func (s *server) checkRequests(o *observation) {
 	if (o.kind == pb.MsgProp || o.kind == pb.MsgReadIndex || o.kind == pb.MsgTransferLeader && o.term == 0) && !o.before.leads() {
 		expected := o.before.Lead != raft.None && !(o.kind == pb.MsgProp && s.config.DisableProposalForwarding)
 		s.require(forwarding, isForwarded == expected, "%v is %s while Lead is %d", o.kind,
-			map[bool]string{true: "forwarded", false: "not forwarded"}[isForwarded], o.before.Lead)
+			choose(isForwarded, "forwarded", "not forwarded"), o.before.Lead)
 	}
 	if o.kind == pb.MsgProp && o.tellsDrops {
 		isTaken := isForwarded || o.after.last > o.before.last
 		s.require(proposalDropped, isTaken == (o.err == nil), "a proposal that is %s returns %v",
-			map[bool]string{true: "taken", false: "dropped"}[isTaken], o.err)
+			choose(isTaken, "taken", "dropped"), o.err)
 	}
 	if !o.keepsLeading() {
 		s.monitor.proposed = 0
@@ -71,7 +71,7 @@ func (s *server) checkAppended(o *observation, appended []pbEntry) {
 		changes := slices.DeleteFunc(s.entriesAfter(o.after.applied), func(entry pbEntry) bool { return !isChange(entry) })
 		s.require(oneChange, len(changes) <= 1, "%d changes are unapplied", len(changes))
 	}
-	_, isMember := o.before.progress[s.config.ID]
+	isMember := o.before.member(s.config.ID).exists
 	isOpen := isMember && o.before.transferee == raft.None
 	limit, size := s.config.MaxUncommittedEntriesSize, dataSize(appended)
 	exceeds := func(tail, size uint64) bool { return limit > 0 && tail > 0 && size > 0 && tail+size > limit }
@@ -108,15 +108,16 @@ func (s *server) checkTransfer(o *observation) {
 	if target == raft.None {
 		return
 	}
-	isNew, match := target != o.before.transferee, o.after.progress[target].Match
+	isNew, match := target != o.before.transferee, o.after.member(target).Match
 	s.require(transfers, !isNew || o.resetsTimer, "the transfer gets less than an election timeout")
-	if match == o.after.last && (isNew || match > o.before.progress[target].Match) {
+	if match == o.after.last && (isNew || match > o.before.member(target).Match) {
 		s.require(transfers, o.lastSent(pb.MsgTimeoutNow, target) != nil, "server %d gets no MsgTimeoutNow", target)
 	}
 }
 
 // checkStatus compares Status with the node's fields, and then overwrites the result.
 func (s *server) checkStatus() {
+	defer s.refreshView()
 	status, actual := s.node.Status(), s.tracker()
 	before, config := encoding(s.raw), status.Config
 	s.require(statusAutoLeave, config.AutoLeave == actual.AutoLeave, "Status.Config.AutoLeave is %t, but the node has %t", config.AutoLeave, actual.AutoLeave)
@@ -125,7 +126,11 @@ func (s *server) checkStatus() {
 	basic := s.raw.BasicStatus()
 	s.require(statusIsCurrent, status.ID == s.config.ID && reflect.DeepEqual(status.BasicStatus, basic), "Status differs from BasicStatus")
 	s.require(statusIsCurrent, json.Valid([]byte(status.String())), "the text of Status is not JSON")
-	s.raw.WithProgress(func(id uint64, kind raft.ProgressType, _ tracker.Progress) {
+	visits := 0
+	s.raw.WithProgress(func(id uint64, kind raft.ProgressType, visited tracker.Progress) {
+		visits++
+		visited.Inflights = actual.Progress[id].Inflights // which it documents to omit
+		s.require(statusIsCurrent, reflect.DeepEqual(&visited, actual.Progress[id]), "WithProgress is wrong for server %d", id)
 		progress, exists := status.Progress[id]
 		_, isLearner := config.Learners[id]
 		isEqual := exists && progress.String() == actual.Progress[id].String()
@@ -135,6 +140,7 @@ func (s *server) checkStatus() {
 			progress.Inflights.FreeLE(progress.Next)
 		}
 	})
+	s.require(statusIsCurrent, visits == len(actual.Progress), "WithProgress visits %d of %d members", visits, len(actual.Progress))
 	clear(config.Voters[0])
 	clear(config.Voters[1])
 	clear(config.Learners)
@@ -155,6 +161,7 @@ var invalidKinds = map[string]error{
 
 // stepInvalid passes messages that the node must refuse. Their later term shows if it does not.
 func (s *server) stepInvalid() {
+	defer s.refreshView()
 	term, nonMember := get(s.raw.BasicStatus().Term), uint64(len(s.nodes)+1)
 	before := encoding(s.raw)
 	_ = s.node.Step(pass[pb.Message](nil))

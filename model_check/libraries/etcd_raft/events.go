@@ -83,19 +83,33 @@ var eventTable = []customEvent{
 	{CustomEvent{Name: "Step.invalid", Description: "local messages and replies of a non-member arrive"},
 		"", func(s *server, _ Event) { s.stepInvalid() }},
 	{CustomEvent{Name: "NewRawNode", Weight: 0.5, Description: "separate nodes get invalid settings, storage errors, Bootstrap and single ticks"},
-		"", func(s *server, _ Event) { s.checkSeparateNodes() }},
+		"", untilPassed(func(s *server, _ Event) { s.checkSeparateNodes() })},
 	{CustomEvent{Name: "MemoryStorage", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate storage gets random calls from this seed"},
-		"", func(s *server, e Event) { withSeed(e.Argument, s.checkMemoryStorage) }},
+		"", untilPassed(withSeed((*server).checkMemoryStorage))},
 	{CustomEvent{Name: "Progress", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate leader gets replies in a random order from this seed"},
-		"change", func(s *server, e Event) { withSeed(e.Argument, s.checkSeparateCluster) }},
+		"change", untilPassed(withSeed((*server).checkSeparateCluster))},
 	{CustomEvent{Name: "Changer", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate configuration gets random changes from this seed"},
-		"change", func(s *server, e Event) { withSeed(e.Argument, s.checkChanger) }},
+		"change", untilPassed(withSeed((*server).checkChanger))},
 }
 
-// withSeed runs a random check several times.
-func withSeed(seed uint64, run func(*rand.Rand)) {
-	random := rand.New(rand.NewPCG(seed, 0))
-	repeat(6, func() { run(random) })
+// withSeed returns an event that runs a random check several times. Its argument is the seed.
+func withSeed(run func(*server, *rand.Rand)) func(*server, Event) {
+	return func(s *server, e Event) {
+		random := rand.New(rand.NewPCG(e.Argument, 0))
+		repeat(6, func() { run(s, random) })
+	}
+}
+
+// untilPassed returns an event that skips a check once it has passed with the same argument. Such a
+// check costs as much as hundreds of other events, and must depend on nothing but the argument.
+func untilPassed(run func(*server, Event)) func(*server, Event) {
+	hasPassed := map[uint64]bool{}
+	return func(s *server, e Event) {
+		if !hasPassed[e.Argument] {
+			run(s, e)
+			hasPassed[e.Argument] = len(s.out.Broken) == 0
+		}
+	}
 }
 
 func (s *server) dispatchCustom(event Event) {

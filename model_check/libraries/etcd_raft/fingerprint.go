@@ -23,7 +23,7 @@ var unhashed = map[string]bool{
 	// These are in the State or elsewhere. A waiting message counts once, or each repeated request
 	// would lead to a new state while the disk is busy.
 	"raftLog.storage": true, "Ready.Messages": true, "write.messages": true, "volatile.stable": true,
-	"raft.msgs": true, "raft.msgsAfterAppend": true, "volatile.node": true,
+	"raft.msgs": true, "raft.msgsAfterAppend": true, "volatile.node": true, "volatile.current": true,
 }
 
 // scratch is the buffer for the encoding. It is reused to save allocations.

@@ -17,6 +17,8 @@ var (
 		{Name: "/sched/goroutines/runnable:goroutines"}, {Name: "/sched/goroutines/not-in-go:goroutines"},
 	}
 	heap = []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	// heapChecks counts the calls of collectGarbage.
+	heapChecks uint
 	// uncaught is the panic of another goroutine, until awaitIdle passes it on.
 	uncaught any
 )
@@ -31,6 +33,9 @@ func configureRuntime() {
 
 // collectGarbage runs the collector if the heap has grown enough. Call it between events.
 func collectGarbage() {
+	if heapChecks++; heapChecks%32 != 0 { // measuring the heap is too slow for each event
+		return
+	}
 	metrics.Read(heap)
 	if used, live := heap[0].Value.Uint64(), heap[1].Value.Uint64(); used > 3*live+16<<20 {
 		runtime.GC()

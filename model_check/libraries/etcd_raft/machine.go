@@ -63,6 +63,7 @@ func (s *server) applyChange(change pb.ConfChangeI) {
 	if s.leads() && slices.Equal(sorted(s.machine.conf.Voters, s.machine.conf.VotersOutgoing), []uint64{s.config.ID}) {
 		s.giveUpUnconfirmed()
 	}
+	s.require(changer, membersOf(s.machine.conf).equals(s.members()), "ApplyConfChange returns other members than the node uses")
 	leaves := entersJoint(change) && get(change.AsV2().Transition) != pb.ConfChangeTransitionJointExplicit
 	s.require(autoLeave, get(s.machine.conf.AutoLeave) == leaves, "ConfState.AutoLeave is %t", !leaves)
 	if !s.snapshotsLate {

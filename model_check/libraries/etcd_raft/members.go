@@ -58,10 +58,9 @@ func (s *server) proposeChange(change pb.ConfChangeI) {
 }
 
 func (s *server) isValid(change pb.ConfChangeI) bool {
-	status := s.raw.BasicStatus()
-	isPending := func(entry pbEntry) bool { return isChange(entry) || get(entry.Term) < get(status.Term) }
+	isPending := func(entry pbEntry) bool { return isChange(entry) || get(entry.Term) < s.current.term }
 	isJoint, leaves := len(s.lastMembers().Outgoing) > 0, len(change.AsV2().Changes) == 0
-	return s.leads() && isJoint == leaves && !slices.ContainsFunc(s.entriesAfter(status.Applied), isPending)
+	return s.leads() && isJoint == leaves && !slices.ContainsFunc(s.entriesAfter(s.current.applied), isPending)
 }
 
 // lastMembers returns the last configuration in the log.
@@ -161,7 +160,15 @@ func (m Members) equals(other Members) bool {
 
 // hasQuorum reports whether a majority of each set of voters agrees.
 func (m Members) hasQuorum(agrees func(id uint64) bool) bool {
-	isMajority := func(ids []uint64) bool { return 2*len(slices.DeleteFunc(slices.Clone(ids), agrees)) < len(ids) }
+	isMajority := func(ids []uint64) bool {
+		count := 0
+		for _, id := range ids {
+			if agrees(id) {
+				count++
+			}
+		}
+		return 2*count > len(ids)
+	}
 	return isMajority(m.Voters) && (len(m.Outgoing) == 0 || isMajority(m.Outgoing))
 }
 
@@ -213,4 +220,16 @@ func sorted(lists ...[]uint64) []uint64 {
 	ids := slices.Concat(lists...)
 	slices.Sort(ids)
 	return orEmpty(slices.Compact(ids))
+}
+
+// idsIn returns the union of the sets as a sorted list.
+func idsIn(sets ...map[uint64]struct{}) []uint64 {
+	ids := make([]uint64, 0, len(sets[0]))
+	for _, set := range sets {
+		for id := range set {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }

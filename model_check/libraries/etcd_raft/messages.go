@@ -27,7 +27,7 @@ type annotation struct {
 // annotateNewMessages annotates the messages that the node has queued since the last call. received
 // is the round of the message that was just delivered, or 0.
 func (s *server) annotateNewMessages(received uint64) {
-	s.reads.trackLeader(s.raw.BasicStatus())
+	s.reads.trackLeader(s.current.term, s.current.Lead)
 	for _, m := range s.unsent()[len(s.annotations):] {
 		var noted annotation
 		switch get(m.Type) {

@@ -87,7 +87,7 @@ func (s *server) adopt(inner raft.Node) {
 		stop()
 	}
 	n := threadedNode{inner, s}
-	s.node, s.raw = n, *private[*raft.RawNode](inner, "rn")
+	s.node, s.raw = n, *rawNodeField.in(inner)
 	n.do("Stop", inner.Stop)
 	done := n.reopen()
 	running[s.config.ID] = func() {
@@ -101,7 +101,7 @@ func (s *server) adopt(inner raft.Node) {
 // reopen undoes Stop, without starting the loop. It returns the channel that Stop closes.
 func (n threadedNode) reopen() chan struct{} {
 	done := make(chan struct{})
-	*private[chan struct{}](n.inner, "done") = done
+	*doneField.in(n.inner) = done
 	return done
 }
 
@@ -126,7 +126,7 @@ func (n threadedNode) try(name string, mayWait bool, work func(context.Context) 
 }
 
 func (n threadedNode) proposalsMayWait() bool {
-	return n.server.raw.BasicStatus().Lead == raft.None || n.server.wasRemoved
+	return n.server.current.Lead == raft.None || n.server.wasRemoved
 }
 
 func (n threadedNode) Tick() { n.do("Tick", n.inner.Tick) }
@@ -165,7 +165,7 @@ func (n threadedNode) Advance(raft.Ready) {
 }
 
 func (n threadedNode) TransferLeader(target uint64) {
-	leader := n.server.raw.BasicStatus().Lead
+	leader := n.server.current.Lead
 	n.do("TransferLeadership", func() { n.inner.TransferLeadership(context.Background(), leader, target) })
 }
 

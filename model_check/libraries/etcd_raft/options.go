@@ -57,7 +57,7 @@ func (o *options) flag(name string, standard bool) bool {
 
 // alias lets a flag, if it is given, stand for one of two values of a setting.
 func (o *options) alias(flag, option, ifTrue, ifFalse string) {
-	value := map[bool]string{true: ifTrue, false: ifFalse}[o.flag(flag, false)]
+	value := choose(o.flag(flag, false), ifTrue, ifFalse)
 	if _, isGiven := o.cluster.Options[flag]; isGiven {
 		o.cluster.Options[option] = value
 	}
@@ -90,7 +90,9 @@ func read[T comparable](o *options, s setting, expected string, parser func(stri
 		o.err = fmt.Errorf("the option %s must have one value for all servers", s.option)
 	}
 	value := parse(o, s.option, text, expected, parser)
-	setField(o.config, s.name, value)
+	if s.name != "" && value != zero {
+		setField(o.config, s.name, value)
+	}
 	return value
 }
 

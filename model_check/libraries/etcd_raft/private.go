@@ -9,85 +9,116 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"unsafe"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 )
 
-func (s *server) electionElapsed() *int { return private[int](s.raw, "raft.electionElapsed") }
+var (
+	electionField   = field[int]{path: "raft.electionElapsed"}
+	heartbeatField  = field[int]{path: "raft.heartbeatElapsed"}
+	messagesField   = field[[]pbMessage]{path: "raft.msgs"}
+	responsesField  = field[[]pbMessage]{path: "raft.msgsAfterAppend"}
+	snapshotField   = field[*pb.Snapshot]{path: "raft.raftLog.unstable.snapshot"}
+	entriesField    = field[[]pbEntry]{path: "raft.raftLog.unstable.entries"}
+	oldTrackerField = field[tracker.ProgressTracker]{path: "raft.prs"}
+	trackerField    = field[tracker.ProgressTracker]{path: "raft.trk"}
+	readsField      = field[[]raft.ReadState]{path: "raft.readStates"}
 
-func (s *server) heartbeatElapsed() *int { return private[int](s.raw, "raft.heartbeatElapsed") }
+	rawNodeField = field[*raft.RawNode]{path: "rn"}
+	doneField    = field[chan struct{}]{path: "done"}
+)
+
+func (s *server) electionElapsed() *int { return electionField.in(s.raw) }
+
+func (s *server) heartbeatElapsed() *int { return heartbeatField.in(s.raw) }
 
 // unsent returns the messages that the node has queued for its next Ready, apart from
 // unsentResponses.
-func (s *server) unsent() []pbMessage { return *private[[]pbMessage](s.raw, "raft.msgs") }
+func (s *server) unsent() []pbMessage { return *messagesField.in(s.raw) }
 
 // unsentResponses returns the queued votes and acknowledgements, which must wait for a write.
 func (s *server) unsentResponses() []pbMessage {
 	if isBefore36 {
 		return nil
 	}
-	return *private[[]pbMessage](s.raw, "raft.msgsAfterAppend")
+	return *responsesField.in(s.raw)
 }
 
 // unstable returns the part of the log that the node does not know to be written.
 func (s *server) unstable() update {
 	return update{
-		snapshot: pass(*private[*pb.Snapshot](s.raw, "raft.raftLog.unstable.snapshot")),
-		entries:  *private[[]pbEntry](s.raw, "raft.raftLog.unstable.entries"),
+		snapshot: pass(*snapshotField.in(s.raw)),
+		entries:  *entriesField.in(s.raw),
 	}
 }
 
-// confState returns the configuration that the node uses for its quorums.
-func (s *server) confState() *pb.ConfState { return pointer(s.tracker().ConfState()) }
+// members returns the configuration that the node uses for its quorums.
+func (s *server) members() Members {
+	t := s.tracker()
+	return Members{idsIn(t.Voters[0]), idsIn(t.Voters[1]), idsIn(t.Learners, t.LearnersNext)}
+}
 
 func (s *server) tracker() *tracker.ProgressTracker {
 	if isBefore36 {
-		return private[tracker.ProgressTracker](s.raw, "raft.prs")
+		return oldTrackerField.in(s.raw)
 	}
-	return private[tracker.ProgressTracker](s.raw, "raft.trk")
+	return trackerField.in(s.raw)
 }
 
 // unreturnedReads returns the read indexes that the node has queued for its next Ready.
 func (s *server) unreturnedReads() []raft.ReadState {
-	return *private[[]raft.ReadState](s.raw, "raft.readStates")
+	return *readsField.in(s.raw)
 }
 
-// fieldIndexes caches the result of findField for each path.
-var fieldIndexes = map[string][]int{}
+// A field is a field of a RawNode or a Node, at a path such as "raft.msgs".
+type field[T any] struct {
+	path string
+	// offsets lead to the field, with a pointer to follow between each two. The first use finds them.
+	offsets []uintptr
+}
 
-// private returns the address of a RawNode's or Node's field at a path such as "raft.msgs".
-func private[T any](owner any, path string) *T {
-	node := reflect.ValueOf(owner).Elem()
-	indexes, isKnown := fieldIndexes[path]
-	if !isKnown {
-		indexes = findField(node.Type(), path, reflect.TypeFor[T]())
-		fieldIndexes[path] = indexes
+// in returns the address of the field in a node.
+func (f *field[T]) in(node any) *T {
+	if f.offsets == nil {
+		f.offsets = findField(reflect.TypeOf(node).Elem(), f.path, reflect.TypeFor[T]())
 	}
-	return (*T)(node.FieldByIndex(indexes).Addr().UnsafePointer())
+	address := unsafe.Add(reflect.ValueOf(node).UnsafePointer(), f.offsets[0])
+	for _, offset := range f.offsets[1:] {
+		address = unsafe.Add(*(*unsafe.Pointer)(address), offset)
+	}
+	return (*T)(address)
 }
 
-// findField resolves a dotted path to the indexes that FieldByIndex takes. It panics with an
-// AdapterError if the field is missing or has another type.
-func findField(within reflect.Type, path string, wanted reflect.Type) (indexes []int) {
+// findField resolves a dotted path to offsets. It panics with an AdapterError if the field is missing
+// or has another type.
+func findField(within reflect.Type, path string, wanted reflect.Type) []uintptr {
 	missing := AdapterError(fmt.Sprintf(
 		"this version of the library has no field %s.%s of type %v: adapt private.go", within.Name(), path, wanted))
-	for _, name := range strings.Split(path, ".") {
+	offsets := []uintptr{0}
+	followPointer := func() {
 		if within.Kind() == reflect.Pointer {
-			within = within.Elem()
+			offsets, within = append(offsets, 0), within.Elem()
 		}
-		if within.Kind() != reflect.Struct {
+	}
+	for _, name := range strings.Split(path, ".") {
+		if followPointer(); within.Kind() != reflect.Struct {
 			panic(missing)
 		}
-		field, exists := within.FieldByName(name)
+		found, exists := within.FieldByName(name)
 		if !exists {
 			panic(missing)
 		}
-		indexes, within = append(indexes, field.Index...), field.Type
+		for _, i := range found.Index { // several, if it belongs to an embedded struct
+			followPointer()
+			offsets[len(offsets)-1] += within.Field(i).Offset
+			within = within.Field(i).Type
+		}
 	}
 	if within != wanted {
 		panic(missing)
 	}
-	return indexes
+	return offsets
 }

@@ -93,15 +93,26 @@ type view struct {
 	raft.SoftState
 	applied, transferee uint64
 	first, last         uint64
-	progress            map[uint64]tracker.Progress
+	// members has an element for each server, by its id.
+	members []member
 }
 
-func (v view) leads() bool { return v.RaftState == raft.StateLeader }
-
-func (v view) isVoter(id uint64) bool {
-	progress, isMember := v.progress[id]
-	return isMember && !progress.IsLearner
+// A member is a server's Progress, if the node has one.
+type member struct {
+	tracker.Progress
+	exists bool
 }
+
+func (v *view) leads() bool { return v.RaftState == raft.StateLeader }
+
+func (v *view) member(id uint64) member {
+	if id >= uint64(len(v.members)) {
+		return member{}
+	}
+	return v.members[id]
+}
+
+func (v *view) isVoter(id uint64) bool { return v.member(id).exists && !v.member(id).IsLearner }
 
 // An observation is a call with its effects.
 type observation struct {
@@ -145,13 +156,18 @@ func (s *server) do(c call, work func()) {
 // observe makes a call, and checks it. It panics on an error, unless the library has merely declined
 // a proposal or a message.
 func (s *server) observe(c call, work func() error) error {
-	o := &observation{call: c, before: s.view(), votes: maps.Clone(s.tracker().Votes)}
+	o := &observation{call: c, before: s.current}
+	o.before.first, o.before.last = s.logBounds() // the application may have changed the storage
+	if c.kind == pb.MsgVoteResp || c.kind == pb.MsgPreVoteResp {
+		o.votes = maps.Clone(s.tracker().Votes)
+	}
 	queued, responses, elapsed := len(s.unsent()), len(s.unsentResponses()), s.electionElapsed()
 	isMarked := !c.isTick && *elapsed == 0
 	if isMarked { // so that a reset shows
 		*elapsed = 1
 	}
 	o.err = work()
+	s.refreshView()
 	if o.resetsTimer = *elapsed == 0; isMarked {
 		*elapsed = 0
 	}
@@ -160,7 +176,7 @@ func (s *server) observe(c call, work func() error) error {
 	} else if !errors.Is(o.err, raft.ErrProposalDropped) && !errors.Is(o.err, raft.ErrStepPeerNotFound) {
 		check(o.err)
 	}
-	o.after = s.view()
+	o.after = s.current
 	o.sent = slices.Concat(from(s.unsent(), queued), from(s.unsentResponses(), responses))
 	s.checkElections(o)
 	s.checkRequests(o)
@@ -171,20 +187,31 @@ func (s *server) observe(c call, work func() error) error {
 // from returns the items from an index on, if there are any.
 func from[T any](items []T, index int) []T { return items[min(index, len(items)):] }
 
-func (s *server) view() view {
-	status, unstable := s.raw.BasicStatus(), s.unstable()
-	v := view{hardState: hardStateOf(status.HardState), SoftState: status.SoftState, applied: status.Applied,
-		transferee: status.LeadTransferee, first: must(s.storage.FirstIndex()), last: must(s.storage.LastIndex()),
-		progress: map[uint64]tracker.Progress{}}
+// refreshView reads the node's state into s.current.
+func (s *server) refreshView() {
+	status, tracked := s.raw.BasicStatus(), s.tracker().Progress
+	s.current = view{hardState: hardStateOf(status.HardState), SoftState: status.SoftState, applied: status.Applied,
+		transferee: status.LeadTransferee, members: make([]member, slices.Max(s.nodes)+1)}
+	s.current.first, s.current.last = s.logBounds()
+	for _, id := range s.nodes {
+		if progress := tracked[id]; progress != nil {
+			s.current.members[id] = member{*progress, true}
+		}
+	}
+}
+
+// logBounds returns the first and the last index of the node's log.
+func (s *server) logBounds() (first, last uint64) {
+	first, last = must(s.storage.FirstIndex()), must(s.storage.LastIndex())
+	unstable := s.unstable()
 	if !raft.IsEmptySnap(unstable.snapshot) {
-		v.last = lastIncluded(unstable.snapshot).Index
-		v.first = v.last + 1
+		last = lastIncluded(unstable.snapshot).Index
+		first = last + 1
 	}
 	if len(unstable.entries) > 0 {
-		v.last = lastIndex(unstable.entries)
+		last = lastIndex(unstable.entries)
 	}
-	s.raw.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) { v.progress[id] = progress })
-	return v
+	return first, last
 }
 
 // entriesIn returns the entries of the node's log after one index, up to another.

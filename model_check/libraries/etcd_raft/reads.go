@@ -80,12 +80,12 @@ func readNumber(m pbMessage) uint64 {
 
 // trackLeader gives up the pending reads if the term or the leader has changed, since the library
 // then drops them silently.
-func (r *reads) trackLeader(status raft.BasicStatus) {
-	if term := get(status.Term); term != r.term {
+func (r *reads) trackLeader(term, leader uint64) {
+	if term != r.term {
 		*r = reads{term: term}
 	}
-	if status.Lead != r.leader {
-		r.leader, r.pending = status.Lead, nil
+	if leader != r.leader {
+		r.leader, r.pending = leader, nil
 	}
 }
 

@@ -86,8 +86,8 @@ func (s *settings) readModes(o *options) {
 // burst of thousands of commands reaches the wide limits.
 func (s *settings) readLimits(o *options) {
 	isWide := o.flag("wide_limits", false)
-	either := func(narrow, wide string) string { return map[bool]string{false: narrow, true: wide}[isWide] }
-	s.maxWrites = map[bool]int{false: 16, true: 3}[isWide]
+	either := func(narrow, wide string) string { return choose(isWide, wide, narrow) }
+	s.maxWrites = choose(isWide, 3, 16)
 	s.isAsync = o.isOn(setting{option: "async_storage_writes", name: "AsyncStorageWrites",
 		draw: either(half, often), fixed: either("false true true", "true false true")})
 	message := setting{option: "max_size_per_msg", name: "MaxSizePerMsg", standard: "4096", etcd: mebibyte,

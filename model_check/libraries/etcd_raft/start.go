@@ -64,7 +64,8 @@ func (s *server) start(peers []raft.Peer) {
 			check(s.raw.Bootstrap(peers))
 		}
 	}
-	s.reads.trackLeader(s.raw.BasicStatus())
+	s.refreshView()
+	s.reads.trackLeader(s.current.term, s.current.Lead)
 	s.readBack(0)
 }
 

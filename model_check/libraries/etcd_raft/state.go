@@ -21,17 +21,17 @@ var roles = map[raft.StateType]string{
 // State returns the server's term, vote, log, role and commit index, and the state of each optional
 // feature that is on.
 func (s *server) State() State {
-	status := s.raw.BasicStatus()
+	status := &s.current
 	state := State{
 		Stored:       s.stored(s.inMemory()),
 		Role:         roles[status.RaftState],
-		CommitIndex:  get(status.Commit),
+		CommitIndex:  status.commit,
 		Backlog:      reportedIf(s.hasSlowDisk, len(s.applyQueue)),
 		InContact:    reportedIf(s.config.CheckQuorum, s.inContact()),
 		SkipsPreVote: !s.config.PreVote,
-		Transferee:   reportedIf(s.hasTransfer, OptionalID(status.LeadTransferee)),
+		Transferee:   reportedIf(s.hasTransfer, OptionalID(status.transferee)),
 		Offered:      s.offered(),
-		Members:      reportedIf(s.hasMembership, membersOf(s.confState())),
+		Members:      reportedIf(s.hasMembership, s.members()),
 	}
 	if s.hasReads {
 		state.Reads = s.reads.describe()
@@ -44,9 +44,9 @@ func (s *server) State() State {
 
 // inMemory returns the term, the vote and the log as the node sees them.
 func (s *server) inMemory() storedState {
-	unstable := s.unstable()
-	unstable.hard = s.raw.BasicStatus().HardState
-	return s.stable.with(unstable)
+	state := s.stable.with(s.unstable())
+	state.term, state.vote, state.commit = s.current.term, s.current.vote, s.current.commit
+	return state
 }
 
 // stored converts a term, a vote and a log to raft-ref's form.

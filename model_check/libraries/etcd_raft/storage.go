@@ -79,12 +79,13 @@ func (s storedState) upTo(index uint64) Log { return s.log.Prefix(index - min(in
 
 // membersAt returns the last configuration up to index.
 func (s storedState) membersAt(index uint64) Members {
-	for _, entry := range slices.Backward(s.upTo(index)) {
-		if entry.Members != nil {
-			return *entry.Members
+	members, last := s.baseMembers, s.base.Index
+	for _, entries := range s.log {
+		if last += entries.Count; entries.Members != nil && last <= index {
+			members = *entries.Members
 		}
 	}
-	return s.baseMembers
+	return members
 }
 
 // A diskImage is the content of a disk. Copies share their entries, which must not be changed in

@@ -130,10 +130,10 @@ func (s *server) forgetLeader() { s.observe(call{kind: callForget}, s.node.(forg
 
 // followers returns the ids of the other servers whose replication progress matches.
 func (s *server) followers(matches func(tracker.Progress) bool) (ids []uint64) {
-	s.raw.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
-		if id != s.config.ID && matches(progress) {
+	for _, id := range s.nodes {
+		if m := s.current.member(id); m.exists && id != s.config.ID && matches(m.Progress) {
 			ids = append(ids, id)
 		}
-	})
+	}
 	return ids
 }

@@ -129,7 +129,7 @@ func (p *peer) restart() {
 func (p *peer) write() (responses []pbMessage) {
 	m := p.toAppend[0]
 	p.toAppend = p.toAppend[1:]
-	p.save(pass(&pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}), snapshotIn(m), m.Entries)
+	p.save(pass(&pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}), pass(m.Snapshot), m.Entries)
 	return m.Responses
 }
 

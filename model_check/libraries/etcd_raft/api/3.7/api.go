@@ -1,12 +1,9 @@
-// This file wraps the API of etcd's Raft library since 3.7, where protobuf messages and their
-// scalar fields are pointers. The adapter, through which the checker raft-ref drives that library,
-// uses these aliases and helpers so that its other files compile with every version. The build
-// picks one api.go.
+// This file replaces ../../api.go for etcd's Raft library since 3.7, where protobuf messages and
+// their scalar fields are pointers.
 
 package main
 
 import (
-	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 )
@@ -18,11 +15,6 @@ type (
 	pbHardState = *pb.HardState
 	pbConfState = *pb.ConfState
 )
-
-// isBefore36 is whether the library lacks the storage threads and the promises that came with 3.6.
-const isBefore36 = false
-
-const appendThread, applyThread = raft.LocalAppendThread, raft.LocalApplyThread
 
 // get returns the value of a scalar field, or zero if the field is unset.
 func get[T any](field *T) (value T) {
@@ -53,9 +45,3 @@ func changeV1(kind pb.ConfChangeType, id uint64, context []byte) pb.ConfChangeI 
 }
 
 func entrySize(entry pbEntry) int { return proto.Size(entry) }
-
-func snapshotIn(m pbMessage) pbSnapshot { return pass(m.Snapshot) }
-
-func responsesIn(m pbMessage) []pbMessage { return m.Responses }
-
-func voteIn(m pbMessage) uint64 { return get(m.Vote) }

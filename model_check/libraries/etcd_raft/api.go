@@ -1,7 +1,7 @@
-// This file wraps the API of etcd's Raft library 3.5, which has no storage threads. The adapter,
-// through which the checker raft-ref drives that library, uses these aliases and helpers so that its
-// other files compile with every version. The build picks one api.go, and rewrites the imports to
-// the module path of 3.5.
+// This file wraps the protobuf types of etcd's Raft library up to 3.6, where messages and their
+// scalar fields are values. The adapter, through which the checker raft-ref drives that library, uses
+// these aliases and helpers so that its other files compile with every version. For 3.7, the build
+// replaces this file with api/3.7/api.go.
 
 package main
 
@@ -14,12 +14,6 @@ type (
 	pbHardState = pb.HardState
 	pbConfState = pb.ConfState
 )
-
-// isBefore36 is whether the library lacks the storage threads and the promises that came with 3.6.
-const isBefore36 = true
-
-// No message has these destinations.
-const appendThread, applyThread uint64 = 1<<64 - 1, 1<<64 - 2
 
 // get returns the value of a scalar field.
 func get[T any](field T) T { return field }
@@ -52,9 +46,3 @@ func changeV1(kind pb.ConfChangeType, id uint64, context []byte) pb.ConfChangeI 
 }
 
 func entrySize(entry pbEntry) int { return entry.Size() }
-
-func snapshotIn(m pbMessage) pbSnapshot { return m.Snapshot }
-
-func responsesIn(pbMessage) []pbMessage { return nil }
-
-func voteIn(pbMessage) uint64 { return 0 }
