@@ -17,18 +17,24 @@ var (
 		"A message of the leader, a granted vote and an election reset the election timer; other messages of the same term do not.")
 	campaigns = promise("campaigns", "doc.go, MsgHup; node.go, Node.Campaign",
 		"A voter campaigns on a timeout, Campaign or MsgTimeoutNow, unless it must first apply a snapshot or a change.")
+	requestsVotes = promise("requests-votes", "doc.go, MsgVote and MsgPreVote; raft.go, campaignTransfer",
+		"An election forgets earlier votes and asks each other voter: for a pre-vote with PreVote, but in a transfer for a marked vote.")
+	answersVotes = promise("answers-votes", "doc.go, MsgVote; raft.go, raft.Step",
+		"A request for a vote is answered unless it is stale or the server has a recent leader; one for a pre-vote even if it is stale.")
+	restoresSnapshot = promise("restores-snapshot", "doc.go, MsgSnap; raft.go, raft.restore",
+		"A follower that has applied its changes commits a snapshot that names it, and hands its content on unchanged. It ignores other snapshots.")
 	countsVotes = promise("counts-votes", "doc.go, MsgVoteResp",
 		"A candidacy ends when a quorum has granted its vote or no longer can, and not on other replies of its term.")
 	grantsVotes = promise("grants-votes", "doc.go, MsgVote and MsgPreVote",
 		"A server without another vote grants its vote or pre-vote to a log as up-to-date as its own, if it has no leader or in a transfer.")
 	answersLeader = promise("answers-leader", "doc.go, MsgAppResp and MsgHeartbeat",
-		"A server answers the requests of the leader, and adopts the commit index of those that it accepts.")
+		"A server answers the requests of the leader, and acknowledges the entries and adopts the commit index of those that it accepts.")
 	leaderStays = promise("leader-stays", "raft.go, Config.CheckQuorum and StepDownOnRemoval",
 		"A leader steps down only for a later term, an inactive quorum or its removal.")
 	stepDownOnRemoval = promise("step-down-on-removal", "raft.go, Config.StepDownOnRemoval",
 		"With StepDownOnRemoval, a leader steps down when it loses its vote.")
-	heartbeats = promise("heartbeats", "raft.go, Config.HeartbeatTick",
-		"A leader sends each member a heartbeat every HeartbeatTick ticks.")
+	heartbeats = promise("heartbeats", "raft.go, Config.HeartbeatTick and sendHeartbeat",
+		"A leader sends each member a heartbeat every HeartbeatTick ticks, with the commit index up to its Match.")
 )
 
 func (o *observation) isFromLeader() bool {
@@ -48,6 +54,10 @@ func (o *observation) grants(kind pb.MessageType) bool {
 func (s *server) checkElections(o *observation) {
 	s.checkNamedLeader(o)
 	s.checkTimer(o)
+	if o.kind == pb.MsgVote || o.kind == pb.MsgPreVote {
+		s.checkVote(o)
+	}
+	s.checkVoteRequests(o)
 	isFollower := o.before.RaftState == raft.StateFollower
 	switch {
 	case o.isFromLeader():
@@ -56,8 +66,6 @@ func (s *server) checkElections(o *observation) {
 		s.checkLeader(o)
 	case o.kind == pb.MsgHup, o.kind == pb.MsgTimeoutNow && o.term >= o.before.term && isFollower:
 		s.checkCampaign(o)
-	case o.kind == pb.MsgVote, o.kind == pb.MsgPreVote:
-		s.checkVote(o)
 	case o.kind == pb.MsgVoteResp && o.before.RaftState == raft.StateCandidate,
 		o.kind == pb.MsgPreVoteResp && o.before.RaftState == raft.StatePreCandidate:
 		s.checkCount(o)
@@ -100,6 +108,23 @@ func (s *server) checkAnswer(o *observation) {
 	s.require(answersLeader, o.after.commit >= commit, "the commit index is %d, not %d", o.after.commit, commit)
 	matches := o.kind == pb.MsgApp && (o.index <= o.before.commit || o.logTerm > 0 && s.termAt(o.index) == o.logTerm)
 	s.require(answersLeader, !matches || o.grants(kind), "an append after the matching entry %d is rejected", o.index)
+	if o.kind == pb.MsgApp && o.grants(kind) {
+		index, lowest := get(o.lastSent(kind, o.from).Index), choose(o.index < o.before.commit, o.before.commit, o.index+o.count)
+		s.require(answersLeader, index >= lowest, "entry %d is acknowledged, not %d", index, lowest)
+	} else if o.kind == pb.MsgSnap {
+		s.checkSnapshot(o)
+	}
+}
+
+func (s *server) checkSnapshot(o *observation) {
+	offered := machineIn(o.snapshot)
+	index, members := offered.applied, offered.members
+	if !slices.Contains(slices.Concat(members.Voters, members.Outgoing, members.Learners), s.config.ID) {
+		s.require(restoresSnapshot, o.after.first <= max(o.before.first, o.before.applied+1), "snapshot %d does not name the server, and is restored", index)
+	} else if !slices.ContainsFunc(s.entriesIn(o.after.applied, o.after.commit), isChange) {
+		isAcknowledged := o.grants(pb.MsgAppResp) && get(o.lastSent(pb.MsgAppResp, o.from).Index) >= index
+		s.require(restoresSnapshot, o.after.commit >= index && isAcknowledged, "snapshot %d is not committed and acknowledged", index)
+	}
 }
 
 func (s *server) checkLeader(o *observation) {
@@ -108,7 +133,9 @@ func (s *server) checkLeader(o *observation) {
 		s.require(stepDownOnRemoval, !s.stepsDown || o.after.isVoter(id), "the leader stays without a vote")
 		for _, other := range s.nodes {
 			if o.after.member(other).exists && other != id && o.kind == pb.MsgBeat {
-				s.require(heartbeats, o.lastSent(pb.MsgHeartbeat, other) != nil, "server %d gets no heartbeat", other)
+				m, commit := o.lastSent(pb.MsgHeartbeat, other), min(o.after.commit, o.after.member(other).Match)
+				s.require(heartbeats, m != nil, "server %d gets no heartbeat", other)
+				s.require(heartbeats, m == nil || get(m.Commit) >= commit, "server %d is not told the commit index %d", other, commit)
 			}
 		}
 	} else if o.term <= o.before.term && o.after.isVoter(id) {
@@ -126,6 +153,26 @@ func (s *server) checkCampaign(o *observation) {
 	s.require(campaigns, !hasBegun || isAble, "an election begins at a server that must not campaign")
 }
 
+// checkVoteRequests checks a call that has begun a round of votes or pre-votes.
+func (s *server) checkVoteRequests(o *observation) {
+	isPreVote, isTransfer := o.after.RaftState == raft.StatePreCandidate, o.kind == pb.MsgTimeoutNow
+	if !isPreVote && o.after.RaftState != raft.StateCandidate || o.keepsRole() && (o.kind != pb.MsgHup || len(o.sent) == 0) {
+		return
+	}
+	s.require(requestsVotes, isPreVote == (s.config.PreVote && o.kind == pb.MsgHup) || s.members().hasQuorum(s.isSelf),
+		"the election begins in %v", o.after.RaftState)
+	for _, id := range s.nodes {
+		if o.after.isVoter(id) && !s.isSelf(id) {
+			m := o.lastSent(choose(isPreVote, pb.MsgPreVote, pb.MsgVote), id)
+			_, hasVoted := s.tracker().Votes[id]
+			s.require(requestsVotes, m != nil && isByTransfer(pass(m)) == isTransfer, "server %d gets no request, or a wrongly marked one", id)
+			s.require(requestsVotes, !hasVoted, "an earlier reply of server %d still counts", id)
+		}
+	}
+}
+
+func (s *server) isSelf(id uint64) bool { return id == s.config.ID }
+
 func (s *server) checkVote(o *observation) {
 	reply, lastTerm := pb.MsgVoteResp, s.termAt(o.after.last)
 	if o.kind == pb.MsgPreVote {
@@ -134,7 +181,10 @@ func (s *server) checkVote(o *observation) {
 	if lastTerm == 0 {
 		lastTerm = s.inMemory().base.Term
 	}
-	isFree := o.term > o.before.term && !(s.config.CheckQuorum && s.inContact() && !o.isTransfer) ||
+	mayIgnore := s.config.CheckQuorum && (s.inContact() || o.after.leads()) && !o.isTransfer
+	isDue := choose(o.term < o.before.term, o.kind == pb.MsgPreVote, !mayIgnore)
+	s.require(answersVotes, !isDue || o.lastSent(reply, o.from) != nil, "%v of server %d gets no answer", o.kind, o.from)
+	isFree := o.term > o.before.term && !mayIgnore ||
 		o.term == o.before.term && o.kind == pb.MsgVote && o.before.Lead == raft.None && (o.before.vote == raft.None || o.before.vote == o.from)
 	isUpToDate := o.logTerm > lastTerm || o.logTerm == lastTerm && o.index >= o.after.last
 	s.require(grantsVotes, !isFree || !isUpToDate || o.grants(reply), "%v of server %d is not granted", o.kind, o.from)
@@ -155,6 +205,7 @@ func (s *server) checkCount(o *observation) {
 	members := s.members()
 	canWin := members.hasQuorum(func(id uint64) bool { isGranted, hasReplied := o.votes[id]; return isGranted || !hasReplied })
 	hasWon := members.hasQuorum(func(id uint64) bool { return o.votes[id] })
+	s.require(countsVotes, hasWon || !canWin || o.keepsRole(), "the candidacy ends with the votes %v", o.votes)
 	s.require(countsVotes, canWin == (o.after.RaftState != raft.StateFollower) && !(hasWon && o.votes[s.config.ID] && o.keepsRole()),
 		"the server is in %v with the votes %v", o.after.RaftState, o.votes)
 }

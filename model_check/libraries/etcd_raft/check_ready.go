@@ -4,7 +4,10 @@
 package main
 
 import (
+	"hash/crc32"
+
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 var (
@@ -21,7 +24,9 @@ var (
 	committedAreStored = promise("committed-are-stored", "node.go, Ready.CommittedEntries",
 		"With AsyncStorageWrites, committed entries are handed out only after they are stored.")
 	readyIsStable = promise("ready-is-stable", "node.go, Ready",
-		"The entries of a Ready do not change while the application writes them.")
+		"A Ready does not change while the application works on it, nor do the entries of a message that may still be sent.")
+	writesOnce = promise("writes-once", "log_unstable.go, unstable.offsetInProgress",
+		"An entry is handed out for writing only once, unless another has replaced it.")
 	releasesEntries = promise("releases-entries", "log_unstable.go, unstable",
 		"Once all writes are acknowledged, the node keeps no unstable entries or snapshot.")
 	appliedIndex = promise("applied-index", "log.go, raftLog.applied",
@@ -45,9 +50,41 @@ func (s *server) checkReady(ready raft.Ready, hadResponses bool) {
 	}
 	needsSync := len(ready.Entries) > 0 || hard.term != told.hard.term || hard.vote != told.hard.vote
 	s.require(mustSync, ready.MustSync == needsSync || ready.MustSync && hasSnapshot, "MustSync is %t, not %t", ready.MustSync, needsSync)
+	if hard.term != told.hard.term { // the entries may be an earlier leader's
+		told.handedOut = Position{}
+	} else if len(ready.Entries) > 0 {
+		first, last := get(ready.Entries[0].Index), ready.Entries[len(ready.Entries)-1]
+		s.require(writesOnce, first > told.handedOut.Index || s.termAt(told.handedOut.Index) != told.handedOut.Term,
+			"entry %d is handed out again", first)
+		told.handedOut = Position{get(last.Index), get(last.Term)}
+	}
+	s.checkSharing(ready)
 	told.soft, told.hard = status.SoftState, hard
 	if len(ready.CommittedEntries) > 0 {
 		s.checkCommitted(ready.CommittedEntries)
+	}
+}
+
+// checkSharing checks the entries whose memory the node shares with the application.
+func (s *server) checkSharing(ready raft.Ready) {
+	told := &s.monitor
+	s.require(readyIsStable, checksum(told.lastSent) == told.lastSentSum, "an entry of an earlier append was replaced")
+	s.checkClipped(ready.CommittedEntries)
+	for _, m := range ready.Messages {
+		if get(m.Type) == pb.MsgApp && len(m.Entries) > 0 {
+			s.checkClipped(m.Entries)
+			told.lastSent = m.Entries[len(m.Entries)-1:]
+			told.lastSentSum = checksum(told.lastSent)
+		}
+	}
+}
+
+// checkClipped checks that appending to some entries would not overwrite the unstable log.
+func (s *server) checkClipped(entries []pbEntry) {
+	if count := len(entries); 0 < count && count < cap(entries) && !isBefore36 {
+		_, later := split(s.unstable().entries, lastIndex(entries))
+		s.require(ownedEntries, len(later) == 0 || &later[0] != &entries[:count+1][count],
+			"an append to the entries of a Ready overwrites entry %d", lastIndex(entries)+1)
 	}
 }
 
@@ -97,4 +134,19 @@ func checksum(entries []pbEntry) (sum uint64) {
 		sum += get(entry.Term)<<20 + get(entry.Index)
 	}
 	return sum
+}
+
+// readyChecksum returns a sum that changes if the node reuses the lists of a Ready, which may be nil.
+// It leaves out Entries.
+func readyChecksum(ready *raft.Ready) (sum uint64) {
+	if ready == nil {
+		return 0
+	}
+	for _, m := range ready.Messages {
+		sum = 31*sum + uint64(get(m.Type))<<56 + get(m.To)<<48 + get(m.Term)<<32 + get(m.Commit)<<16 + get(m.Index) + checksum(m.Entries)
+	}
+	for _, read := range ready.ReadStates {
+		sum = 31*sum + read.Index + uint64(crc32.ChecksumIEEE(read.RequestCtx))
+	}
+	return sum + checksum(ready.CommittedEntries)
 }

@@ -25,6 +25,8 @@ var (
 		"A snapshot goes only to a recently active follower that may need compacted entries.")
 	resumesReplication = promise("resumes-replication", "doc.go, MsgHeartbeatResp; tracker/state.go, StateProbe",
 		"A follower that answers a heartbeat gets an append if it lags or is being probed.")
+	sendsEntries = promise("sends-entries", "doc.go, MsgProp; design.md, Progress; raft.go, switchToConfig",
+		"Within the limits of flow control, a follower that lacks entries gets some after an election, its addition, a proposal or a new acknowledgement.")
 	progressIndexes = promise("progress-indexes", "tracker/progress.go, Progress.Match and Next",
 		"Match is the highest index that the follower has acknowledged to this leader, and Next is above it.")
 	progressStates = promise("progress-states", "design.md, Progress; tracker/progress.go, Progress.PendingSnapshot",
@@ -83,6 +85,9 @@ func (s *server) checkReplication(o *observation) {
 		}
 		s.require(progressIndexes, progress.Match < progress.Next || isBefore36,
 			"server %d has Match %d and Next %d", id, progress.Match, progress.Next)
+		s.require(progressIndexes, progress.Next <= o.after.last+1, "server %d has Next %d, beyond the log", id, progress.Next)
+		s.require(progressStates, progress.PendingSnapshot == 0 || progress.State == tracker.StateSnapshot,
+			"server %d keeps PendingSnapshot in %v", id, progress.State)
 		if id == s.config.ID {
 			s.require(recentActive, progress.RecentActive || isBefore36, "the leader is not active")
 			s.require(progressStates, progress.State == tracker.StateReplicate, "the leader is in %v", progress.State)
@@ -90,6 +95,7 @@ func (s *server) checkReplication(o *observation) {
 		}
 		old, wasMember := o.before.member(id).Progress, o.before.member(id).exists
 		if !wasMember || !o.keepsLeading() {
+			s.require(progressStates, !wasMember || progress.Next >= o.before.last, "a new leader begins with Next %d for server %d", progress.Next, id)
 			old = tracker.Progress{Next: progress.Next, RecentActive: !wasMember}
 		}
 		step := followerStep{observation: o, id: id, old: old, new: progress}
@@ -98,6 +104,7 @@ func (s *server) checkReplication(o *observation) {
 		}
 		s.checkProgress(step)
 		s.monitor.flows[id] = s.checkFlow(step, s.monitor.flows[id])
+		s.checkSending(step, s.monitor.flows[id])
 	}
 	s.checkCommit(o)
 }
@@ -215,6 +222,20 @@ func (s *server) checkFlow(f followerStep, open flow) flow {
 			"server %d in %v with Match %d gets no append", f.id, state, f.new.Match)
 	}
 	return open
+}
+
+// checkSending checks that entries do not wait for a heartbeat. How many are sent is the library's choice.
+func (s *server) checkSending(f followerStep, open flow) {
+	if f.new.Next < f.after.first || f.new.Next > f.after.last || !f.after.isVoter(s.config.ID) {
+		return
+	}
+	isNew := !f.keepsLeading() || !f.before.member(f.id).exists
+	hasRoom := f.new.State == tracker.StateReplicate && len(open.appends) < s.config.MaxInflightMsgs &&
+		(s.maxInflightBytes == 0 || open.bytes < s.maxInflightBytes)
+	if isNew && !isBefore36 || hasRoom && (f.new.Match > f.old.Match || f.kind == pb.MsgProp && f.after.last > f.before.last) {
+		hasEntries := func(m pbMessage) bool { return get(m.To) == f.id && get(m.Type) == pb.MsgApp && len(m.Entries) > 0 }
+		s.require(sendsEntries, slices.ContainsFunc(f.sent, hasEntries), "server %d in %v does not get entry %d", f.id, f.new.State, f.new.Next)
+	}
 }
 
 // checkHint checks a follower's rejection of an append.

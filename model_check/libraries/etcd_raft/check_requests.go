@@ -27,6 +27,8 @@ var (
 		"A leader drops proposals after its removal, and during a transfer.")
 	oneChange = promise("one-change", "node.go, Node.ProposeConfChange",
 		"A leader appends no change while its log has an unapplied change.")
+	acceptsChange = promise("accepts-change", "raft.go, raft.pendingConfIndex and Config.DisableConfChangeValidation",
+		"A leader replaces a change with an empty entry only if it validates changes, and this one is invalid or another may be pending.")
 	autoLeave = promise("auto-leave", "raftpb/raft.proto, ConfChangeTransition; tracker/tracker.go, Config.AutoLeave",
 		"AutoLeave is set for the transitions that ask for it, and the leader then appends one entry to leave; it adds no others unasked.")
 	transfers = promise("transfers", "raft.go, raft.leadTransferee; node.go, Node.TransferLeadership",
@@ -57,7 +59,7 @@ func (s *server) checkRequests(o *observation) {
 			choose(isTaken, "taken", "dropped"), o.err)
 	}
 	if !o.keepsLeading() {
-		s.monitor.proposed = 0
+		s.monitor.proposed, s.monitor.dropped = 0, 0
 		s.require(transfers, o.after.transferee == raft.None, "a transfer outlasts the leadership")
 		return
 	}
@@ -81,6 +83,7 @@ func (s *server) checkAppended(o *observation, appended []pbEntry) {
 		s.require(autoLeave, len(appended) == 0 || leaves, "%d entries are appended unasked", len(appended))
 	case len(appended) > 0:
 		s.require(refusingLeader, isOpen, "a proposal is appended")
+		s.require(proposalDropped, uint64(len(appended)) == max(o.count, 1), "%d of %d entries are appended", len(appended), max(o.count, 1))
 		// The library may underestimate the tail, and may count an entry until it is applied.
 		if exceeds(s.monitor.proposed, size) {
 			tail := dataSize(s.entriesIn(o.before.commit, o.before.last))
@@ -89,6 +92,11 @@ func (s *server) checkAppended(o *observation, appended []pbEntry) {
 	case isOpen && o.before.isVoter(s.config.ID):
 		tail := dataSize(s.entriesAfter(o.before.applied))
 		s.require(maxUncommitted, exceeds(tail, o.size), "%d bytes are dropped after %d, and the limit is %d", o.size, tail, limit)
+	}
+	if isOpen && o.hasChange && len(appended) == 0 {
+		s.monitor.dropped = max(s.monitor.dropped, o.before.last+max(o.count, 1))
+	} else if o.isValidChange && len(appended) > 0 && o.before.applied >= s.monitor.dropped {
+		s.require(acceptsChange, isChange(appended[0]), "entry %d is empty", o.after.last)
 	}
 	s.monitor.proposed += size
 }

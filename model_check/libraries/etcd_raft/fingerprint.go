@@ -24,6 +24,8 @@ var unhashed = map[string]bool{
 	// would lead to a new state while the disk is busy.
 	"raftLog.storage": true, "Ready.Messages": true, "write.messages": true, "volatile.stable": true,
 	"raft.msgs": true, "raft.msgsAfterAppend": true, "volatile.node": true, "volatile.current": true,
+	// These only serve checks, and would tell apart states that behave alike.
+	"write.checksum": true, "monitor.handedOut": true, "monitor.lastSent": true, "monitor.lastSentSum": true,
 }
 
 // scratch is the buffer for the encoding. It is reused to save allocations.

@@ -52,7 +52,8 @@ func (s *server) changeNothing(kind pb.ConfChangeType, id uint64, context []byte
 // and appends an empty entry if not. With DisableConfChangeValidation, the application decides.
 func (s *server) proposeChange(change pb.ConfChangeI) {
 	if change != nil && (!s.disablesValidation || s.isValid(change)) {
-		proposal := call{kind: pb.MsgProp, size: uint64(len(changeEntry(change).Data)), tellsDrops: !s.usesNode}
+		proposal := call{kind: pb.MsgProp, size: uint64(len(changeEntry(change).Data)), tellsDrops: !s.usesNode,
+			hasChange: true, isValidChange: s.isValid(change) && s.members().equals(s.lastMembers())}
 		s.observe(proposal, func() error { return s.node.ProposeConfChange(change) })
 	}
 }

@@ -80,22 +80,27 @@ func runNode(node unsafe.Pointer)
 // running has a function for each server id that ends the goroutine of its latest Node.
 var running = map[uint64]func(){}
 
-// adopt makes a new Node the server's node. Its loop is moved to a goroutine of the adapter, since a
-// panic on the library's own would end the process.
+// adopt makes a new Node the server's node.
 func (s *server) adopt(inner raft.Node) {
 	if stop := running[s.config.ID]; stop != nil {
 		stop()
 	}
 	n := threadedNode{inner, s}
 	s.node, s.raw = n, *rawNodeField.in(inner)
-	n.do("Stop", inner.Stop)
+	running[s.config.ID] = n.moveLoop()
+}
+
+// moveLoop moves the Node's loop to a goroutine of the adapter, since a panic on the library's own
+// would end the process. It returns a function that ends the loop.
+func (n threadedNode) moveLoop() (stop func()) {
+	n.do("Stop", n.inner.Stop)
 	done := n.reopen()
-	running[s.config.ID] = func() {
-		if !*spawn(inner.Stop) { // the loop has panicked
+	spawn(func() { runNode(reflect.ValueOf(n.inner).UnsafePointer()) })
+	return func() {
+		if !*spawn(n.inner.Stop) { // the loop has panicked
 			panics(func() { close(done) })
 		}
 	}
-	spawn(func() { runNode(reflect.ValueOf(inner).UnsafePointer()) })
 }
 
 // reopen undoes Stop, without starting the loop. It returns the channel that Stop closes.

@@ -53,6 +53,14 @@ type monitor struct {
 	// proposed is the size of the data that a leader has appended, less that of the entries that
 	// it has applied since.
 	proposed uint64
+	// dropped is the index that a leader's dropped changes would have reached. Until it is applied,
+	// the library may take one of them for a pending change.
+	dropped uint64
+	// handedOut is the last entry that a Ready had for writing, since the Ready that began the term.
+	handedOut Position
+	// lastSent has the last entry of the latest append, in the library's memory, and lastSentSum its checksum.
+	lastSent    []pbEntry
+	lastSentSum uint64
 }
 
 type hardState struct{ term, vote, commit uint64 }
@@ -78,10 +86,13 @@ type call struct {
 	from, term, index, logTerm, hint uint64
 	commit                           uint64
 	isRejection                      bool
+	snapshot                         pbSnapshot
 	// isTransfer marks a request for votes that the leader has asked for.
 	isTransfer bool
 	// size and count describe the entries of a proposal.
 	size, count uint64
+	// hasChange is whether one of them is a change, and isValidChange whether it is due to be appended.
+	hasChange, isValidChange bool
 	// tellsDrops is whether the method can return ErrProposalDropped.
 	tellsDrops bool
 	isTick     bool
@@ -143,8 +154,9 @@ func (o *observation) lastSent(kind pb.MessageType, to uint64) *pb.Message {
 // step passes a message to the node.
 func (s *server) step(m pbMessage) error {
 	return s.observe(call{kind: get(m.Type), from: get(m.From), term: get(m.Term), index: get(m.Index),
-		logTerm: get(m.LogTerm), hint: get(m.RejectHint), commit: get(m.Commit), isRejection: get(m.Reject),
+		logTerm: get(m.LogTerm), hint: get(m.RejectHint), commit: get(m.Commit), isRejection: get(m.Reject), snapshot: snapshotIn(m),
 		size: dataSize(m.Entries), count: uint64(len(m.Entries)), tellsDrops: !s.usesNode, isTransfer: isByTransfer(m),
+		hasChange: get(m.Type) == pb.MsgProp && slices.ContainsFunc(m.Entries, isChange),
 	}, func() error { return s.node.Step(m) })
 }
 

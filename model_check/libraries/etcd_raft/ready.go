@@ -22,7 +22,7 @@ type write struct {
 	mustSync bool
 	// isPause marks an empty write, before whose end the application takes no Ready.
 	isPause bool
-	// checksum is that of the entries when they were handed out.
+	// checksum is that of the entries and the Ready when they were handed out.
 	checksum uint64
 	// messages are sent to other servers after the write.
 	messages []Message
@@ -87,7 +87,7 @@ func (s *server) queue(ready raft.Ready) {
 	w := write{
 		update:   update{ready.HardState, ready.Snapshot, ready.Entries},
 		mustSync: ready.MustSync || !raft.IsEmptySnap(ready.Snapshot),
-		checksum: checksum(ready.Entries),
+		checksum: checksum(ready.Entries) + readyChecksum(&ready),
 		messages: s.encodeAll(ready.Messages, s.annotations),
 		ready:    &ready,
 	}
@@ -163,7 +163,7 @@ func (w *write) absorb(next write) bool {
 func (s *server) completeWrite() {
 	w := s.writes[0]
 	s.writes = s.writes[1:]
-	s.require(readyIsStable, checksum(w.entries) == w.checksum, "entries were replaced")
+	s.require(readyIsStable, checksum(w.entries)+readyChecksum(w.ready) == w.checksum, "entries, messages or read states were replaced")
 	if !raft.IsEmptySnap(w.snapshot) {
 		s.restore(w.snapshot)
 		s.monitor.applied = s.machine.applied

@@ -1,5 +1,5 @@
 // This file checks promises of etcd's Raft library that no server of a run can show: on invalid
-// settings, Bootstrap, single ticks, leases and memory. It uses separate nodes, which are discarded.
+// settings, Bootstrap, single ticks, snapshot data, leases and memory. It uses separate nodes, which are discarded.
 // promises.go reports a broken promise to raft-ref.
 
 package main
@@ -19,7 +19,7 @@ var (
 	bootstrap = promise("bootstrap", "bootstrap.go, RawNode.Bootstrap; node.go, StartNode",
 		"Bootstrap needs peers and an empty Storage, and commits a ConfChangeAddNode for each peer.")
 	electionTick = promise("election-tick", "raft.go, Config.ElectionTick and pastElectionTimeout",
-		"An election timeout is random, from ElectionTick to below twice that; a leader's timeout is ElectionTick.")
+		"An election timeout is random, from ElectionTick to below twice that; a leader's timeout, and a follower's contact, last ElectionTick.")
 	tickQuiesced = promise("tick-quiesced", "rawnode.go, RawNode.TickQuiesced",
 		"TickQuiesced advances the clock, and does nothing else.")
 	boundedMemory = promise("bounded-memory", "read_only.go, readOnly; log_unstable.go, unstable; tracker/inflights.go, Inflights",
@@ -54,6 +54,9 @@ func (n separateNode) drain() (all raft.Ready) {
 		ready := n.Ready()
 		n.storage.save(update{ready.HardState, ready.Snapshot, ready.Entries})
 		all.Messages, all.ReadStates = append(all.Messages, ready.Messages...), append(all.ReadStates, ready.ReadStates...)
+		if !raft.IsEmptySnap(ready.Snapshot) {
+			all.Snapshot = ready.Snapshot
+		}
 		all.CommittedEntries = append(all.CommittedEntries, ready.CommittedEntries...)
 		n.Advance(ready)
 	}
@@ -88,6 +91,10 @@ func (s *server) checkSeparateNodes() {
 	s.checkStorageErrors()
 	s.checkBootstrap()
 	s.checkTicks()
+	s.checkContact()
+	s.checkSnapshotContent()
+	s.checkWithoutValidation()
+	s.checkBusyNode()
 	s.checkLeases()
 	s.checkMemory()
 }
@@ -200,7 +207,7 @@ func (s *server) checkTicks() {
 		s.require(tickQuiesced, n.ticksUntil(n.HasReady) == 1, "the next Tick is not the one that starts an election")
 	}
 	n.elect()
-	for range 2 {
+	for range shortElection + 1 { // one of the heartbeats falls on a quorum check
 		ticks := n.ticksUntil(n.HasReady)
 		s.require(heartbeats, ticks == shortHeartbeat, "heartbeats follow after %d ticks, not %d", ticks, shortHeartbeat)
 		n.receive(pb.MsgHeartbeatResp, 0)
@@ -210,6 +217,59 @@ func (s *server) checkTicks() {
 	s.require(electionTick, ticks == shortElection, "a transfer ends after %d ticks, not %d", ticks, shortElection)
 	ticks = n.ticksUntil(func() bool { return n.BasicStatus().RaftState != raft.StateLeader })
 	s.require(electionTick, ticks <= shortElection, "a leader without replies stays for two election timeouts")
+}
+
+// checkContact counts the ticks for which a learner, which never campaigns, stays with its leader.
+func (s *server) checkContact() {
+	n := newSeparate(separateConfig(1, 2, 3))
+	n.ApplyConfChange(changeV1(pb.ConfChangeAddLearnerNode, 1, nil))
+	n.receive(pb.MsgHeartbeat, 0)
+	ticks := n.ticksUntil(func() bool {
+		check(n.Step(newMessage(pb.MsgVote, 3, 2)))
+		return n.BasicStatus().Lead == raft.None
+	})
+	s.require(electionTick, ticks == shortElection, "a learner ignores candidates for %d ticks, not %d", ticks, shortElection)
+}
+
+// checkSnapshotContent passes a snapshot with data and every kind of member from a leader to a follower.
+func (s *server) checkSnapshotContent() {
+	conf := &pb.ConfState{Voters: []uint64{1, 2, 3}, VotersOutgoing: []uint64{1, 2, 4},
+		Learners: []uint64{5}, LearnersNext: []uint64{4}, AutoLeave: set(true)}
+	metadata := &pb.SnapshotMetadata{Index: set[uint64](5), Term: set[uint64](1), ConfState: pass(conf)}
+	snapshot := pass(&pb.Snapshot{Metadata: pass(metadata), Data: []byte("state")})
+	expected, first, second := encoding(snapshot), separateConfig(0), separateConfig(0)
+	first.Storage.(writable).save(update{hard: pass(&pb.HardState{Term: metadata.Term, Commit: metadata.Index}), snapshot: snapshot})
+	first.MaxSizePerMsg, second.ID = math.MaxUint64, 2
+	nodes := [2]separateNode{newSeparate(first), newSeparate(second)}
+	check(nodes[0].Campaign())
+	for turn := range 30 {
+		work := nodes[turn%2].drain()
+		if !raft.IsEmptySnap(work.Snapshot) {
+			s.require(restoresSnapshot, encoding(work.Snapshot) == expected, "the follower's snapshot differs from the leader's")
+			return
+		}
+		for _, m := range work.Messages {
+			if get(m.To) <= 2 {
+				_ = nodes[1-turn%2].Step(m)
+			}
+		}
+		if turn%2 == 0 && len(work.Messages) == 0 {
+			nodes[0].Tick()
+		}
+	}
+	s.require(restoresSnapshot, false, "a follower with an empty log gets no snapshot")
+}
+
+func (s *server) checkWithoutValidation() {
+	config := separateConfig(1, 1, 2)
+	if !setField(config, "DisableConfChangeValidation", true) {
+		return
+	}
+	n := newSeparate(config)
+	n.elect()
+	repeat(2, func() { _ = n.ProposeConfChange(changeV1(pb.ConfChangeAddLearnerNode, 3, nil)) })
+	entries := n.Ready().Entries
+	s.require(acceptsChange, len(entries) == 2 && isChange(entries[1]), "with DisableConfChangeValidation, a second change is refused")
 }
 
 func (s *server) checkLeases() {

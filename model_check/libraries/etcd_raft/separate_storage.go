@@ -17,8 +17,8 @@ import (
 var (
 	memoryStorage = promise("memory-storage", "storage.go, Storage and MemoryStorage",
 		"MemoryStorage returns what was stored, and the documented errors for all else.")
-	ownedEntries = promise("owned-entries", "storage.go, Storage.Entries",
-		"The result of Entries belongs to the caller: later writes do not change it, and appending to it changes no log.")
+	ownedEntries = promise("owned-entries", "storage.go, Storage.Entries; log.go, raftLog.slice",
+		"Entries read from a log belong to the caller: later writes do not change them, and appending to them changes no log.")
 )
 
 // errAny stands for any error or panic.

@@ -21,6 +21,7 @@ LATE_READY = LIBRARIES / "etcd_raft/late-ready.txt"
 OTHER_RUNS = {
     **dict.fromkeys(["calls-cancel", "stopped-node", "tick-returns"], "nil-after-stop"),
     **dict.fromkeys(["ready-ends", "ready-is-stable", "max-committed-size-per-ready"], LATE_READY),
+    "writes-once": LIBRARIES / "etcd_raft/overlapping-writes.txt",
 }
 OPTIONS = {
     "calls-return": {"node": "true"},
