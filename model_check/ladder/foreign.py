@@ -293,7 +293,7 @@ class ForeignSubject(Subject[Finding]):
             return None
 
     def confirmed(self, run: Run[ForeignMessage]) -> RungFinding[Finding]:
-        """Return the finding of ``run``, after repeating it on new processes."""
+        """Return the finding of ``run``, after repeating it on a new process."""
         initial = run.servers.initial
         return rung_finding(confirmed(self._setup_like(shape_of(initial), initial), run))
 
