@@ -10,6 +10,7 @@
 mod api;
 mod checks;
 mod clients;
+mod design;
 mod disk;
 mod events;
 mod fingerprint;
@@ -23,6 +24,7 @@ mod protocol;
 mod runtime;
 mod settings;
 mod stopping;
+mod storage_traits;
 mod timers;
 mod types;
 
@@ -32,6 +34,7 @@ use fingerprint::{digest, Activity, History, Visible};
 use futures::FutureExt;
 use host::SharedHost;
 use messages::{Payload, Request};
+use network::Transport;
 use openraft::ServerState;
 use protocol::{
     About, Disk, Effects, Event, Id, Init, Members, PendingWrite, Position, Promise, Role, Server,
@@ -226,7 +229,7 @@ impl Node {
             };
         match &request {
             Request::Snapshot(chunk) => {
-                if !self.host.get().settings.snapshot_overtakes {
+                if !self.host.get().settings.transport.snapshot_overtakes {
                     self.catch_up();
                 }
                 self.host.get().machine.arriving = Some(chunk.meta.clone());
@@ -240,7 +243,7 @@ impl Node {
                     self.host.get().transfer_from = Some(*vote);
                 }
                 // A target that lags would campaign later, as it does if the request comes later.
-                self.attempt(|raft| api::respond(raft, request, true).map(|_| true));
+                self.attempt(|raft| api::respond(raft, request, Transport::PLAIN).map(|_| true));
             }
             Request::PreVote(_) => {
                 self.answer(from, digest(payload), round, request);
@@ -254,11 +257,11 @@ impl Node {
     fn answer(&mut self, from: Id, call: u64, round: u64, request: Request) {
         let (raft, host, leased_to) = (self.raft.clone(), self.host.clone(), self.leased_to());
         let task = async move {
-            let (arrived, is_direct) = {
+            let (arrived, transport) = {
                 let host = host.get();
-                (host.term(), host.settings.snapshot_overtakes)
+                (host.term(), host.settings.transport)
             };
-            let Some(response) = api::respond(raft, request.clone(), is_direct).await else {
+            let Some(response) = api::respond(raft, request.clone(), transport).await else {
                 return;
             };
             let host = &mut *host.get();
@@ -267,7 +270,7 @@ impl Node {
             // A reply that has waited for a flush until a later term is lost: the rules would judge it by
             // the log of that term.
             let term = host.settings.terms.of(description.0.leader_id);
-            if !(arrived..host.term()).contains(&term) || api::AWAITS_APPENDS {
+            if !(arrived..host.term()).contains(&term) || api::DESIGN.awaits_appends {
                 host.send(from, description, Payload::Response { call, response }.encoded());
             }
         };
@@ -307,7 +310,7 @@ impl Node {
         let old = mem::replace(&mut self.core, core);
         let goes_on = self.leads() && old.vote_ref() == self.core.vote_ref();
         let has_stepped_down = old.server_state.is_leader() && !goes_on;
-        if has_stepped_down && !api::HEARTBEATS_SHARE_A_TASK {
+        if has_stepped_down && !api::DESIGN.heartbeats_share_a_task {
             // Other tasks may have sent while it still led, but the rules see only the end of the step.
             let host = &mut *self.host.get();
             host.disk.lose_requests(host.settings.terms.of(old.vote_ref().leader_id));
@@ -315,9 +318,10 @@ impl Node {
         if has_stepped_down
             || old.membership_state.effective() != self.core.membership_state.effective()
         {
-            self.host.get().purges.least = 0; // a postponed purge may now wait for the next one
-                                              // The main task would put off its writes behind a closed task's read.
-            if api::AWAITS_READERS && self.host.get().faults.delayed_read.take().is_some() {
+            // A postponed purge may now wait for the next one.
+            self.host.get().purges.least = 0;
+            // The main task would put off its writes behind a closed task's read.
+            if api::DESIGN.awaits_readers && self.host.get().faults.delayed_read.take().is_some() {
                 self.observe();
             }
         }
@@ -338,7 +342,7 @@ impl Node {
         host.machine.arriving = None;
         host.calls.forget_ended();
         self.keeps_history |=
-            api::HAS_DEADLINES && (self.leads() || !host.calls.waiting.is_empty());
+            api::DESIGN.has_deadlines && (self.leads() || !host.calls.waiting.is_empty());
         let messages = mem::take(&mut host.disk.released);
         let clients = (host.clients.digest, &host.reads.pending, host.reads.round);
         let server = digest((core, host.disk.digest(), clients, &host.purges));

@@ -47,7 +47,7 @@ impl Contents {
     /// Returns the contents after the first write of `Raft::initialize`.
     pub fn initialized(membership: &Membership, term: u64) -> Self {
         let payload = EntryPayload::Membership(membership.clone());
-        let log_id = LogId::new(Vote::new(0, api::FIRST_ENTRY_NODE).leader_id, 0);
+        let log_id = LogId::new(Vote::new(0, api::DESIGN.first_entry_node).leader_id, 0);
         Self {
             log: [(0, Entry { log_id, payload }.into())].into(),
             ..Self::empty(membership, term)

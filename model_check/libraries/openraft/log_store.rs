@@ -99,7 +99,7 @@ impl SharedHost {
         self.attempt(Operation::Append)?;
         let (host, result) = (self.clone(), self.attempt(Operation::Flush));
         entries.into_iter().for_each(|entry| host.get().disk.cached.append(entry));
-        if api::AWAITS_APPENDS {
+        if api::DESIGN.awaits_appends {
             drop(spawn(async move {
                 idle().await;
                 host.get().flush();

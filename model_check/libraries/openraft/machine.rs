@@ -38,7 +38,8 @@ pub struct Machine {
 impl Machine {
     /// Returns the state machine that the application passes to `Raft::new`.
     pub fn restored(stored: &Contents) -> Self {
-        let meta = if api::LOADS_SNAPSHOT { stored.machine.as_ref() } else { stored.recovered() };
+        let meta =
+            if api::DESIGN.loads_snapshot { stored.machine.as_ref() } else { stored.recovered() };
         let meta = meta.cloned().unwrap_or_default();
         Self { applied: meta.last_log_id, membership: meta.last_membership, ..Self::default() }
     }

@@ -172,6 +172,8 @@ impl Host {
             {
                 (request.vote, ack(request.meta.last_log_id, snapshot_round(round)))
             }
+            // Only the last chunk changes the receiver's vote, and no message has the term 0.
+            (Request::Snapshot(chunk), _) if self.term() == 0 => (chunk.vote, refusal(0)),
             _ => (self.disk.cached.vote, refusal(0)), // a stale snapshot, or only a chunk
         }
     }
@@ -179,7 +181,7 @@ impl Host {
 
 /// Returns the round of a snapshot. Only the reply to a whole one, as in 0.10, can confirm a read.
 fn snapshot_round(round: u64) -> u64 {
-    if api::SENDS_CHUNKS {
+    if api::DESIGN.sends_chunks {
         0
     } else {
         round

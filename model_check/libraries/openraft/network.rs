@@ -23,6 +23,21 @@ pub enum Failure {
     Unreachable,
 }
 
+/// The application's choices in passing requests to openraft.
+#[derive(Clone, Copy)]
+pub struct Transport {
+    /// Whether a whole snapshot goes directly to the main task.
+    pub snapshot_overtakes: bool,
+    /// Whether both ends use `stream_append`, with several requests in flight.
+    #[allow(dead_code, reason = "0.9 has no streams")]
+    pub pipelines: bool,
+}
+
+impl Transport {
+    /// One call of `Raft` for each request.
+    pub const PLAIN: Self = Self { snapshot_overtakes: true, pipelines: false };
+}
+
 /// The RPCs of a server that await a response.
 ///
 /// A response names its call by the hash of the request's payload. So a late response also answers
@@ -92,7 +107,7 @@ impl Calls {
     /// Passes a response to its caller, unless the call has ended. Returns how that may affect
     /// openraft's private state.
     pub fn resolve(&mut self, peer: Id, call: u64, response: Response) -> Activity {
-        if api::HEARTBEATS_SHARE_A_TASK && self.would_depose_later(peer, call, &response) {
+        if api::DESIGN.heartbeats_share_a_task && self.would_depose_later(peer, call, &response) {
             return Activity::None;
         }
         let Some(call) = self.waiting.remove(&(peer, call)) else { return Activity::None };

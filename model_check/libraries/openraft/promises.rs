@@ -26,8 +26,8 @@ promises! {
         "Raft::client_write, Raft::change_membership",
         "A write or a change of members returns once its entry is applied or discarded.";
     CALL_ENDS = "call-ends", Progress,
-        "Raft::append_entries, vote, install_full_snapshot, get_snapshot",
-        "A running server answers each RPC, and get_snapshot.";
+        "Raft::append_entries, vote, install_full_snapshot, get_snapshot, with_state_machine",
+        "A running server answers each RPC, and each request to its state machine.";
     WRITE_RESPONSE = "write-response", Safety,
         "Raft::client_write",
         "A write returns the result of applying its own entry.";
@@ -38,7 +38,7 @@ promises! {
         "Raft::add_learner, Config::replication_lag_threshold",
         "A blocking add_learner returns at a leader only once the learner is up to date.";
     INVALID_REQUEST = "invalid-request", Minor,
-        "ChangeMembers, Raft::initialize",
+        "ChangeMembers, Raft::initialize, Precondition",
         "An invalid change of members or initialization is refused.";
     INVALID_CONFIG = "invalid-config", Minor,
         "ConfigError",
@@ -77,7 +77,7 @@ promises! {
         "RaftMetrics",
         "The metrics show the server's vote, role, leader and members.";
     METRICS_OF_STORAGE = "metrics-of-storage", Minor,
-        "RaftMetrics",
+        "RaftMetrics, Raft::watch_apply_progress",
         "The metrics show the last stored, applied and purged entries, and the snapshot.";
     METRICS_OF_REPLICATION = "metrics-of-replication", Minor,
         "RaftMetrics::replication",
@@ -89,7 +89,7 @@ promises! {
         "metrics::Wait",
         "A wait returns if, and only if, its condition holds.";
     STORAGE_ERROR_STOPS = "storage-error-stops", Minor,
-        "Fatal::StorageError, Raft::with_raft_state",
+        "Fatal::StorageError, Raft::new, Raft::with_raft_state",
         "A storage error stops the server, which reports it as Fatal.";
     FAILED_WRITE_REFUSED = "failed-write-refused", Safety,
         "RaftLogStorage::save_vote, RaftLogStorage::append",

@@ -140,6 +140,44 @@ pub fn timeout_at<F>(deadline: Instant, future: F) -> Timeout<F> {
     Timeout { future: Box::pin(future), timer: sleep_until(deadline) }
 }
 
+/// Expands to the items of `AsyncRuntime` that all versions share.
+macro_rules! shared_items {
+    () => {
+        type JoinError = Canceled;
+        type JoinHandle<T: 'static> = Receiver<T>;
+        type Sleep = Sleep;
+        type Instant = Instant;
+        type TimeoutError = &'static str;
+        type Timeout<R, F: Future<Output = R>> = Timeout<F>;
+        type ThreadLocalRng = rand::rngs::StdRng;
+
+        fn spawn<F: Future + 'static>(future: F) -> Receiver<F::Output> {
+            runtime::spawn(future)
+        }
+
+        fn sleep(duration: Duration) -> Sleep {
+            runtime::sleep(duration)
+        }
+
+        fn timeout<R, F: Future<Output = R>>(duration: Duration, future: F) -> Timeout<F> {
+            runtime::timeout_at(Instant::now() + duration, future)
+        }
+
+        fn timeout_at<R, F: Future<Output = R>>(deadline: Instant, future: F) -> Timeout<F> {
+            runtime::timeout_at(deadline, future)
+        }
+
+        fn is_panic(_: &Canceled) -> bool {
+            false // a panic unwinds through the executor, and fails the event
+        }
+
+        fn thread_rng() -> Self::ThreadLocalRng {
+            rand::SeedableRng::seed_from_u64(0)
+        }
+    };
+}
+pub(crate) use shared_items;
+
 /// A future that fails if its timer fires before it is ready.
 pub struct Timeout<F> {
     future: Pin<Box<F>>,

@@ -3,6 +3,7 @@
 //! capabilities that the adapter declares. raft-ref draws the settings anew for each run.
 
 use crate::machine::SNAPSHOT_BYTES;
+use crate::network::Transport;
 use crate::protocol::{About, Id, Init, PerServer, Setting};
 use crate::types::{nodes, Membership, Terms};
 use crate::{api, events, promises};
@@ -49,7 +50,7 @@ pub struct Settings {
     pub save_committed: bool,
     pub durable: Durable,
     pub slow_snapshots: bool,
-    pub snapshot_overtakes: bool,
+    pub transport: Transport,
     pub short_reads: bool,
     pub initialize: bool,
     configs: Vec<Arc<Config>>,
@@ -68,15 +69,20 @@ impl Settings {
         let durable = Setting::new("durable", "snapshot")
             .about("what survives a crash, besides the log")
             .draw(["snapshot", "snapshot", "state_machine", "both"]);
+        let pipelines = rare("pipelines", "stream_append keeps several requests in flight")
+            .preset(DATABEND, true);
         let mut switch = |setting| init.setting(setting).map(|it: PerServer<bool>| it.at(1));
         Ok(Self {
             slow_disk: switch(usual("slow_disk", "a server may crash between two writes"))?,
             apply_thread: switch(usual("apply_thread", "the state machine's task lags"))?,
             slow_snapshots: switch(rare("slow_snapshots", "build_snapshot takes time"))?,
-            snapshot_overtakes: switch(rare(
-                "snapshot_overtakes",
-                "a snapshot reaches the main task ahead of queued applies",
-            ))?,
+            transport: Transport {
+                snapshot_overtakes: switch(rare(
+                    "snapshot_overtakes",
+                    "a snapshot reaches the main task ahead of queued applies",
+                ))?,
+                pipelines: api::DESIGN.streams_appends && switch(pipelines)?,
+            },
             short_reads: switch(rare("short_reads", "limited_get_log_entries returns half"))?,
             initialize: switch(rare("initialize", "S1 and the joining servers start empty"))?,
             save_committed: switch(save_committed)?,
@@ -112,7 +118,7 @@ impl Settings {
         declare(true, &[], &["answers", "initial_snapshot", "wide_limits"]);
         declare(self.snapshots, &["snapshots"], &["compact"]);
         declare(self.reads, &["read_index"], &["read"]);
-        declare(self.membership, api::CHANGES, &["change", "members"]);
+        declare(self.membership, api::DESIGN.changes, &["change", "members"]);
         declare(self.slow_disk, &[], &["disk", "sole_voter_waits"]);
         declare(self.apply_thread, &[], &["apply_turn"]);
         about
@@ -138,18 +144,24 @@ const WIDE: [Field; 3] = [
     ["max_in_snapshot_log_to_keep", "1000", "0 100 1000", "1000 0 100"],
     ["snapshot_policy", "5000", "never 500 5000", "never never 500"],
 ];
-const OTHERS: [Field; 10] = [
+const OTHERS: [Field; 11] = [
     ["purge_batch_size", "1", "1 1 2 3", ""],
     ["replication_lag_threshold", "5000", "0 1 5000", ""],
     ["enable_pre_vote", "false", "false false true", ""],
     ["enable_leader_restore", "true", "true false", ""],
     ["removed_leader_step_down", "150", "0 150 never", ""],
+    ["allow_log_reversion", "false", "false false false true", ""],
     ["max_append_entries", "4096", "1 4096", ""],
     ["api_channel_size", "65536", "1 65536", ""],
     ["notification_channel_size", "65536", "2 65536 65536", ""],
     ["broadcast_submitted_on_append", "false", "false true", ""],
     ["enable_unbounded_state_machine_buffer", "false", "false true", ""],
 ];
+
+/// The preset for Databend's meta service, and the fields that it changes, apart from timeouts.
+const DATABEND: &str = "databend";
+const OF_DATABEND: [(&str, &str); 2] =
+    [("snapshot_policy", "1024"), ("allow_log_reversion", "true")];
 
 /// Declares the fields that this version of `Config` has, and returns each server's `Config`.
 fn read_configs(init: &mut Init, snapshots: bool) -> Result<Vec<Arc<Config>>, String> {
@@ -162,7 +174,11 @@ fn read_configs(init: &mut Init, snapshots: bool) -> Result<Vec<Arc<Config>>, St
         if DEFAULTS.get(name).is_none() {
             continue;
         }
-        let setting = Setting::new(name, default).name(name).per_server().draw(drawn.split(' '));
+        let mut setting =
+            Setting::new(name, default).name(name).per_server().draw(drawn.split(' '));
+        if let Some((_, value)) = OF_DATABEND.iter().find(|it| it.0 == name) {
+            setting = setting.preset(DATABEND, value);
+        }
         let values = init.setting::<String>(setting.fixed(fixed.split_whitespace()))?;
         for (id, config) in (1..).zip(&mut configs) {
             let text = values.at(id);
@@ -173,7 +189,7 @@ fn read_configs(init: &mut Init, snapshots: bool) -> Result<Vec<Arc<Config>>, St
             }
         }
     }
-    if api::SENDS_CHUNKS {
+    if api::DESIGN.sends_chunks {
         let setting = Setting::new("chunked_snapshots", false)
             .about("a snapshot is twice as large as snapshot_max_chunk_size");
         let is_chunked = init.setting::<bool>(

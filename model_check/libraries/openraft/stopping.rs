@@ -5,10 +5,13 @@
 //! whatever state the run has reached, and its messages and writes are discarded.
 
 use crate::api::{self, errors::Fatal, AppendRequest, Entry, LogId, Vote, VoteRequest};
+use crate::host::SharedHost;
 use crate::log_store::Operation::{self, *};
 use crate::messages::{Appended, Chunk, Request, Response};
+use crate::network::Transport;
 use crate::promises::*;
-use crate::runtime::LONG_TIME;
+use crate::protocol::Position;
+use crate::runtime::{Executor, LONG_TIME};
 use crate::types::index;
 use crate::{machine, Node};
 use futures::FutureExt;
@@ -45,7 +48,11 @@ impl Node {
         match name {
             "shutdown" => self.shut_down(),
             "timers" => self.check_timers(),
-            _ => self.fail_storage(OPERATIONS[argument as usize % OPERATIONS.len()]),
+            _ => {
+                let operation = OPERATIONS[argument as usize % OPERATIONS.len()];
+                self.fail_start(operation);
+                self.fail_storage(operation);
+            }
         }
         let host = &mut *self.host.get();
         (host.disk.durable, host.settings, host.granted, host.reads.round) = saved;
@@ -103,6 +110,26 @@ impl Node {
         }
     }
 
+    /// Starts a copy of the server from its disk, and lets an operation of the recovery fail.
+    fn fail_start(&self, operation: Operation) {
+        let host = &mut *self.host.get();
+        let copy = SharedHost::new(host.id, host.settings.clone(), Position::default());
+        {
+            let copy = &mut *copy.get();
+            (copy.settings.terms, copy.disk.durable) =
+                (host.settings.terms, host.disk.durable.clone());
+            copy.crash();
+            copy.faults.failing = Some(operation);
+        }
+        let start = api::start(host.id, host.settings.config(host.id).clone(), copy.clone());
+        let is_ignored = start.map(move |it| it.is_ok() && copy.get().faults.failing.is_none());
+        host.expect(
+            STORAGE_ERROR_STOPS,
+            Executor::new().attempt(is_ignored) == Some(false),
+            || format!("{operation:?} fails, and Raft::new returns no error"),
+        );
+    }
+
     /// Lets an operation fail once, and makes requests until the server has attempted it.
     fn fail_storage(&mut self, operation: Operation) {
         self.host.get().faults.failing = Some(operation);
@@ -153,7 +180,8 @@ impl Node {
             append(term + 1, Some(id(term + 1, 0))),
             Request::Snapshot(Chunk { vote, meta, offset: 0, data, done: true }),
         ] {
-            let (task, response) = api::respond(self.raft.clone(), request, true).remote_handle();
+            let (task, response) =
+                api::respond(self.raft.clone(), request, Transport::PLAIN).remote_handle();
             self.executor.start(task);
             self.finish_work();
             if self.host.get().faults.failing.is_some() {

@@ -14,7 +14,7 @@ impl Node {
     pub fn pass_time(&mut self, time: Duration) -> Activity {
         let had_chunk = self.host.get().calls.sends_snapshot(); // its timer fires after the tick
         self.executor.advance_clock(time);
-        if api::HAS_DEADLINES {
+        if api::DESIGN.has_deadlines {
             self.host.get().calls.fail(None, Failure::Network);
             self.executor.run();
         }
@@ -36,7 +36,7 @@ impl Node {
     }
 
     pub fn heartbeat(&mut self) -> Activity {
-        if !api::HAS_DEADLINES {
+        if !api::DESIGN.has_deadlines {
             return self.pass_time(LONG_TIME);
         }
         // The end of a transfer starts an election, so it needs an event of its own.
@@ -48,7 +48,7 @@ impl Node {
 
     /// Lets the leader's lease expire, without an election.
     pub fn lose_contact(&mut self) {
-        if !api::HAS_DEADLINES {
+        if !api::DESIGN.has_deadlines {
             self.executor.advance_clock(LONG_TIME);
         } else if self.refuses_votes() && !self.leads() {
             let left = self.lease() - self.vote_age().unwrap_or_default();

@@ -1,17 +1,22 @@
 //! The types, calls and behaviour of openraft 0.10 that differ in other versions.
 
 mod network;
+mod pipeline;
 mod release;
 mod runtime;
 mod storage;
 mod watch;
 
+use crate::design::Design;
 use crate::events::{like, listed, with_server};
+use crate::promises::{INVALID_REQUEST, METRICS_OF_STORAGE};
 use crate::protocol::{CustomEvent, Event, Id};
-use crate::{host::SharedHost, Node};
+use crate::{clients::Ends, host::SharedHost, Node};
+use futures::FutureExt;
 pub use network::respond;
 pub use openraft::errors;
 use openraft::{type_config::alias, EmptyNode, LogIdOptionExt, ReadPolicy};
+use openraft::{ChangeMembers, Precondition};
 pub use release::{change, fits_rules, is_by_transfer, start};
 
 openraft::declare_raft_types!(
@@ -31,24 +36,19 @@ pub type AppendRequest = openraft::raft::AppendEntriesRequest<Types>;
 pub type VoteRequest = openraft::raft::VoteRequest<Types>;
 pub type VoteResponse = openraft::raft::VoteResponse<Types>;
 
-/// The kinds of membership changes.
-pub const CHANGES: &[&str] = &["joint_consensus", "single_server_changes"];
-/// The node in the id of entry 0, if S1 calls `Raft::initialize`.
-pub const FIRST_ENTRY_NODE: Id = 1;
-/// Whether the main task waits until appended entries are durable.
-pub const AWAITS_APPENDS: bool = false;
-/// Whether a purge waits for the reads of closed replication tasks.
-pub const AWAITS_READERS: bool = true;
-/// Whether the amount of time matters between ticks, and the transport must time out its calls.
-pub const HAS_DEADLINES: bool = true;
-/// Whether one task sends heartbeats to a peer, and handles the results of its snapshots.
-pub const HEARTBEATS_SHARE_A_TASK: bool = false;
-/// Whether `Raft::new` loads the snapshot into a volatile state machine.
-pub const LOADS_SNAPSHOT: bool = true;
-/// Whether the library splits a snapshot into chunks.
-pub const SENDS_CHUNKS: bool = false;
+pub const DESIGN: Design = Design {
+    changes: &["joint_consensus", "single_server_changes"],
+    first_entry_node: 1,
+    awaits_appends: false,
+    awaits_readers: true,
+    has_deadlines: true,
+    heartbeats_share_a_task: false,
+    loads_snapshot: true,
+    sends_chunks: false,
+    streams_appends: true,
+};
 
-pub const EVENTS: [CustomEvent; 7] = [
+pub const EVENTS: [CustomEvent; 9] = [
     listed(like("election_timeout", "Raft.run", "the restarted leader begins to run")),
     like("election_timeout", "trigger.pre_vote", "the application calls elect(true)"),
     with_server("trigger.transfer_leader", "the application asks it to hand over"),
@@ -56,6 +56,8 @@ pub const EVENTS: [CustomEvent; 7] = [
     with_server("trigger.allow_next_revert", "that server's log may shrink once"),
     CustomEvent::new("trigger.refresh_server_state", "a removed leader is to step down"),
     like("propose", "client_write_many", "a second command follows in the same batch"),
+    CustomEvent::new("inspect", "the application reads the progress and the state machine"),
+    CustomEvent::new("change_membership_if", "its precondition does not hold"),
 ];
 
 /// Causes one of `EVENTS`.
@@ -80,8 +82,48 @@ pub fn custom(node: &mut Node, name: &str, server: Id, like: Option<Event>) {
         ("client_write_many", Some(Event::Propose { command })) => {
             node.attempt(|raft| release::write_many(raft, [command.clone(), command + "+1"]))
         }
+        ("inspect", _) => return inspect(node),
+        ("change_membership_if", _) => return fail_preconditions(node),
         _ => None, // no transfer has expired
     };
+}
+
+/// Compares the progress watchers with the storage, and calls the state machine's task.
+fn inspect(node: &mut Node) {
+    let raft = node.raft.clone();
+    {
+        let host = &mut *node.host.get();
+        for (name, shown, due) in [
+            ("commit progress", raft.watch_commit_progress().get(), committed(&node.core)),
+            ("apply progress", raft.watch_apply_progress().get(), host.machine.applied),
+            (
+                "snapshot progress",
+                raft.watch_snapshot_progress().get(),
+                host.disk.cached.snapshot_end(),
+            ),
+        ] {
+            host.compare(METRICS_OF_STORAGE, name, shown.index(), due.index());
+        }
+    }
+    let call = async move { drop(raft.with_state_machine(|_| async {}.boxed_local()).await) };
+    node.call("with_state_machine".into(), Ends::Always, call.boxed_local());
+}
+
+/// Asks for the present voters, on conditions that name an entry or a leader that never existed.
+fn fail_preconditions(node: &mut Node) {
+    let unknown = LogId::new(Vote::new(u64::MAX, 0).leader_id, 0);
+    for condition in [
+        Precondition::CommittedLeaderId { committed_leader_id: unknown.leader_id },
+        Precondition::LastLogId { last_log_id: Some(unknown) },
+        Precondition::LastMembershipLogId { last_membership_log_id: Some(unknown) },
+    ] {
+        let details = format!("{condition} is not refused");
+        let change = ChangeMembers::ReplaceAllVoters(node.members().voters);
+        let result = node.attempt(|raft| async move {
+            raft.change_membership_if(change, true, [condition]).await.is_ok()
+        });
+        node.host.get().expect(INVALID_REQUEST, result == Some(false), || details);
+    }
 }
 
 pub fn committed(core: &RaftState) -> Option<LogId> {

@@ -5,6 +5,7 @@ mod runtime;
 mod storage;
 
 pub use crate::clients::change_membership as change;
+use crate::design::Design;
 use crate::host::SharedHost;
 use crate::protocol::{CustomEvent, Event, Id, Members};
 use crate::{events::fault_of_leader, runtime::Instant, types::index, Node};
@@ -30,22 +31,17 @@ pub type AppendRequest = openraft::raft::AppendEntriesRequest<Types>;
 pub type VoteRequest = openraft::raft::VoteRequest<Id>;
 pub type VoteResponse = openraft::raft::VoteResponse<Id>;
 
-/// The kinds of membership changes.
-pub const CHANGES: &[&str] = &["joint_consensus"];
-/// The node in the id of entry 0, if S1 calls `Raft::initialize`.
-pub const FIRST_ENTRY_NODE: Id = 0;
-/// Whether the main task waits until appended entries are durable.
-pub const AWAITS_APPENDS: bool = true;
-/// Whether a purge waits for the reads of closed replication tasks.
-pub const AWAITS_READERS: bool = false;
-/// Whether the amount of time matters between ticks, and the transport must time out its calls.
-pub const HAS_DEADLINES: bool = false;
-/// Whether one task sends heartbeats to a peer, and handles the results of its snapshots.
-pub const HEARTBEATS_SHARE_A_TASK: bool = true;
-/// Whether `Raft::new` loads the snapshot into a volatile state machine.
-pub const LOADS_SNAPSHOT: bool = false;
-/// Whether the library splits a snapshot into chunks.
-pub const SENDS_CHUNKS: bool = true;
+pub const DESIGN: Design = Design {
+    changes: &["joint_consensus"],
+    first_entry_node: 0,
+    awaits_appends: true,
+    awaits_readers: false,
+    has_deadlines: false,
+    heartbeats_share_a_task: true,
+    loads_snapshot: false,
+    sends_chunks: true,
+    streams_appends: false,
+};
 
 pub const EVENTS: [CustomEvent; 1] =
     [fault_of_leader("PayloadTooLarge", "the transport refuses the next batch")];

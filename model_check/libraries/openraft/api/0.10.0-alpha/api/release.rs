@@ -2,13 +2,15 @@
 
 use super::{runtime::CLOCK_STEP, AppendRequest, LogId, Raft, RaftState, Types, VoteRequest};
 pub use crate::clients::change_membership as change;
-use crate::messages::{last_of, Appended, Response};
+use crate::messages::{last_of, Appended};
 use crate::runtime::{read_clock, Instant};
 use crate::{host::SharedHost, protocol::Id, protocol::Members};
-use openraft::{raft::AppendEntriesResponse, Config};
+use openraft::raft::{AppendEntriesResponse, StreamAppendError, StreamAppendResult};
+use openraft::Config;
 use std::sync::Arc;
 
 pub type Reply = AppendEntriesResponse<Types>;
+pub type StreamReply = StreamAppendResult<Types>;
 
 impl openraft::Instant for Instant {
     fn now() -> Self {
@@ -43,14 +45,25 @@ pub async fn write_many(raft: Raft, commands: [String; 2]) -> bool {
     raft.client_write_many(commands).await.is_ok()
 }
 
-pub async fn append(raft: Raft, request: AppendRequest) -> Option<Response> {
-    let (at, last) = (request.prev_log_id, last_of(&request));
-    Some(Response::Append(match raft.append_entries(request).await.ok()? {
-        Reply::Success => Appended::UpTo(last),
-        Reply::PartialSuccess(matched) => Appended::UpTo(matched),
-        Reply::Conflict => Appended::Conflict { at, hint: None },
-        Reply::HigherVote(vote) => Appended::HigherVote(vote),
-    }))
+pub async fn append(raft: Raft, request: AppendRequest) -> Option<StreamReply> {
+    let (previous, last) = (request.prev_log_id, last_of(&request));
+    Some(raft.append_entries(request).await.ok()?.into_stream_result(previous, last))
+}
+
+pub fn appended(reply: StreamReply) -> Appended {
+    match reply {
+        Ok(matched) => Appended::UpTo(matched),
+        Err(StreamAppendError::Conflict(at)) => Appended::Conflict { at: Some(at), hint: None },
+        Err(StreamAppendError::HigherVote(vote)) => Appended::HigherVote(vote),
+    }
+}
+
+pub fn stream_reply(
+    response: Appended,
+    previous: Option<LogId>,
+    last: Option<LogId>,
+) -> StreamReply {
+    reply(response, last).into_stream_result(previous, last)
 }
 
 /// Returns the library's form of the response to a request that ends with `last`.

@@ -1,17 +1,20 @@
 //! Both ends of the RPCs of openraft 0.10, on the adapter's network.
 
+use super::pipeline::{pipelined, Responses};
 use super::{release, AppendRequest, Raft, Snapshot, Types, Vote, VoteRequest, VoteResponse};
 use crate::messages::{last_of, Chunk, Request, Response};
-use crate::network::{Client, Failure};
-use futures::future::{select, Either};
+use crate::network::{Client, Failure, Transport};
+use futures::future::{ok, select, Either, LocalBoxFuture};
+use futures::{stream, FutureExt, Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::network::{stream_append_sequential, RPCOption};
 use openraft::raft::{SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse};
-use openraft::{network::RPCOption, RaftNetworkV2};
+use openraft::RaftNetworkV2;
 use std::{future::Future, io, pin::pin};
 
-type CallResult<T> = Result<T, RPCError<Types>>;
+pub type CallResult<T> = Result<T, RPCError<Types>>;
 
-fn failed(failure: Failure) -> RPCError<Types> {
+pub fn failed(failure: Failure) -> RPCError<Types> {
     let cause = io::Error::other("no response");
     match failure {
         Failure::Network => NetworkError::new(&cause).into(),
@@ -37,6 +40,20 @@ impl RaftNetworkV2<Types> for Client {
     ) -> CallResult<release::Reply> {
         let last = last_of(&request);
         Ok(release::reply(self.append(request).await.map_err(failed)?, last))
+    }
+
+    fn stream_append<'s, S>(
+        &'s mut self,
+        input: S,
+        option: RPCOption,
+    ) -> LocalBoxFuture<'s, CallResult<Responses<'s>>>
+    where
+        S: Stream<Item = AppendRequest> + Unpin + 'static,
+    {
+        if self.host.get().settings.transport.pipelines {
+            return ok(pipelined(self, input.boxed_local())).boxed_local();
+        }
+        stream_append_sequential(self, input, option)
     }
 
     async fn full_snapshot(
@@ -70,11 +87,18 @@ impl RaftNetworkV2<Types> for Client {
 }
 
 /// Passes a request to its receiver, and returns the response, or `None` if there is none to send.
-pub async fn respond(raft: Raft, request: Request, _is_direct: bool) -> Option<Response> {
+pub async fn respond(raft: Raft, request: Request, transport: Transport) -> Option<Response> {
     match request {
         Request::Vote(request) => raft.vote(request).await.ok().map(Response::Vote),
         Request::PreVote(request) => raft.pre_vote(request).await.ok().map(Response::Vote),
-        Request::Append(request) => release::append(raft, request).await,
+        Request::Append(request) => {
+            let reply = if transport.pipelines {
+                pin!(raft.stream_append(stream::iter([request]))).next().await?.ok()?
+            } else {
+                release::append(raft, request).await?
+            };
+            Some(Response::Append(release::appended(reply)))
+        }
         Request::Snapshot(Chunk { vote, meta, data, .. }) => {
             let snapshot = Snapshot { meta, snapshot: data };
             let vote = raft.install_full_snapshot(vote, snapshot).await.ok()?.vote;

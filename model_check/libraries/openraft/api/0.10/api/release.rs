@@ -1,7 +1,7 @@
 //! The parts of openraft 0.10.2 that its pre-releases have in another form.
 
 use super::{runtime::CLOCK_STEP, AppendRequest, LogId, Raft, RaftState, Types, VoteRequest};
-use crate::messages::{Appended, Response};
+use crate::messages::Appended;
 use crate::protocol::{Id, Members};
 use crate::runtime::{read_clock, Instant};
 use crate::types::Membership;
@@ -11,6 +11,7 @@ use openraft::{Config, EntryPayload, StorageHelper};
 use std::{sync::Arc, time::Duration};
 
 pub type Reply = AppendResult<Types>;
+pub type StreamReply = Reply;
 
 impl openraft::Instant for Instant {
     fn now() -> Self {
@@ -84,14 +85,26 @@ pub async fn write_many(raft: Raft, commands: [String; 2]) -> bool {
     raft.client_write_many(commands, Default::default()).await.is_ok()
 }
 
-pub async fn append(raft: Raft, request: AppendRequest) -> Option<Response> {
-    Some(Response::Append(match raft.append_entries(request).await.ok()? {
+pub async fn append(raft: Raft, request: AppendRequest) -> Option<StreamReply> {
+    raft.append_entries(request).await.ok()
+}
+
+pub fn appended(reply: StreamReply) -> Appended {
+    match reply {
         Ok(matched) => Appended::UpTo(matched),
         Err(AppendError::Conflict { log_id, hint }) => {
             Appended::Conflict { at: Some(log_id), hint: hint.map(|hint| hint.log_ids) }
         }
         Err(AppendError::HigherVote(vote)) => Appended::HigherVote(vote),
-    }))
+    }
+}
+
+pub fn stream_reply(
+    response: Appended,
+    _previous: Option<LogId>,
+    last: Option<LogId>,
+) -> StreamReply {
+    reply(response, last)
 }
 
 pub fn reply(response: Appended, _last: Option<LogId>) -> Reply {

@@ -5,7 +5,6 @@ use futures::channel::oneshot::{self, Canceled, Receiver};
 use futures::FutureExt;
 use openraft::async_runtime::{self as rt, SendError, TryRecvError};
 use openraft::{AsyncRuntime, Instant as _};
-use rand::{rngs::StdRng, SeedableRng};
 use std::{future::Future, time::Duration};
 use tokio::sync::{mpsc, Mutex, MutexGuard};
 
@@ -18,47 +17,18 @@ const BATCHING: Duration = Duration::from_micros(1);
 pub struct SteppedRuntime;
 
 impl AsyncRuntime for SteppedRuntime {
-    type JoinError = Canceled;
-    type JoinHandle<T: 'static> = Receiver<T>;
-    type Sleep = Sleep;
-    type Instant = Instant;
-    type TimeoutError = &'static str;
-    type Timeout<R, F: Future<Output = R>> = Timeout<F>;
-    type ThreadLocalRng = StdRng;
+    runtime::shared_items!();
+
     type Mpsc = Self;
     type Watch = Self;
     type Oneshot = Self;
     type Mutex<T: 'static> = Own<Mutex<T>>;
-
-    fn spawn<F: Future + 'static>(future: F) -> Receiver<F::Output> {
-        runtime::spawn(future)
-    }
-
-    fn sleep(duration: Duration) -> Sleep {
-        runtime::sleep(duration)
-    }
 
     fn sleep_until(deadline: Instant) -> Sleep {
         if deadline - Instant::now() <= BATCHING {
             return async {}.boxed_local();
         }
         runtime::sleep_until(deadline)
-    }
-
-    fn timeout<R, F: Future<Output = R>>(duration: Duration, future: F) -> Timeout<F> {
-        runtime::timeout_at(Instant::now() + duration, future)
-    }
-
-    fn timeout_at<R, F: Future<Output = R>>(deadline: Instant, future: F) -> Timeout<F> {
-        runtime::timeout_at(deadline, future)
-    }
-
-    fn is_panic(_: &Canceled) -> bool {
-        false // a panic unwinds through the executor, and fails the event
-    }
-
-    fn thread_rng() -> StdRng {
-        StdRng::seed_from_u64(0)
     }
 
     fn new(_threads: usize) -> Self {

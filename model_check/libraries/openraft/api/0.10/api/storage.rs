@@ -3,9 +3,11 @@
 use super::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types, Vote};
 use crate::host::SharedHost;
 use crate::machine::{data, SnapshotBuilder};
+use crate::storage_traits::shared_items;
 use futures::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, IOFlushed, RaftLogStorage, RaftStateMachine};
 use openraft::{LogIdOptionExt, LogState, RaftLogReader, RaftSnapshotBuilder};
+use std::convert::identity as failed;
 use std::io::Result;
 use std::ops::RangeBounds;
 
@@ -14,13 +16,7 @@ fn snapshot(meta: SnapshotMeta) -> Snapshot {
 }
 
 impl RaftLogReader<Types> for SharedHost {
-    async fn try_get_log_entries<R: RangeBounds<u64>>(&mut self, range: R) -> Result<Vec<Entry>> {
-        self.entries(range)
-    }
-
-    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>> {
-        self.entries_to_send(start, end).await
-    }
+    shared_items!(RaftLogReader);
 
     async fn read_vote(&mut self) -> Result<Option<Vote>> {
         Ok(self.stored_vote())
@@ -28,27 +24,7 @@ impl RaftLogReader<Types> for SharedHost {
 }
 
 impl RaftLogStorage<Types> for SharedHost {
-    type LogReader = Self;
-
-    async fn get_log_reader(&mut self) -> Self {
-        self.clone()
-    }
-
-    async fn get_log_state(&mut self) -> Result<LogState<Types>> {
-        Ok(self.log_state())
-    }
-
-    async fn save_vote(&mut self, vote: &Vote) -> Result<()> {
-        self.store_vote(*vote).await
-    }
-
-    async fn save_committed(&mut self, committed: Option<LogId>) -> Result<()> {
-        self.store_committed(committed)
-    }
-
-    async fn read_committed(&mut self) -> Result<Option<LogId>> {
-        Ok(self.get().disk.cached.committed)
-    }
+    shared_items!(RaftLogStorage);
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types>) -> Result<()>
     where
@@ -60,20 +36,11 @@ impl RaftLogStorage<Types> for SharedHost {
     async fn truncate_after(&mut self, last: Option<LogId>) -> Result<()> {
         self.delete_from(last.next_index()).await
     }
-
-    async fn purge(&mut self, last: LogId) -> Result<()> {
-        self.delete_up_to(last).await
-    }
 }
 
 impl RaftStateMachine<Types> for SharedHost {
     type SnapshotData = Vec<u8>;
-    type SnapshotBuilder = SnapshotBuilder;
-
-    async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership)> {
-        let machine = &self.get().machine;
-        Ok((machine.applied, machine.membership.clone()))
-    }
+    shared_items!(RaftStateMachine);
 
     async fn apply<S>(&mut self, mut entries: S) -> Result<()>
     where
@@ -89,16 +56,8 @@ impl RaftStateMachine<Types> for SharedHost {
         Ok(())
     }
 
-    async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
-        self.builder()
-    }
-
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, data: Vec<u8>) -> Result<()> {
         self.install(meta, &data).await
-    }
-
-    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>> {
-        Ok(self.current_snapshot()?.map(snapshot))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::{AppendRequest, Raft, Snapshot, Types, VoteRequest, VoteResponse};
 use crate::messages::{last_of, Appended, Chunk, Request, Response};
-use crate::network::{Client, Failure};
+use crate::network::{Client, Failure, Transport};
 use crate::protocol::Id;
 use openraft::error::{Infallible, InstallSnapshotError, RPCError, RaftError, RemoteError};
 use openraft::error::{NetworkError, PayloadTooLarge, Unreachable};
@@ -66,8 +66,7 @@ impl RaftNetwork<Types> for Client {
 }
 
 /// Passes a request to its receiver, and returns the response, or `None` if the `Raft` has stopped.
-/// If it `is_direct`, a whole snapshot bypasses the library's reassembly of chunks.
-pub async fn respond(raft: Raft, request: Request, is_direct: bool) -> Option<Response> {
+pub async fn respond(raft: Raft, request: Request, transport: Transport) -> Option<Response> {
     match request {
         Request::Vote(request) => raft.vote(request).await.ok().map(Response::Vote),
         Request::Append(request) => {
@@ -78,7 +77,9 @@ pub async fn respond(raft: Raft, request: Request, is_direct: bool) -> Option<Re
                 Reply::HigherVote(vote) => Appended::HigherVote(vote),
             }))
         }
-        Request::Snapshot(Chunk { vote, meta, offset: 0, data, done: true }) if is_direct => {
+        Request::Snapshot(Chunk { vote, meta, offset: 0, data, done: true })
+            if transport.snapshot_overtakes =>
+        {
             let snapshot = Snapshot { meta, snapshot: Box::new(io::Cursor::new(data)) };
             let vote = raft.install_full_snapshot(vote, snapshot).await.ok()?.vote;
             Some(Response::Snapshot { vote })

@@ -7,50 +7,20 @@ use crate::runtime::{self, Instant, Sleep, Timeout};
 use futures::channel::oneshot::{self, Canceled, Receiver};
 use openraft::async_runtime::AsyncOneshotSendExt;
 use openraft::{AsyncRuntime, Instant as _};
-use rand::{rngs::StdRng, SeedableRng};
 use std::{fmt, future::Future, time::Duration};
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct SteppedRuntime;
 
 impl AsyncRuntime for SteppedRuntime {
-    type JoinError = Canceled;
-    type JoinHandle<T: 'static> = Receiver<T>;
-    type Sleep = Sleep;
-    type Instant = Instant;
-    type TimeoutError = &'static str;
-    type Timeout<R, F: Future<Output = R>> = Timeout<F>;
-    type ThreadLocalRng = StdRng;
+    runtime::shared_items!();
+
     type OneshotSender<T> = Sender<T>;
     type OneshotReceiverError = Canceled;
     type OneshotReceiver<T> = Receiver<T>;
 
-    fn spawn<F: Future + 'static>(future: F) -> Receiver<F::Output> {
-        runtime::spawn(future)
-    }
-
-    fn sleep(duration: Duration) -> Sleep {
-        runtime::sleep(duration)
-    }
-
     fn sleep_until(deadline: Instant) -> Sleep {
         runtime::sleep_until(deadline)
-    }
-
-    fn timeout<R, F: Future<Output = R>>(duration: Duration, future: F) -> Timeout<F> {
-        runtime::timeout_at(Instant::now() + duration, future)
-    }
-
-    fn timeout_at<R, F: Future<Output = R>>(deadline: Instant, future: F) -> Timeout<F> {
-        runtime::timeout_at(deadline, future)
-    }
-
-    fn is_panic(_: &Canceled) -> bool {
-        false // a panic unwinds through the executor, and fails the event
-    }
-
-    fn thread_rng() -> StdRng {
-        StdRng::seed_from_u64(0)
     }
 
     fn oneshot<T>() -> (Sender<T>, Receiver<T>) {
