@@ -6,7 +6,7 @@ that cannot tell these steps apart:
 
 - Evidence is only ever an upper bound, so more of it never forbids anything.
 - Only a message of the current term can be read, and not its leaderCommit. So old messages stay
-  dead, and stronger messages still subsume weaker ones.
+  dead unless they add evidence, and stronger messages still subsume weaker ones.
 - A condition on messages reads only the state in which they are sent, and the request that they
   answer. So they may as well be sent when that request arrives again.
 - A claim in a vote message can only allow a commit, whatever the state before. So it may as well

@@ -18,8 +18,13 @@ from spec.rules.restart import restart_vote
 
 Fallbacks: TypeAlias = Sequence[Departure]
 
-FALLBACKS: Fallbacks = tuple(each for each in DEPARTURES.values() if not each.answers_from_applied)
-"""A read at the applied index looks the same where it is a bug. So the user must ask for that."""
+FALLBACKS: Fallbacks = tuple(
+    each
+    for each in DEPARTURES.values()
+    if not each.answers_from_applied and "reported_commit" not in each.keeps.evidence
+)
+"""A read at the applied index, or a commit by an outdated request, looks the same where it is a
+bug. So the user must ask for those."""
 
 
 def fallbacks_for(given: Profile | None) -> Fallbacks:

@@ -83,6 +83,11 @@ def _empty_requests(step: ObservedStep) -> Iterator[int]:
             yield each.prev_log_index
 
 
+def _commits_are_known(step: ObservedStep) -> Iterator[bool]:
+    known = max(step.after.state.commit_index, step.after.evidence.reported_commit or 0)
+    return (each.leader_commit <= known for each in step.sent(AppendEntries))
+
+
 def _acknowledgements(step: ObservedStep) -> Iterator[AppendEntriesReply]:
     return (each for each in step.sent(AppendEntriesReply) if each.success)
 
@@ -292,6 +297,12 @@ QUANTITIES: Mapping[str, Quantity] = {
         lambda step: [step.after.evidence.highest_commit or 0],
         evidence="highest_commit",
     ),
+    "evidence.reported_commit": Quantity(
+        "index",
+        "current_term",
+        lambda step: [step.after.evidence.reported_commit or 0],
+        evidence="reported_commit",
+    ),
     "evidence.deferred_commit": Quantity(
         "index",
         "current_term role log",
@@ -367,6 +378,9 @@ QUANTITIES: Mapping[str, Quantity] = {
     ),
     "sent.leader_commit": Quantity(
         "index", "outputs", lambda step: (each.leader_commit for each in step.sent(AppendEntries))
+    ),
+    "sent.commit_is_known": Quantity(
+        "truth", "current_term commit_index outputs", _commits_are_known, evidence="reported_commit"
     ),
     "sent.empty_request_index": Quantity("index", "current_term outputs", _empty_requests),
     **_of_claims("vote", "current_term", _received_votes),

@@ -53,7 +53,8 @@ def is_dead(
         return False
     if before.evidence.lease and before.evidence.lease.is_released_by(message):
         return False
-    if any(each.counts(message) for each in before.evidence.begun_reads or ()):
+    begun = before.evidence.begun_reads or ()
+    if before.evidence.is_raised_by(message) or any(each.counts(message) for each in begun):
         return False
     if message.term < state.current_term or claim_in(message):
         return message.term < state.current_term

@@ -58,6 +58,7 @@ class AllowedMessages:
         relevant = Evidence(
             confirmed_index=known.confirmed_index,
             leader_commit=known.leader_commit if is_writing else 0,
+            reported_commit=known.reported_commit,
             highest_applied=known.highest_applied if self._scope.snapshots else 0,
             reads=known.reads and ReadEvidence(received=known.reads.received),
             lease=known.lease and LeaseEvidence(is_transferee=known.lease.is_transferee),

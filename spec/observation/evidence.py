@@ -19,7 +19,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import field, fields, replace
 from functools import cache
 from operator import attrgetter, itemgetter
-from typing import Any, cast
+from typing import Any, TypeGuard, cast
 
 from raft_ref.messages import (
     AppendEntries,
@@ -114,6 +114,8 @@ class Evidence:
     highest_commit: Index | None = None
     """The highest ``leaderCommit`` that a leader has sent it while that leader's term was current,
     whether or not the log matched. Only departures read it; None unless one does."""
+    reported_commit: Index | None = None
+    """The same, but outdated requests count too. Likewise."""
     deferred_commit: Index | None = None
     """The highest index that it could have committed, but had not, when it left a term or ceased to
     lead; 0 after a restart. Likewise."""
@@ -155,7 +157,8 @@ class Evidence:
         starts = {name: each.start for name, each in EXPIRING_VARIABLES.items()}
         lease = LeaseEvidence(is_unanswered=False if sees_answers else None)
         starts |= {"highest_commit": 0, "reads": ReadEvidence(), "lease": lease}
-        starts |= {"deferred_commit": 0, "informed_terms": frozenset(), "begun_reads": ()}
+        starts |= {"reported_commit": 0, "deferred_commit": 0}
+        starts |= {"informed_terms": frozenset(), "begun_reads": ()}
         starts |= {"effective_index": self.applied_unseen, "earlier_leaders": frozenset()}
         return replace(self, **{name: starts[name] for name in names & starts.keys()})
 
@@ -175,6 +178,7 @@ class Evidence:
             earlier = earlier.union(self.leaders, senders)
         return Evidence(
             highest_commit=self.highest_commit,
+            reported_commit=self.reported_commit,
             deferred_commit=self.deferred_commit,
             earlier_leaders=earlier,
             informed_terms=self.informed_terms,
@@ -186,6 +190,15 @@ class Evidence:
             confirmed_earlier=self.confirmed_earlier,
             **applied,
             **started,
+        )
+
+    def is_raised_by(self, message: Message) -> TypeGuard[AppendEntries]:
+        """Whether `reported_commit` is recorded, and ``message`` reports a higher index."""
+        known = self.reported_commit
+        return (
+            known is not None
+            and isinstance(message, AppendEntries)
+            and message.leader_commit > known
         )
 
     def up_to(self, last: Index) -> Evidence:
@@ -213,11 +226,12 @@ class Evidence:
             return False
         if (self.effective_index, self.begun_reads) != (other.effective_index, other.begun_reads):
             return False
-        if (self.deferred_commit or 0) < (other.deferred_commit or 0):
+        commits = "highest_commit", "reported_commit", "deferred_commit"
+        if any((getattr(self, name) or 0) < (getattr(other, name) or 0) for name in commits):
             return False
         if self.reads and other.reads and not self.reads.includes(other.reads):
             return False
-        return (self.highest_commit or 0) >= (other.highest_commit or 0) and all(
+        return all(
             variable.includes(getattr(self, name), getattr(other, name))
             for name, variable in VARIABLES.items()
         )

@@ -71,6 +71,8 @@ def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evi
     variables, stored = _CHANGED_BY.get(type(message)), after.persistent
     if variables is None:
         raise TypeError(f"{type(message).__name__} is no kind of message")
+    if evidence.is_raised_by(message) and message.term <= stored.current_term:
+        evidence = changed(evidence, reported_commit=message.leader_commit)
     if message.term != stored.current_term:
         return evidence
     changes = {}

@@ -44,7 +44,7 @@ def test_all_evidence_is_accounted_for():
     """A new variable must be updated by `RoutineServer`, or `is_settled` must keep it as it is."""
     updated = "match_index confirmed_index leader_commit last_applied highest_applied leaders"
     on_demand = "highest_commit effective_index reads lease in_contact in_log_contact silent_peers"
-    settled = "sent_timeout_now transfer_abandoned begun_reads"
+    settled = "sent_timeout_now transfer_abandoned begun_reads reported_commit"
     unaffected = "votes_granted pre_votes applied_unseen snapshot_at_start replaced_log"
     of_others = "late_pre_votes earlier_leaders confirmed_earlier unknown_messages deferred_commit"
     names = f"{updated} {on_demand} {settled} {unaffected} {of_others} informed_terms"

@@ -176,6 +176,7 @@ EVIDENCE_OF_ALL = Evidence(
     sent_timeout_now=True,
     transfer_abandoned=True,
     highest_commit=3,
+    reported_commit=4,
     deferred_commit=2,
     informed_terms=frozenset({1}),
     begun_reads=(BegunRead(1, 1, 0, 0, Members.all_voting((1, 2)), frozenset({1})),),
@@ -209,7 +210,7 @@ def test_evidence_is_kept_by_name() -> None:
             | APPLY_EVIDENCE
             | EXPIRING_EVIDENCE
             | READ_EVIDENCE
-            | {"deferred_commit", "informed_terms", "begun_reads"}
+            | {"reported_commit", "deferred_commit", "informed_terms", "begun_reads"}
             | {"highest_commit", "earlier_leaders", "effective_index", "confirmed_earlier"}
         )
         == EVIDENCE_OF_ALL

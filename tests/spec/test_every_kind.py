@@ -151,6 +151,7 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
         *EXPIRING_EVIDENCE,
         *READ_EVIDENCE,
         "highest_commit",
+        "reported_commit",
         "deferred_commit",
         "earlier_leaders",
         "informed_terms",

@@ -103,7 +103,10 @@ def chosen(*names: str, features: frozenset[str] = frozenset()) -> set[str] | No
     return {each.id for each in profile.departures}
 
 
-@pytest.mark.parametrize("name", sorted({*DEPARTURES} - {"reads-at-the-applied-index"}))
+ON_REQUEST = {"reads-at-the-applied-index", *(name for name in DEPARTURES if "reported" in name)}
+
+
+@pytest.mark.parametrize("name", sorted({*DEPARTURES} - ON_REQUEST))
 def test_every_built_in_departure_is_a_fallback_and_goes_with_those_of_liveness(name: str) -> None:
     wanted = {name, STAYS, "names-an-earlier-leader"}
     assert chosen(*sorted(wanted)) >= wanted

@@ -55,6 +55,7 @@ BASE = Evidence(reads=ReadEvidence(), lease=LeaseEvidence())
         ({"match_index": IndexMap(((2, 1),))}, True),
         ({"confirmed_index": 1}, True),
         ({"highest_commit": 1}, True),
+        ({"reported_commit": 1}, True),
         ({"deferred_commit": 1}, True),
         ({"informed_terms": frozenset({1})}, True),
         ({"begun_reads": ()}, False),

@@ -54,6 +54,7 @@ COMPARED_ALONG_RUNS = {"last_applied", "reads"}
 # See `WITHOUT_GUARD`; and the proof begins with empty logs.
 NOT_IN_PROOF = {
     "highest_commit",
+    "reported_commit",
     "deferred_commit",
     "earlier_leaders",
     "informed_terms",

@@ -102,6 +102,12 @@ def commits_late(before, after, **known):
     ]
 
 
+def hears_late(before, after, *sent, **known):
+    """An outdated request calls entry 1 committed, and does not."""
+    evidence = Evidence(reported_commit=0, **known)
+    return [step(before, append(commit=index), after, *sent, evidence=evidence) for index in (1, 0)]
+
+
 FOLLOWING = server(2, log=(A,)), server(2, log=(A,), commit=1)
 LEADING = server(2, 1, LEADER, (A,)), server(2, 1, LEADER, (A,), commit=1)
 
@@ -133,6 +139,12 @@ NEAR_MISSES = {
 """Bugs that resemble a departure, and that all departures together must not allow."""
 
 STEPS = {
+    "keeps-a-reported-commit": hears_late(*FOLLOWING, confirmed_index=1),
+    "leads-with-a-reported-commit": hears_late(*LEADING),
+    "commits-older-entries-as-reported": hears_late(*LEADING, match_index=IndexMap(((2, 1),))),
+    "passes-on-a-reported-commit": hears_late(
+        LEADING[0], LEADING[0], append(term=2, commit=1, source=1)
+    ),
     "commits-what-was-confirmed-earlier": commits_late(*FOLLOWING, leader_commit=1),
     "commits-what-was-claimed-earlier": commits_late(*FOLLOWING, confirmed_index=1),
     "commits-what-was-counted-earlier": commits_late(*LEADING),

@@ -24,6 +24,7 @@ BUILT_IN = (
 """All deviations that ship with raft-ref. Users can define more in a file."""
 
 _LATE_COMMIT = "committing late, after a change of term or role"
+_REPORTED = "learning commits from refused requests"
 _LATE_READ = "finishing a read by the term and voters of its start"
 _OLD_TERM = "replies that carry an old term"
 _OLD_VOTE = "keeping a vote into a new term"
@@ -43,6 +44,7 @@ ALLOWED: Mapping[str, str] = {
     "candidate-that-does-not-ask": "staying a candidate in an adopted term",
     "chains-joint-configurations": "two joint configurations in a row",
     "commits-a-change-by-the-old-quorum": "the old voters alone committing a change",
+    "commits-older-entries-as-reported": _REPORTED,
     "commits-older-entries-known-earlier": _LATE_COMMIT,
     "commits-up-to-a-read-index": "learning commits from a read index",
     "commits-what-all-hold": "committing an old entry that all servers hold",
@@ -59,9 +61,11 @@ ALLOWED: Mapping[str, str] = {
     "half-keeps-a-leader": "staying leader with exactly half",
     "hands-over-once-all-is-committed": "transferring leadership to a lagging server",
     "keeps-a-claimed-commit-index": "keeping leaderCommit for use as leader",
+    "keeps-a-reported-commit": _REPORTED,
     "keeps-an-old-vote": _OLD_VOTE,
     "keeps-an-old-vote-while-refusing": _OLD_VOTE,
     "keeps-the-index-of-a-read": _LATE_READ,
+    "leads-with-a-reported-commit": _REPORTED,
     "learns-the-leader-from-a-rejection": "learning the leader from a rejection",
     "loser-clears-its-vote": _LOSER,
     "loser-forgets-its-vote": _LOSER,
@@ -70,6 +74,7 @@ ALLOWED: Mapping[str, str] = {
     "non-voter-does-not-vote": "a non-voter ignoring candidates",
     "non-voter-stands": "a non-voter starting an election",
     "nonvoter-keeps-its-vote": "a non-voting candidate voting for another",
+    "passes-on-a-reported-commit": _REPORTED,
     "pre-votes-after-a-snapshot": _AFTER_SNAPSHOT,
     "pre-votes-for-its-former-leader": _FORMER_LEADER,
     "pre-votes-spread-the-term": "leaving requests of old terms unanswered",

@@ -27,6 +27,8 @@ def test_the_adapter_passes_its_self_test(library: str, off: tuple[str, ...]) ->
     [
         ("deposed-leader-sends", "violates: LogMatching"),
         ("deposed-leader-sends-a-chunk", "violates: SNAPSHOT-TRUTHFUL"),
+        ("deposed-leader-skips-entries", "APPEND-TRUTHFUL"),
+        ("deposed-leader-sends-a-later-snapshot", "MESSAGE-WELL-FORMED"),
         ("joint-left-both-ways", "violates: LeaderCompleteness"),
         ("purge-before-snapshot", "Raft::new fails"),
         ("purge-loses-the-members", "violates: MEMBERS-LATEST"),
@@ -56,14 +58,32 @@ def test_safe_behaviour_is_allowed_and_not_hidden(name: str, rule: str) -> None:
     assert f"violates: {rule}" in run_on("openraft", "schedule", run, "--profile=strict").stdout
 
 
-@pytest.mark.parametrize("name", ["refused-chunk", "candidates-take-turns"])
+@pytest.mark.parametrize(
+    ("use", "rule"),
+    [("keeps", "COMMIT-CLAIMED"), ("leads-with", "COMMIT-QUORUM"), ("passes-on", "APPEND-COMMIT")],
+)
+def test_a_commit_by_a_refused_request_is_allowed_and_not_hidden(use: str, rule: str) -> None:
+    run = RUNS / f"{use}-a-reported-commit.txt"
+    assert report_on(NEWER, "schedule", run)["verdict"] == "played"
+    assert f"violates: {rule}" in run_on(NEWER, "schedule", run, "--profile=openraft-reads").stdout
+
+
+@pytest.mark.parametrize(
+    "name", ["refused-chunk", "restart-between-chunks", "candidates-take-turns"]
+)
 def test_an_odd_but_correct_run_is_not_reported(name: str) -> None:
     assert report_on("openraft", "conform", "replay", RUNS / f"{name}.txt")["finding"] is None
 
 
 @pytest.mark.parametrize(
     "name",
-    ["snapshot-confirms-a-read", "transfer-fails-with-pre-votes", "heartbeat-before-stepping-down"],
+    [
+        "snapshot-confirms-a-read",
+        "transfer-fails-with-pre-votes",
+        "heartbeat-before-stepping-down",
+        "pipeline-out-of-order",
+        "restored-leader-reuses-an-index",
+    ],
 )
 def test_a_correct_run_of_the_newer_api_is_not_reported(name: str) -> None:
     assert report_on(NEWER, "conform", "replay", RUNS / f"{name}.txt")["verdict"] == "played"
