@@ -24,6 +24,7 @@ mod messages;
 mod model_log;
 mod model_members;
 mod model_node;
+mod model_replication;
 mod models;
 mod protocol;
 mod reads;

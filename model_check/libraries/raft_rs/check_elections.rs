@@ -42,6 +42,7 @@ impl Peer {
             || raft.vote != before.vote && raft.vote != INVALID_ID
             || raft.state != before.role && self.leads()
             || raft.term != before.term && raft.state == Candidate
+            || done.call == Call::Tick && self.leads() && before.elapsed + 1 >= ELECTION_TICKS
             || starts_transfer;
         let may_restart = (raft.term, raft.state) != (before.term, before.role)
             || matches!(done.call, Call::Tick | Call::Campaign)

@@ -109,7 +109,8 @@ impl Peer {
         };
         let (log, found) = (&self.node.raft.raft_log, (answer.reject, answer.index));
         if answer.request_snapshot != 0 {
-            return;
+            let is_current = answer.reject && answer.index >= log.committed;
+            return require!(SNAPSHOT_REQUEST, is_current, "the leader would ignore the request");
         }
         if request.msg_type == MsgHeartbeat {
             require_eq!(ANSWERS, answer.context, request.context, "the context");

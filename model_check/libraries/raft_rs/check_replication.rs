@@ -57,6 +57,8 @@ impl Peer {
                 (state, matched, 0),
                 "(state, matched, snapshot) of server {id}"
             );
+            let is_noted = id != raft.id || now.committed_index >= done.before.committed;
+            require!(FOLLOWER_COMMIT, is_noted, "the new leader's own Progress lacks its commit");
             let is_fresh = id == raft.id || !now.recent_active && now.ins.count() == 0;
             require!(NEW_PROGRESS, is_fresh, "server {id} is active, or has appends in flight");
         }
@@ -128,21 +130,16 @@ impl Peer {
                 own.matched
             );
         }
-        if let Some(answer) = done.received(&[MsgAppendResponse]) {
-            if has_risen && self.config().skip_bcast_commit {
-                let is_due = raft.pending_conf_index > log.applied;
-                require_eq!(
-                    SKIP_COMMIT,
-                    raft.should_bcast_commit(),
-                    is_due,
-                    "should_bcast_commit()"
-                );
-                let is_notice = |it: &Message| {
-                    it.msg_type == MsgAppend && it.entries.is_empty() && it.to != answer.from
-                };
-                let is_sent = done.made.iter().any(is_notice);
-                require!(SKIP_COMMIT, is_due || !is_sent, "commit index {committed} is broadcast");
-            }
+        if has_risen && self.config().skip_bcast_commit && !has_new_quorum {
+            let is_due = raft.pending_conf_index > log.applied;
+            require_eq!(SKIP_COMMIT, raft.should_bcast_commit(), is_due, "should_bcast_commit()");
+            let sender = done.received(&[MsgAppendResponse]).map(|answer| answer.from);
+            let is_notice = |it: &Message| {
+                it.msg_type == MsgAppend && it.entries.is_empty() && Some(it.to) != sender
+            };
+            let was_due = done.before.pending_change > done.before.applied;
+            let is_sent = done.made.iter().any(is_notice);
+            require!(SKIP_COMMIT, was_due || !is_sent, "commit index {committed} is broadcast");
         }
     }
 
@@ -187,6 +184,13 @@ impl Peer {
         if index > 0 && raft.state == StateRole::Follower && raft.snap().is_none() {
             let is_kept = raft.pending_request_snapshot != 0;
             require!(SNAPSHOT_REQUEST, is_kept, "the request for index {index} is forgotten");
+        } else if raft.state == StateRole::Candidate {
+            require_eq!(
+                SNAPSHOT_REQUEST,
+                raft.pending_request_snapshot,
+                0,
+                "a candidate's request"
+            );
         }
     }
 
@@ -291,6 +295,8 @@ impl Follower<'_> {
             let covers = *index >= now.pending_request_snapshot;
             require!(SNAPSHOT_REQUEST, covers, "server {id} asked for more than snapshot {index}");
         }
+        let is_left = now.state != Snapshot && now.pending_snapshot != 0;
+        require!(SNAPSHOT_STATE, !is_left, "server {id} keeps its pending snapshot");
         let is_reported = matches!(self.done.call, Call::ReportSnapshot(to, _) if to == id);
         if old.state == Snapshot && !is_reported {
             let index = old.pending_snapshot;

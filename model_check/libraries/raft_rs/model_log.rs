@@ -166,9 +166,13 @@ fn compare_raft_log(random: &mut Random) {
             0 => log.commit_to(index),
             1 => {
                 model = Model { base: Position { index: index + 1, term }, entries: Vec::new() };
+                let persisted = log.persisted;
                 log.restore(snapshot(model.base, members(1)));
                 let kept = log.snapshot(0, 2).ok().as_ref().and_then(position_of);
                 require_eq!(RAFT_LOG, kept, Some(model.base), "the unstable snapshot");
+                require!(RAFT_LOG, log.snapshot(index + 2, 2).is_err(), "a snapshot is too old");
+                require_eq!(RAFT_LOG, log.unstable.maybe_term(index), None, "a discarded term");
+                require!(PERSISTED, log.persisted <= persisted, "an unwritten snapshot raises it");
             }
             2 | 3 => {
                 let (is_announced, mut ready) = (node.has_ready(), node.ready());
@@ -211,6 +215,9 @@ fn check_raft_log(log: &mut RaftLog<Store>, model: &Model, random: &mut Random) 
         require_eq!(RAFT_LOG, log.term(index), Ok(model.term(index)), "term({index})");
     }
     require_eq!(RAFT_LOG, log.unstable.maybe_term(last + 1), None, "the term after the log");
+    for index in first.checked_sub(2).into_iter().chain([last + 1]) {
+        require_eq!(RAFT_LOG, log.term(index), Ok(0), "term({index}), outside the log,");
+    }
     let conflict = log.find_conflict_by_term(last + 1, 1);
     require_eq!(RAFT_LOG, conflict, (last + 1, None), "a conflict after the log");
     let read = |low, high, limit| log.slice(low, high, limit, at_once());

@@ -84,6 +84,7 @@ impl Members {
 }
 
 pub fn compare(random: &mut Random) {
+    check_pairs();
     for voters in (0..=SERVERS).cycle().take(30) {
         let mut node = node(voters);
         let mut model = Members { voters: (1..=voters).collect(), ..Members::default() };
@@ -113,6 +114,25 @@ pub fn compare(random: &mut Random) {
                 (0..4).for_each(|_| compare_quorums(node.raft.mut_prs(), &model, random));
                 check_restore(state, random.pick(&[0, 3]));
             }
+        }
+    }
+}
+
+/// Checks each two changes of one voter or non-member within a joint change.
+fn check_pairs() {
+    let types = [AddNode, AddLearnerNode, RemoveNode];
+    let model = Members { voters: (1..=3).collect(), ..Members::default() };
+    for pair in types.into_iter().flat_map(|first| types.map(|second| [first, second])) {
+        for id in [2, 4] {
+            let changes = pair.map(|change_type| single_change(id, change_type));
+            let change = ConfChangeV2 { changes: changes.to_vec().into(), ..Default::default() };
+            let members = node(3).apply_conf_change(&change).ok().as_ref().map(Members::of);
+            require_eq!(
+                CHANGES,
+                members,
+                model.changed(&changes, true),
+                "the result of {change:?}"
+            );
         }
     }
 }
@@ -181,6 +201,8 @@ fn check_restore(state: ConfState, voters: Id) {
         let restored = node.raft.prs().conf().to_conf_state();
         let is_voter = members.voter_sets().any(|voters| voters.contains(&1));
         require_eq!(RESTORE, Members::of(&restored), members, "the configuration");
+        let tracked = BTreeSet::from_iter(node.raft.prs().iter().map(|(&id, _)| id));
+        require_eq!(RESTORE, tracked, members.all(), "the set of servers with a Progress");
         require_eq!(RESTORE, restored.auto_leave, state.auto_leave, "auto_leave");
         require_eq!(PROMOTABLE, node.raft.promotable(), is_voter, "promotable() after a snapshot");
     }

@@ -2,7 +2,7 @@
 //! not, timers that run tick by tick, and proposals of several entries.
 
 use crate::members::single_change;
-use crate::models::{flush, message, node, proposal, try_node, Random};
+use crate::models::{flush, make_leader, message, node, proposal, try_node, Random};
 use crate::storage::{is_change, Store};
 use protobuf::Message as _;
 use raft::eraftpb::MessageType::*;
@@ -37,6 +37,7 @@ pub fn compare(random: &mut Random) {
     check_regrouping();
     check_proposals();
     check_non_members();
+    check_joint_proposals();
     check_new_timeouts();
     for count in 1..5 {
         let (later, at_once) = (catch_up(count, true), catch_up(count, false));
@@ -117,13 +118,6 @@ fn check_new_timeouts() {
     }
 }
 
-fn make_leader(node: &mut RawNode<Store>) {
-    node.raft.become_follower(node.raft.term, raft::INVALID_ID);
-    node.raft.become_candidate();
-    node.raft.become_leader();
-    flush(node);
-}
-
 fn check_leader_timers(node: &mut RawNode<Store>, config: &Config) {
     let (heartbeat, election) = (config.heartbeat_tick, config.election_tick);
     let shown = (node.raft.heartbeat_timeout(), node.raft.election_timeout());
@@ -171,6 +165,15 @@ fn check_proposals() {
     let config = Config { max_uncommitted_size: 4, ..Config::new(1) };
     let Ok(mut node) = try_node(&config, 3) else { return };
     make_leader(&mut node);
+    let taken = [3, 2, 1, 1].map(|size| node.propose(Vec::new(), vec![1; size]).is_ok());
+    require_eq!(
+        UNCOMMITTED,
+        taken,
+        [true, false, true, false],
+        "is_ok() for 3, 2, 1, 1 of 4 bytes"
+    );
+    flush(&mut node);
+    make_leader(&mut node);
     let taken = [9, 1, 0].map(|size| node.propose(vec![7; 50], vec![1; size]).is_ok());
     require_eq!(UNCOMMITTED, taken, [true, false, true], "is_ok() for 9, 1 and 0 of 4 bytes");
     let unstable = &node.raft.raft_log.unstable;
@@ -178,6 +181,26 @@ fn check_proposals() {
     require!(PROPOSAL, is_kept, "an entry lacks its context");
     let least: usize = unstable.entries.iter().map(|it| it.data.len() + it.context.len()).sum();
     require!(UNSTABLE_SIZE, unstable.entries_size >= least, "it is below {least}");
+}
+
+/// Checks that a joint configuration admits only the change that leaves it, and no other does.
+fn check_joint_proposals() {
+    let adding = |id| ConfChangeV2 {
+        transition: ConfChangeTransition::Explicit,
+        changes: vec![single_change(id, ConfChangeType::AddNode)].into(),
+        ..ConfChangeV2::default()
+    };
+    for (is_joint, leaves) in [(false, false), (false, true), (true, false), (true, true)] {
+        let mut node = node(3);
+        if is_joint {
+            let _ = node.apply_conf_change(&adding(4));
+        }
+        make_leader(&mut node);
+        let change = if leaves { ConfChangeV2::default() } else { adding(5) };
+        let _ = node.propose_conf_change(Vec::new(), change);
+        let is_appended = node.raft.raft_log.unstable_entries().iter().any(is_change);
+        require_eq!(ONE_CHANGE, is_appended, is_joint == leaves, "whether a change is appended");
+    }
 }
 
 /// Passes a non-member's answers to `Raft::step`, which lacks the filter of `RawNode::step`.
@@ -263,6 +286,8 @@ fn check_regrouping() {
         require_eq!(GROUP_COMMIT, node.raft.raft_log.committed, 0, "the commit index of one group");
         regroup(&mut node.raft);
         require_eq!(COMMITS, node.raft.raft_log.committed, 1, "the commit index with other groups");
+        let is_sent = node.raft.msgs.iter().any(|it| (it.to, it.commit) == (2, 1));
+        require!(SENDS_COMMIT, is_sent, "a commit with other groups is not sent");
     }
 }
 

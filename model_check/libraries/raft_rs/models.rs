@@ -3,7 +3,7 @@
 
 use crate::protocol::{BrokenPromise, Id, Members, Position};
 use crate::storage::{Image, Store};
-use crate::{model_log, model_members, model_node, new_node, promises};
+use crate::{model_log, model_members, model_node, model_replication, new_node, promises};
 use raft::{prelude::*, Result};
 use std::sync::OnceLock;
 
@@ -15,6 +15,7 @@ pub fn compare() {
         model_log::compare(random);
         model_members::compare(random);
         model_node::compare(random);
+        model_replication::compare(random);
         promises::take_broken()
     };
     for BrokenPromise { promise, details } in BROKEN.get_or_init(run) {
@@ -64,4 +65,12 @@ pub fn flush(node: &mut RawNode<Store>) -> Vec<Message> {
     let mut messages = [ready.take_messages(), ready.take_persisted_messages()].concat();
     messages.extend(node.advance(ready).take_messages());
     messages
+}
+
+/// Makes the node the leader of its next term, with a written first entry.
+pub fn make_leader(node: &mut RawNode<Store>) {
+    node.raft.become_follower(node.raft.term, raft::INVALID_ID);
+    node.raft.become_candidate();
+    node.raft.become_leader();
+    flush(node);
 }
