@@ -48,7 +48,6 @@ def test_an_unknown_switch_is_named() -> None:
         ("campaigns-during-a-snapshot", "unexpected error getting unapplied entries"),
         ("sole-voter-with-unwritten-entry", "raft.rs:1214: assertion"),
         (FILES / "forwarded-command.txt", "violates: READ-REPLY"),
-        ("leads-in-memory", "[1] minor: "),
         ("auto-leave-during-a-transfer", "at worst, the transfer fails"),
     ],
 )
@@ -96,3 +95,9 @@ def test_the_self_test_notices_a_repeat_that_skips_its_events() -> None:
     command = ("sh", "-c", skipping, *adapter_command("raft-rs"))
     result = self_test(Adapter(command=command, servers=2, step_timeout=30))
     assert "repeat leads to another state" in str(result.failure)
+
+
+def test_a_leader_that_nobody_saw_is_no_safety_bug(monkeypatch) -> None:
+    monkeypatch.delenv("RAFT_REF_VERBOSE")
+    code, text = replayed("leads-in-memory")
+    assert (code, "[1] minor: " in text) == (1, True), text
