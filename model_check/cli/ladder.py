@@ -125,7 +125,7 @@ def run_ladder(
     run = partial(
         run_plan,
         subject,
-        ladder(subject.kind, options.depth, subject.features),
+        subject.plan(options.depth),
         deadline,
         depth=options.depth,
         stop_at_first=options.stop_at_first,

@@ -42,6 +42,7 @@ from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.self_test.checks import SelfTest, self_test
 from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.simulation.search import can_simulate
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.age import age_of
 from model_check.raft.bounds import ASYNC_DISK, Bounds
@@ -75,6 +76,7 @@ class ForeignSubject(Subject[Finding]):
         self.baseline, self.base = self.given.baseline, self.given.base
         self._has_disk = "disk" not in self.tested.hidden
         self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
+        self.simulates = can_simulate(self.init, self.given.space)
 
     @property
     def setup(self) -> ForeignSetup:

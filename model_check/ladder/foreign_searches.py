@@ -11,6 +11,7 @@ import os
 from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
+from math import ceil
 from pathlib import Path
 
 from model_check.drive.run import Run
@@ -40,6 +41,7 @@ from model_check.oracle.play.plan import Plan
 from model_check.oracle.self_test.checks import SelfTest
 from model_check.oracle.self_test.recording import RecordedStep
 from model_check.oracle.setup import ForeignSetup, unjudged, with_features
+from model_check.oracle.simulation.search import SimulationSearch
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from raft_ref import ClientRequest, Leader
@@ -125,9 +127,12 @@ class AdapterSearches:
 
         finding_of = partial(_confirmed_finding, setup)
         with closing(servers):
-            result = GuidedRung(self.subject, sized_rung, servers, finding_of, deadline).result(
-                goes_on=goes_on
-            )
+            runs = GuidedRung(self.subject, sized_rung, servers, finding_of, deadline)
+            if simulated := ceil(rung.simulation_seconds * self.init.simulation_speed):
+                search = SimulationSearch(servers, runs.seed, runs.before_each, simulated)
+                result = runs.result_of(search, goes_on=goes_on)
+            else:
+                result = runs.result(goes_on=goes_on)
         result = replace(
             result,
             rung=rung,

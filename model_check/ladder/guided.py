@@ -49,7 +49,7 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         self._subject, self._rung, self._deadline = subject, rung, deadline
         self._servers: Servers[MessageT] = servers
         self._confirmed: Callable[[Run[MessageT]], RungFinding[CounterexampleT]] = confirmed
-        self._seed = f"{subject.seed} {rung.name}"
+        self.seed = f"{subject.seed} {rung.name}"
         reserve = min(RESERVED_SECONDS, RESERVED_SHARE * (deadline.seconds or 0))
         self.before_each = partial(deadline.check, reserve)
         self._findings: dict[str, RungFinding[CounterexampleT]] = {}
@@ -61,7 +61,7 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
 
     def result(self, *, goes_on: bool) -> RungResult[CounterexampleT]:
         """Run the search, and return all findings if it ``goes_on``, or else the first finding."""
-        given = self._servers, self._seed, self.before_each
+        given = self._servers, self.seed, self.before_each
         if self._rung.is_aged:
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
         if goes_on or self._subject.baseline or self._subject.base:  # old bugs must not end it
@@ -69,7 +69,7 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         return self._result_of_first_violation()
 
     def _result_of_first_violation(self) -> RungResult[CounterexampleT]:
-        search = GuidedSearch(self._servers, self._seed, self.before_each, heals=True)
+        search = GuidedSearch(self._servers, self.seed, self.before_each, heals=True)
         try:
             run = search.violating_run(self._rung.steps, self._rung.strata)
         except KeyboardInterrupt as interrupt:

@@ -22,7 +22,7 @@ from model_check.ladder.explorations import (
 )
 from model_check.ladder.large import large
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, Stage, SubjectKind
-from model_check.ladder.runs import AGED, PLAYS, guided
+from model_check.ladder.runs import AGED, GUIDED_BESIDE_SIMULATIONS, PLAYS, guided, simulations
 
 
 def _with_depths(depths: Mapping[Depth, str], rungs: Iterable[Rung]) -> list[Rung]:
@@ -83,6 +83,12 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
 }
 """All rungs of both plans, in the order in which they are run."""
 
+_REPLACED = {rung.name for rung in guided("adapter")} - GUIDED_BESIDE_SIMULATIONS
+WITH_SIMULATIONS = _ordered(
+    *simulations(), *(rung for rung in RUNGS["adapter"] if rung.name not in _REPLACED)
+)
+"""The plan for an adapter that takes random runs by itself."""
+
 
 STEPS_A_SECOND = {"core": 5000, "adapter": 2500}
 """The assumed speed of guided random runs."""
@@ -90,10 +96,13 @@ UNMEASURED_SECONDS = 3.0
 """The assumed time of any other rung that has no stored measurement."""
 
 
-def ladder(kind: SubjectKind, depth: Depth, features: frozenset[str]) -> tuple[Rung, ...]:
+def ladder(
+    kind: SubjectKind, depth: Depth, features: frozenset[str], *, simulates: bool = False
+) -> tuple[Rung, ...]:
     """Return the rungs up to ``depth`` that apply to a Raft with these ``features``."""
     included = DEPTHS[: DEPTHS.index(depth) + 1]
-    return tuple(rung for rung in RUNGS[kind] if rung.depth in included and rung.is_for(features))
+    rungs = WITH_SIMULATIONS if simulates else RUNGS[kind]
+    return tuple(rung for rung in rungs if rung.depth in included and rung.is_for(features))
 
 
 def estimated_seconds(kind: SubjectKind, rungs: Iterable[Rung]) -> float:
@@ -101,7 +110,7 @@ def estimated_seconds(kind: SubjectKind, rungs: Iterable[Rung]) -> float:
     stored measurements."""
     measured = _measured_seconds(kind)
     return sum(
-        rung.steps / STEPS_A_SECOND[kind]
+        rung.steps / STEPS_A_SECOND[kind] + rung.simulation_seconds
         if rung.steps
         else measured.get(rung.name, UNMEASURED_SECONDS)
         for rung in rungs

@@ -61,6 +61,9 @@ class Rung:
     """The loads and sizes, if the runs are to grow some quantity, such as the log, very large."""
     is_aged: bool = False
     """Whether it follows the runs of known bugs at terms and indexes that are about to overflow."""
+    simulation_seconds: float = 0
+    """The work of an adapter's own random runs: this times its declared speed gives their steps.
+    `steps` then limits the replays of these runs."""
 
     @property
     def is_exploration(self) -> bool:

@@ -115,3 +115,35 @@ def guided(kind: SubjectKind) -> Iterator[Rung]:
             steps=steps // 5 if servers == 1 else steps,
             depth=depth,
         )
+
+
+_SIMULATED_SHAPES = (3, None), (4, 3), (3, 2), (5, None), (3, None), (2, None), (5, 3), (4, None)
+_SIMULATIONS: Mapping[Depth, tuple[int, float, int]] = {
+    "quick": (3, 8, 10_000),
+    "standard": (5, 15, 15_000),
+    "deep": (16, 100, 60_000),
+}
+"""For each ``--depth``: the number of searches that it adds, and the seconds of simulation and the
+replayed steps of each. They are few and long, since each learns anew which steps are common."""
+GUIDED_BESIDE_SIMULATIONS = frozenset(
+    f"random-{number}" for number in (1, 2, 3, 5, 7, 8, 9, 10, 12, 16, 17, 18, 20)
+)
+"""The guided searches that simulations do not replace. These check every step, have bursts, and
+keep each size of a cluster in the plan."""
+
+
+def simulations() -> Iterator[Rung]:
+    """Yield the rungs in which an adapter takes random runs by itself."""
+    sizes = ((depth, size) for depth, size in _SIMULATIONS.items() for _ in range(size[0]))
+    for number, ((depth, (_, seconds, steps)), (servers, voters)) in enumerate(
+        zip(sizes, cycle(_SIMULATED_SHAPES)), start=1
+    ):
+        yield Rung(
+            f"simulated-{number}",
+            "rare steps, in the adapter's own random runs",
+            "guided",
+            Bounds(servers=servers, voters=voters),
+            steps=steps,
+            depth=depth,
+            simulation_seconds=seconds,
+        )

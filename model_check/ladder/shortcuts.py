@@ -21,8 +21,11 @@ def repeats_whole_runs(rung: Rung) -> bool:
 
     Shortcuts lose whatever fingerprints omit, such as a count of stale messages. To find bugs in
     such state, large runs take none, nor do searches on three servers beyond ``--depth quick``.
+    The replays of simulated runs restore no state.
     """
-    return bool(rung.strata) or (rung.depth != "quick" and rung.bounds.servers == 3)
+    return bool(rung.strata or rung.simulation_seconds) or (
+        rung.depth != "quick" and rung.bounds.servers == 3
+    )
 
 
 def with_shortcuts(search: Callable[..., RungResult[Finding]]) -> RungResult[Finding]:

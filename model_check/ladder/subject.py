@@ -37,7 +37,8 @@ from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.claims import FindingClaims
-from model_check.ladder.rungs import Rung, SubjectKind
+from model_check.ladder.plan import ladder
+from model_check.ladder.rungs import Depth, Rung, SubjectKind
 from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
@@ -157,6 +158,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     features: frozenset[str] = frozenset()
     """The features that it is checked with; ``async_disk`` counts as one."""
     seed: int = 0
+    simulates: bool = False
+    """Whether it takes random runs by itself; see `model_check.oracle.simulation`."""
     network: NetworkName = "replayable"
     fallbacks: Fallbacks = FALLBACKS
     baseline: Baseline = ()
@@ -233,6 +236,10 @@ class Subject(ABC, Generic[CounterexampleT]):
             self.with_signatures(finding) for finding in other.tolerated if not self.clears(finding)
         )
         return replace(result, findings=(*findings, *result.findings))
+
+    def plan(self, depth: Depth) -> tuple[Rung, ...]:
+        """Return the rungs of its check at ``depth``."""
+        return ladder(self.kind, depth, self.features, simulates=self.simulates)
 
     # --- what a verdict needs ------------------------------------------------------------------
 

@@ -25,7 +25,7 @@ from model_check.findings.base import OldViolations
 from model_check.findings.cost import Cost
 from model_check.kernel.stop_reason import limit_of
 from model_check.ladder.detection import Detection, detection
-from model_check.ladder.plan import estimated_seconds, ladder
+from model_check.ladder.plan import estimated_seconds
 from model_check.ladder.rungs import DEPTHS, Depth, Rung
 from model_check.ladder.subject import CounterexampleT, RungFinding, RungResult, Subject
 from model_check.raft.bounds import ASYNC_DISK
@@ -127,6 +127,11 @@ class PlanResult(Generic[CounterexampleT]):
         return sum(result.coverage.steps for result in self.results if result.coverage)
 
     @property
+    def simulated_steps(self) -> int:
+        """The further steps that the adapter has taken by itself, which no rule has checked."""
+        return sum(result.coverage.simulated_steps for result in self.results if result.coverage)
+
+    @property
     def extent(self) -> RunExtent:
         """How large the guided runs have become."""
         return greatest(result.coverage.extent for result in self.results if result.coverage)
@@ -183,9 +188,10 @@ class PlanResult(Generic[CounterexampleT]):
     @property
     def fitting_depth(self) -> Depth | None:
         """The greatest of the lesser depths that is estimated to fit into the budget."""
-        kind, features = self.subject.kind, self.subject.features
         for depth in reversed(DEPTHS[: DEPTHS.index(self.depth)]):
-            needed = self._seconds_for(estimated_seconds(kind, ladder(kind, depth, features)))
+            needed = self._seconds_for(
+                estimated_seconds(self.subject.kind, self.subject.plan(depth))
+            )
             if self.budget is not None and ESTIMATE_MARGIN * needed + STARTUP_SECONDS < self.budget:
                 return depth
         return None

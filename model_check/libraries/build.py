@@ -92,7 +92,9 @@ def adapter_variants(library: Library, version: str | None = None) -> list[Files
         for name, text in read_files(go_runtime.STEERING).items():
             common[name] = re.sub(rb"(?m)^package \w+", b"package main", text)
     else:
-        common[protocol_file] = skeleton_files(library.language)[protocol_file].encode()
+        for name, code in skeleton_files(library.language).items():
+            if name == protocol_file or name.lower().startswith("simulation"):
+                common[name] = code.encode()
     del common[MANIFEST]
     apis = sorted(
         library.directory.glob("api/[0-9]*/"),

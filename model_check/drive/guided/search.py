@@ -97,6 +97,8 @@ class SearchCoverage:
     """The coverage of the runs of a search."""
 
     steps: int = 0
+    simulated_steps: int = 0
+    """The further steps that an adapter has taken by itself, which no rule has checked."""
     skipped: int = 0
     """The steps that were planned for runs in which nothing more could happen."""
     runs: int = 0

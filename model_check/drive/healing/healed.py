@@ -18,7 +18,7 @@ from model_check.drive.choosers.custom import CustomEventMixer
 from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.healing.disturbances import Disturbance
 from model_check.drive.healing.goals import workloads
-from model_check.drive.healing.phase import heal
+from model_check.drive.healing.phase import Healing, heal
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT
 from model_check.findings.signature import Signature, covering
@@ -78,48 +78,68 @@ class RunHealer(Generic[MessageT]):
     def offer(self, run: Run[MessageT], steps: int) -> None:
         """Heal ``run``, which has just ended, if the budget allows it after this many ``steps`` of
         the search."""
-        if self.finding is not None or self._healed.steps >= HEALING_SHARE * steps:
-            return
+        if self.finding is None and self._healed.steps < HEALING_SHARE * steps:
+            self._find_in(run, self._heal_repeatedly)
+
+    def heal_once(
+        self, run: Run[MessageT], down: frozenset[NodeId], workload: HealingWorkload
+    ) -> None:
+        """Give ``run`` one phase in which it is expected to stall, whatever the budget."""
+        workload = workload if workload in workloads(run) else "none"
+        self._find_in(run, lambda run: self._phase(run, down, workload).run)
+
+    def _find_in(
+        self, run: Run[MessageT], healed: Callable[[Run[MessageT]], Run[MessageT]]
+    ) -> None:
+        """Set `finding` if ``run`` has a new violation once it is ``healed``."""
         # Healing commits what the run has left open. The harm of a known bug would go unnoticed
         # there, and then look like a wrong answer.
         run.checks_answers = not run.checker.known.has_accepted
-        for witness in self._heal_repeatedly(run).promise_witnesses:
+        run = healed(run)
+        if run.violated is not None and not (run.stall and self._is_reported(run)):
+            if run.stall is not None:
+                self._stalls.add(run.checker.known.of_stall(run.stall))
+            if run.label not in self._ignored:
+                self.finding = run
+        for witness in run.promise_witnesses:
             if self.finding is None and witness.label not in self._promises:
                 self.finding = witness
                 self._promises.add(witness.label)
 
     def _heal_repeatedly(self, run: Run[MessageT]) -> Run[MessageT]:
-        """Heal and disturb ``run`` in turn, set `finding`, and return the run at the end."""
-        healed = self._healed
+        """Heal and disturb ``run`` in turn, and return the run at the end."""
         failed: NodeId | None = None
         while run.violated is None:
             choices: list[HealingWorkload] = ["none", *workloads(run)]
             (workload,) = self._chance.choices(choices, [WEIGHTS[name] for name in choices])
-            healing = heal(
-                run,
-                self._down(run, failed),
-                workload=workload,
-                is_reported=self._is_reported,
-                before_each=self._before_each,
-            )
-            healed.steps += healing.steps
+            healing = self._phase(run, self._down(run, failed), workload)
             run = healing.run
             if healing.undecided is not None:
-                healed.undecided[healing.undecided] += 1
                 return run
             if run.violated is None:
-                healed.phases += 1
                 leader = RunningCluster(run).leader()
                 if leader is None or self._chance.random() >= HEAL_AGAIN_SHARE:
                     return run
                 failed = self._disturb(run, leader)
-        if run.stall is not None:
-            if self._is_reported(run):
-                return run
-            self._stalls.add(run.checker.known.of_stall(run.stall))
-        if run.label not in self._ignored:
-            self.finding = run
         return run
+
+    def _phase(
+        self, run: Run[MessageT], down: frozenset[NodeId], workload: HealingWorkload
+    ) -> Healing[MessageT]:
+        """Run and count one healing phase."""
+        healing = heal(
+            run,
+            down,
+            workload=workload,
+            is_reported=self._is_reported,
+            before_each=self._before_each,
+        )
+        self._healed.steps += healing.steps
+        if healing.undecided is not None:
+            self._healed.undecided[healing.undecided] += 1
+        elif healing.run.violated is None:
+            self._healed.phases += 1
+        return healing
 
     def _is_reported(self, run: Run[MessageT]) -> bool:
         """Whether the stall of ``run`` adds nothing to the earlier ones. To wait out a frequent

@@ -47,7 +47,7 @@ func start(cluster Cluster) (Adapter, error) {
 		byID[id], hasPreVote = s, hasPreVote || s.config.PreVote
 	}
 	adapter := byID[1].declarations(hasPreVote)
-	adapter.Settings = o.declared
+	adapter.Settings, adapter.SimulationSpeed = o.declared, 60_000
 	adapter.NewServer = func(id uint64, snapshot Position) Server { return newServer(byID[id], cluster.Voters, snapshot) }
 	return adapter, nil
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import shutil
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import count
@@ -35,6 +35,7 @@ from model_check.oracle.adapter.replies import (
     ImpossibleReply,
     InitialState,
     InitOk,
+    SimulateOk,
     WideInitOk,
 )
 from model_check.oracle.adapter.requests import (
@@ -46,6 +47,7 @@ from model_check.oracle.adapter.requests import (
     NodeRequest,
     RepeatRequest,
     ResetRequest,
+    SimulateRequest,
     event_request,
     repeated_event,
 )
@@ -330,6 +332,25 @@ class Cluster(AdapterProcess):
                 requests.append(RepeatRequest(msg_id=next(self._msg_ids), node=node, events=parts))
                 positions.append(_REPEATED)
         return self._last_replies(requests, positions)
+
+    def simulate(
+        self, request: SimulateRequest, on_trace: Callable[[bytes], None] | None
+    ) -> SimulateOk:
+        """Number and send ``request``. ``on_trace`` gets the lines of its trace.
+
+        Raises:
+            AdapterFailed, Unanswered: as `exchange` does.
+        """
+        self._on_other_line = on_trace
+        try:
+            (reply,) = self.exchange([structs.replace(request, msg_id=next(self._msg_ids))])
+        finally:
+            self._on_other_line = None
+        if isinstance(reply, ErrorReply):
+            where = "a simulation made new servers, or repeated steps that had not failed before"
+            raise self.failed(f"error {reply.code} while {where}: {reply.text}", reply)
+        assert isinstance(reply, SimulateOk)
+        return reply
 
     def _last_replies(
         self, requests: list[NodeRequest], positions: list[int]

@@ -9,7 +9,7 @@ import subprocess
 import time
 from codecs import BOM_UTF8
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import IO
 
@@ -112,6 +112,8 @@ class AdapterProcess:
         self._requests: Sequence[AnyRequest] = ()
         self._exchanged: list[tuple[bytes, bytes]] = []
         """The requests of the last exchange and their replies, as they were written."""
+        self._on_other_line: Callable[[bytes], None] | None = None
+        """Takes the lines that are no replies, while such lines are allowed."""
         self._unwritten = bytearray()
         self._unread = bytearray()
         self._stderr_tail: deque[bytes] = deque([b""], maxlen=STDERR_LINES)
@@ -134,6 +136,9 @@ class AdapterProcess:
         for position, request in enumerate(requests):
             text = written[position]
             line = self._read_line(position, text)
+            while self._on_other_line and not looks_like_reply(line):
+                self._on_other_line(line)
+                line = self._read_line(position, text)
             self._exchanged.append((text, line))
             try:
                 if is_too_deep(line, MAX_OPAQUE_NESTING):

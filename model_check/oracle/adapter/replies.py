@@ -29,6 +29,7 @@ from model_check.oracle.adapter.declarations import (
     check_features,
 )
 from model_check.oracle.adapter.settings import SettingPart, check_settings
+from model_check.oracle.adapter.simulation import ReturnedRun
 from model_check.oracle.adapter.states import StatePart
 from model_check.oracle.wire.events import (
     published_stem,
@@ -140,6 +141,8 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     settings: list[SettingPart] = []
     events: tuple[EventDeclaration, ...] = ()
     promises: tuple[LibraryPromise, ...] = ()
+    simulation_speed: Annotated[int, Meta(ge=0, le=1_000_000)] = 0
+    """About how many steps ``simulate`` takes in a second; 0 without that request."""
     states: list[InitialState]
 
     def __post_init__(self) -> None:
@@ -238,6 +241,14 @@ class CrashOk(AdapterReply, frozen=True, kw_only=True, tag="crash_ok"):
     """The server is down."""
 
 
+class SimulateOk(AdapterReply, frozen=True, kw_only=True, tag="simulate_ok"):
+    """The adapter has taken random runs by itself."""
+
+    steps: Natural
+    runs: Natural
+    returned: list[ReturnedRun]
+
+
 class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
     """The request failed."""
 
@@ -270,7 +281,7 @@ if TYPE_CHECKING:
     AnyEventReply: TypeAlias = EventReply
 else:
     AnyEventReply = union_of(ResetOk, RepeatOk, DeliverOk, CustomOk, *EVENT_REPLIES.values())
-AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | ErrorReply
+AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | SimulateOk | ErrorReply
 
 
 def looks_like_reply(line: bytes) -> bool:

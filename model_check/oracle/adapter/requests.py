@@ -18,6 +18,7 @@ from model_check.oracle.adapter.replies import (
     EventReply,
     ImpossibleReply,
 )
+from model_check.oracle.adapter.simulation import ActionPart, MixPart
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.events import (
@@ -27,6 +28,7 @@ from model_check.oracle.wire.events import (
 from model_check.oracle.wire.messages import message_in
 from model_check.oracle.wire.values import AgePart, Natural, NodeNumber
 from model_check.raft.custom_events import CustomEvent, DeclaredName, EventArgument, as_custom
+from model_check.raft.setup import NetworkName
 from raft_ref.event_kinds import EnvironmentEvent
 
 PROTOCOL_VERSION: Literal[1] = 1
@@ -141,7 +143,9 @@ def repeated_event(event: EnvironmentEvent) -> RepeatedEvent:
 
 if TYPE_CHECKING:
     _AnyRepeated: TypeAlias = RepeatedEvent
+    _OptionalEvent: TypeAlias = RepeatedEvent | None
 else:
+    _OptionalEvent = union_of(type(None), CustomAgain, *REPEATED_EVENTS.types.values())
     _AnyRepeated = union_of(DeliverAgain, CustomAgain, *REPEATED_EVENTS.types.values())
 
 
@@ -151,11 +155,42 @@ class RepeatRequest(NodeRequest, frozen=True, kw_only=True, tag="repeat"):
     events: list[_AnyRepeated]
 
 
+class SimulateRequest(AdapterRequest, frozen=True, kw_only=True, tag="simulate"):
+    """Take random runs on new servers, and return the surprising runs."""
+
+    seed: Natural
+    steps: Natural
+    forget: bool = False
+    """Whether the kinds of steps in earlier requests are forgotten."""
+    trace: bool = False
+    """Whether each move is printed before it is taken."""
+    min_surprise: float
+    snapshot: AgePart | UnsetType = UNSET
+    network: NetworkName
+    max_in_flight: Natural
+    scripts: tuple[tuple[ActionPart, ...], ...]
+    mixes: list[MixPart]
+
+
+class SimulatedMove(
+    Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
+):
+    """An event at a server, or the delivery or loss of the message with some number."""
+
+    node: NodeNumber
+    event: _OptionalEvent = None
+    deliver: Natural | None = None
+    lose: Natural | None = None
+    after: tuple[int, int, int, int] | None = None
+    """The server's term, last index and commit index, and the number of new messages."""
+
+
 if TYPE_CHECKING:
-    AnyRequest: TypeAlias = InitRequest | NodeRequest
+    AnyRequest: TypeAlias = InitRequest | SimulateRequest | NodeRequest
 else:
     AnyRequest = union_of(
         InitRequest,
+        SimulateRequest,
         ResetRequest,
         RepeatRequest,
         DeliverRequest,
@@ -192,7 +227,7 @@ def decode_reply(line: bytes, request: AnyRequest) -> AnyReply:
         AdapterProtocolError: if it is not.
     """
     number = _NUMBER.search(line)
-    if number is None or int(number[1]) != request.msg_id:
+    if number is None or int(number[1]) != request.msg_id or type(request) is SimulateRequest:
         return _decoded(line, request)
     key = type(request), line[: number.start(1)], line[number.end(1) :]
     known = _KNOWN_REPLIES.get(key)

@@ -195,12 +195,12 @@ def decode_action(part: ScheduledAction, servers: int) -> ForeignAction:
 
 def _decode_event(part: EventPart, servers: int) -> ForeignEvent:
     if not isinstance(part, CustomPart):
-        return _within(_EVENTS.event(part), servers)
-    like = None if part.like is UNSET else _within(REPEATED_EVENTS.event(part.like), servers)
+        return within_cluster(_EVENTS.event(part), servers)
+    like = None if part.like is UNSET else within_cluster(REPEATED_EVENTS.event(part.like), servers)
     return custom_event(part.name, None if part.argument is UNSET else part.argument, like)
 
 
-def _within(event: EnvironmentEvent, servers: int) -> EnvironmentEvent:
+def within_cluster(event: EnvironmentEvent, servers: int) -> EnvironmentEvent:
     """``event``, once it is checked against a cluster of this many ``servers``."""
     kind = kind_of(event)
     argument = kind.argument_of(event)

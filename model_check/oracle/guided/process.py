@@ -40,7 +40,7 @@ class SharedProcess:
                 if self.failed is None or isinstance(failed, AgeRefused | OptionsRefused):
                     raise
         # A server that has failed may have damaged a process that still runs.
-        self._replace()
+        self.replace()
         self._prepare(age, settings)
         return work()
 
@@ -63,7 +63,7 @@ class SharedProcess:
                 raise
             # The Raft may be at fault, and a run from a lower age may show how.
             self.note_failed_start(failed.reason, settings)
-            self._replace()
+            self.replace()
             return None
 
     def note_failed_start(self, reason: str, settings: ChosenSettings) -> None:
@@ -71,7 +71,8 @@ class SharedProcess:
         options = f" (with the options {' '.join(map('='.join, settings))})" if settings else ""
         self.failed_start = self.failed_start or reason + options
 
-    def _replace(self) -> None:
+    def replace(self) -> None:
+        """End the process, and start another."""
         self.generation += 1
         self.cluster.discard()
         self.cluster, self.failed = self._adapter.start(), None

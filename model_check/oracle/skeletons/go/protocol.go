@@ -80,6 +80,10 @@ type Adapter struct {
 	Events   []CustomEvent `json:"events,omitempty"`
 	Promises []Promise     `json:"promises,omitempty"`
 
+	// SimulationSpeed is about how many steps the servers take in a second. It scales the simulated
+	// runs. The default is 10,000, and a negative number turns them off.
+	SimulationSpeed int `json:"simulation_speed,omitempty"`
+
 	// NewServer returns a server whose disk has only the snapshot and its term. Both numbers are 0,
 	// unless Reports lists "initial_snapshot".
 	NewServer func(id uint64, snapshot Position) Server `json:"-"`
@@ -353,7 +357,7 @@ type AdapterError string
 func Serve(start func(Cluster) (Adapter, error)) {
 	in, out := bufio.NewReaderSize(os.Stdin, 1<<16), bufio.NewWriterSize(os.Stdout, 1<<16)
 	os.Stdout = os.Stderr // for all other output
-	d := dispatcher{start: start}
+	d := dispatcher{start: start, out: out}
 	for {
 		line, err := in.ReadBytes('\n')
 		if err == io.EOF && len(line) == 0 {
@@ -433,6 +437,18 @@ type dispatcher struct {
 	adapter  Adapter
 	provided map[string]bool
 	servers  map[uint64]Server
+	out      *bufio.Writer
+}
+
+// answerSimulate is set by simulation.go, without which an adapter works, too.
+var answerSimulate func(d *dispatcher, r *request, line []byte) []byte
+
+// emit writes a line at once, ahead of the reply.
+func (d *dispatcher) emit(line []byte) {
+	d.out.Write(append(line, '\n')) // Flush repeats its error
+	if err := d.out.Flush(); err != nil {
+		log.Fatal(err)
+	}
 }
 
 type locatedPanic string
@@ -479,6 +495,8 @@ func (d *dispatcher) answer(line []byte) (reply []byte) {
 	switch {
 	case r.Type == "init":
 		return d.init(r)
+	case r.Type == "simulate" && d.adapter.SimulationSpeed > 0:
+		return answerSimulate(d, r, line)
 	case d.servers[r.Node] == nil:
 		return r.failed(codeMalformed, "no server ", r.Node)
 	case r.Type == "crash": // nothing happens to a server until its restart
@@ -510,6 +528,11 @@ func (d *dispatcher) init(r *request) []byte {
 	}
 	adapter.Unobservable, adapter.Unsupported = orEmpty(adapter.Unobservable), orEmpty(adapter.Unsupported)
 	adapter.Reports = append(adapter.Reports, "repeat")
+	if answerSimulate == nil || adapter.SimulationSpeed < 0 {
+		adapter.SimulationSpeed = 0
+	} else if adapter.SimulationSpeed == 0 {
+		adapter.SimulationSpeed = 10_000
+	}
 	d.adapter, d.provided, d.servers = adapter, adapter.provided(), map[uint64]Server{}
 	reply := initReply{replyHeader: r.ok(), Adapter: adapter}
 	for _, setting := range adapter.Settings {

@@ -1,0 +1,145 @@
+"""The scripts and rates by which an adapter chooses the moves of its own random runs.
+
+A run is a sequence of randomly drawn *scripts*. Most have one action, such as a command to the
+leader. The longer scripts set up states that single actions seldom reach, such as a follower that
+needs a snapshot. Each is about one *chosen* server. As in swarm testing, each run has its own *mix*
+of weights, many of which are zero.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from random import Random
+from typing import TypeAlias
+
+from model_check.drive.choosers.custom import SUBSET_SIZES
+from model_check.findings.stall import HealingWorkload
+from model_check.oracle.adapter.simulation import ActionPart, ActionTarget, MixPart
+from model_check.raft.custom_events import EventDeclaration
+
+SimulationScript: TypeAlias = tuple[ActionPart, ...]
+
+
+def _at_once(do: str, at: ActionTarget = "chosen") -> SimulationScript:
+    """Return an action whose messages are still in flight at the next action."""
+    return (ActionPart(do, at, "none"),)
+
+
+def _begun(do: str, at: ActionTarget = "chosen") -> SimulationScript:
+    """Return an action of whose messages a random number arrive."""
+    return (ActionPart(do, at, "some"),)
+
+
+def _settled(do: str, at: ActionTarget = "leader") -> SimulationScript:
+    """Return an action after which the cluster becomes quiet."""
+    return (ActionPart(do, at, "all"),)
+
+
+_LEADER, _FOLLOWER = _at_once("choose", "leader"), _at_once("choose", "follower")
+_ISOLATE, _COMMIT = _at_once("isolate"), _settled("propose")
+_REJOIN = _at_once("connect") + _begun("heartbeat_timeout", "leader")
+_REPLACE = _settled("elect", "other")
+_SNAPSHOT = _COMMIT + _settled("compact") + _REJOIN
+
+SCRIPTS: Mapping[SimulationScript, float] = {
+    # Clients and operators
+    _begun("propose", "leader"): 6,
+    _begun("propose"): 1,
+    _at_once("propose", "any_leader") * 2 + _begun("propose", "any_leader"): 1,
+    _begun("read", "any_leader"): 2,
+    _begun("read"): 2,
+    _begun("compact", "leader"): 2,
+    _begun("compact"): 1,
+    _begun("change", "leader"): 4,
+    _settled("change"): 2,
+    _begun("change"): 0.5,
+    _begun("transfer", "leader"): 1,
+    _begun("transfer"): 0.3,
+    _begun("custom"): 4,
+    _begun("custom", "leader"): 3,
+    # Timers
+    _begun("heartbeat_timeout", "any_leader"): 4,
+    _begun("elect", "other"): 2,
+    _begun("election_timeout"): 1.5,
+    _begun("contact_lost"): 0.5,
+    _begun("quorum_check", "any_leader"): 0.7,
+    _begun("transfer_timeout", "any_leader"): 0.3,
+    _begun("lease_expired", "any_leader"): 0.7,
+    # Faults, and their end
+    _begun("restart"): 1.5,
+    _ISOLATE: 1,
+    _at_once("mute"): 0.4,
+    _at_once("partition"): 0.4,
+    _REJOIN: 2,
+    _at_once("pause_disk"): 0.7,
+    _at_once("pause_apply"): 0.7,
+    _begun("resume"): 1.5,
+    _begun("release"): 2,
+    _begun("duplicate"): 2,
+    # Two requests overlap.
+    **{
+        _at_once(first, "leader") + _begun(second, "leader"): 0.3
+        for first in ("change", "read", "propose", "custom")
+        for second in ("change", "read", "transfer", "duplicate")
+    },
+    _at_once("custom") + _begun("duplicate"): 0.7,
+    _at_once("custom") + _begun("release"): 0.7,
+    # A leader is replaced, perhaps with entries that conflict with the next leader's (§5.3).
+    _LEADER + _ISOLATE + _REPLACE: 0.7,
+    **{
+        _LEADER + _ISOLATE + _begun(request) + _REPLACE + rejoin: 0.3
+        for request in ("propose", "change")
+        for rejoin in (_REJOIN, _SNAPSHOT)
+    },
+    # A follower needs a snapshot (§7), perhaps while its earlier work is pending.
+    _FOLLOWER + _ISOLATE + _COMMIT + _SNAPSHOT: 1.5,
+    **{
+        _FOLLOWER
+        + _at_once(pause)
+        + _settled(request)
+        + _ISOLATE
+        + _settled(request)
+        + _SNAPSHOT: 0.3
+        for pause in ("pause_disk", "pause_apply")
+        for request in ("propose", "change")
+    },
+}
+"""The usual weight of each script."""
+
+FRESH_MOVES, EXTENDING_MOVES = 45, 20
+"""The number of moves for each server in a new run, and in the extension of a run."""
+EXTENDING_SHARE = 0.5
+_WORKLOADS: Mapping[HealingWorkload | None, float] = {
+    None: 10,
+    "none": 3,
+    "all": 1,
+    "command": 1,
+    "change": 1,
+    "transfer": 0.5,
+}
+"""How often a run ends with each kind of fault-free phase, or with none."""
+
+
+def draw_mix(chance: Random, servers: int, events: Collection[EventDeclaration]) -> MixPart:
+    """Return the rates of one run, on this many ``servers`` with these custom ``events``."""
+    factors = chance.choices((0, 0, 1, 1, 4), k=len(SCRIPTS))
+    factors[0] = factors[0] or 0.25  # some script must have a weight
+    share = chance.choice((0, *SUBSET_SIZES)) / (sum(event.weight for event in events) or 1)
+    extends = chance.random() < EXTENDING_SHARE
+    return MixPart(
+        scripts=[weight * factor for weight, factor in zip(SCRIPTS.values(), factors, strict=True)],
+        # A listed event is seldom possible, so it does not crowd out the others.
+        events=[
+            int(chance.random() < event.weight * (0.4 if event.listed_only else share))
+            for event in events
+        ],
+        length=servers * (EXTENDING_MOVES if extends else FRESH_MOVES),
+        extends=extends,
+        delivery=chance.choice((0.6, 0.8, 0.9, 0.97)),
+        reordering=chance.choice((0, 0.1, 0.5)),
+        delay=chance.choice((0, 0, 0.03, 0.15)),
+        writing=chance.choice((0.15, 0.5, 0.9)),
+        curiosity=chance.choice((0, 0.2, 0.5)),
+        custom=chance.choice((0, 0.02, 0.06, 0.15)),
+        workload=chance.choices([*_WORKLOADS], [*_WORKLOADS.values()])[0],
+    )

@@ -1,0 +1,115 @@
+"""A search that lets the adapter simulate runs, and checks the most surprising of them in full.
+
+The adapter gives each returned run a *surprise*: roughly, how many steps in the same context had
+shown nothing new before. A crash, a broken promise or a stall is *suspect*, and is replayed at once.
+Other runs wait, since more surprising runs may follow, and the steps for replays are limited.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from math import ceil
+from typing import NamedTuple
+
+from model_check.drive.guided.continuing import ContinuingSearch
+from model_check.drive.guided.extent import extent_of, greatest
+from model_check.drive.guided.large import Stratum
+from model_check.drive.run import Run
+from model_check.oracle.adapter.replies import InitOk
+from model_check.oracle.adapter.requests import SimulateRequest
+from model_check.oracle.adapter.simulation import ReturnedRun
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.simulation.mixes import SCRIPTS, draw_mix
+from model_check.oracle.simulation.replay import replayed_moves
+from model_check.oracle.simulation.requests import SimulationRequests
+from model_check.oracle.wire.messages import ForeignMessage
+from model_check.oracle.wire.values import age_part
+from model_check.raft.check import Setup
+
+REQUEST_STEPS = 5_000
+"""The steps of one request, all of whose runs have the same settings."""
+MIXES = 12
+"""The number of mixes in one request, which its runs take in turn."""
+SUSPECT = 1e9
+"""The surprise above which a run is suspect."""
+MIN_SURPRISE = 20.0
+"""The surprise below which no run is returned. Guided runs check the common kinds of steps."""
+MOST_WAITING = 150
+"""The number of runs that wait for a replay. The least surprising are dropped."""
+
+
+def can_simulate(init: InitOk, space: Setup) -> bool:
+    """Return whether an adapter offers simulations, and its runs can be verified in ``space``.
+    They need the main fields of a state, and a network that can lose messages."""
+    is_observable = init.provided >= {"current_term", "role", "log", "commit_index"}
+    return bool(init.simulation_speed) and is_observable and (space.loss or space.network != "fifo")
+
+
+class _WaitingRun(NamedTuple):
+    returned: ReturnedRun
+    servers: AdapterServers
+
+
+class SimulationSearch(ContinuingSearch[ForeignMessage]):
+    """Has ``servers`` simulate this many steps. The base class collects the violations."""
+
+    _servers: AdapterServers
+
+    def __init__(
+        self, servers: AdapterServers, seed: str, before_each: Callable[[], None], simulated: int
+    ) -> None:
+        super().__init__(servers, seed, before_each)
+        self._simulated, self._requests = simulated, SimulationRequests()
+        self._waiting: list[_WaitingRun] = []
+        """The most surprising run is last."""
+
+    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[ForeignMessage]]:
+        """Yield the replayed runs, which have about this many ``steps``, or twice as many if that
+        many runs are suspect."""
+        count, waiting = ceil(self._simulated / REQUEST_STEPS), self._waiting
+        for done in range(1, count + 1):
+            self._simulate()
+            while waiting:
+                share = 2 if waiting[-1].returned.surprise > SUSPECT else done / count
+                if self.coverage.steps >= share * steps:
+                    break
+                yield self._replay(*waiting.pop())
+
+    def _simulate(self) -> None:
+        """Send one request with drawn settings, and add the returned runs to the waiting runs."""
+        self._before_each()
+        chance, waiting = self._chance, self._waiting
+        servers = self._servers.drawn(chance)
+        size, events = len(servers.initial), servers.custom_events.values()
+        is_full = len(waiting) >= MOST_WAITING // 2
+        request = SimulateRequest(
+            msg_id=0,
+            seed=chance.getrandbits(48),
+            steps=min(REQUEST_STEPS, self._simulated),
+            min_surprise=min(waiting[0].returned.surprise, SUSPECT) if is_full else MIN_SURPRISE,
+            snapshot=age_part(servers.setup.age),
+            network=servers.setup.network,
+            max_in_flight=servers.setup.max_in_flight,
+            scripts=(*SCRIPTS,),
+            mixes=[draw_mix(chance, size, events) for _ in range(MIXES)],
+        )
+        reply = self._requests.reply_to(request, servers)
+        self.coverage.simulated_steps += reply.steps
+        waiting += (_WaitingRun(returned, servers) for returned in reply.returned)
+        waiting.sort(key=lambda run: run.returned.surprise)
+        del waiting[:-MOST_WAITING]
+
+    def _replay(self, returned: ReturnedRun, servers: AdapterServers) -> Run[ForeignMessage]:
+        run, coverage = self._begin(servers).resume(), self.coverage
+        for move in replayed_moves(returned, run):
+            self._before_each()
+            run.take(move)
+            coverage.steps += 1
+            if run.violated is not None and not self._goes_on_after(run):
+                break
+        coverage.runs += 1
+        coverage.undecided |= run.checker.rules.undecided
+        coverage.extent = greatest([coverage.extent, extent_of(run, 0)])
+        if (phase := returned.heal) and self._healer and run.violated is None:
+            self._healer.heal_once(run, phase.without.intersection(run.nodes), phase.workload)
+        return run

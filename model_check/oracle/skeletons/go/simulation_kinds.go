@@ -1,0 +1,217 @@
+// Classifies the steps of a simulation, to tell which are surprising.
+//
+// A step has several kinds. Each is a context, such as "a leader commits", with an outcome, such as
+// "a quorum stores the entry, which is of the leader's term". No outcome counts as wrong here. A new
+// outcome is the more surprising, the more often its context has had the same few outcomes.
+
+package main
+
+// simSuspect is the surprise of a crash, a broken promise or a contradiction that is new.
+const simSuspect = 1e12
+
+type simContext struct{ steps, outcomes float64 }
+
+// simCounts says how often contexts and kinds have occurred. It outlasts a request.
+type simCounts struct {
+	contexts map[uint64]*simContext
+	kinds    map[uint64]int
+}
+
+func newSimCounts() *simCounts { return &simCounts{map[uint64]*simContext{}, map[uint64]int{}} }
+
+// ofSuspect counts a symptom, and returns its surprise. Two bugs may have one symptom, so the 4th,
+// 16th, 64th... occurrences are still a little surprising.
+func (c *simCounts) ofSuspect(symptom uint64) float64 {
+	c.kinds[symptom]++
+	switch count := c.kinds[symptom]; {
+	case count == 1:
+		return simSuspect
+	case count&(count-1) == 0 && count%3 == 1:
+		return 1e3
+	}
+	return 0
+}
+
+// simHash mixes numbers into one.
+func simHash(numbers ...uint64) uint64 {
+	hash := uint64(1)
+	for _, number := range numbers {
+		hash = (hash<<23 | hash>>41 + number) * 0x9e3779b97f4a7c15
+	}
+	return hash
+}
+
+// simText returns a hash of the first letters of a text. Digits are left out, since they are data.
+func simText(text string) (hash uint64) {
+	for i, letters := 0, 0; i < len(text) && letters < 40; i++ {
+		if text[i] >= 'A' {
+			hash, letters = hash*131+uint64(text[i]), letters+1
+		}
+	}
+	return hash
+}
+
+func simBits(flags ...bool) (bits uint64) {
+	for _, flag := range flags {
+		if bits <<= 1; flag {
+			bits++
+		}
+	}
+	return bits
+}
+
+func simOrder(a, b uint64) uint64 { return simBits(a < b, a > b) }
+
+func simMembership(members simMembers, id uint64) uint64 {
+	return simBits(members.voting().has(id), members.learners.has(id))
+}
+
+// simStep is a move with its effects.
+type simStep struct {
+	*simMove
+	before, now *simView
+	out         Outputs
+	messages    []*simMessage
+	rarest      uint64 // its rarest kind
+	count       int    // how often that has occurred
+}
+
+// trigger returns a hash of the server's role and the event; for a message, of its kind and term.
+func (step *simStep) trigger() uint64 {
+	role := simText(step.before.role)
+	if m := step.message; m != nil {
+		return simHash(role, m.kind, simOrder(m.term, step.before.term))
+	}
+	return simHash(role, simText(simStandard(&step.event).Type))
+}
+
+// observe counts one kind of a step. The reason names the family of its context.
+func (r *simRun) observe(step *simStep, reason string, context, outcome uint64) {
+	key := simHash(simText(reason), context)
+	kind, counted := simHash(key, outcome), r.counts.contexts[key]
+	if counted == nil {
+		counted = &simContext{}
+		r.counts.contexts[key] = counted
+	}
+	count := r.counts.kinds[kind] + 1
+	r.counts.kinds[kind] = count
+	if counted.steps++; count == 1 {
+		counted.outcomes++
+		r.offer(reason, counted.steps/counted.outcomes)
+	}
+	if step.count == 0 || count < step.count {
+		step.rarest, step.count = kind, count
+	}
+}
+
+// suspect counts a step that seems wrong.
+func (r *simRun) suspect(reason string, symptom uint64, step *simStep) {
+	r.offer(reason, r.counts.ofSuspect(simHash(simText(reason), symptom, simBits(step.before.leads))))
+}
+
+// offer makes the run so far a candidate for the reply.
+func (r *simRun) offer(reason string, surprise float64) {
+	if surprise >= r.MinSurprise {
+		r.bestLength = len(r.moves)
+	}
+	if surprise > r.best.Surprise {
+		r.best = simResult{Reason: reason, Surprise: surprise}
+	}
+}
+
+func (r *simRun) classify(step *simStep) {
+	r.classifyInCluster(step)
+	r.classifyChanges(step)
+	for _, message := range step.messages {
+		r.classifyMessage(step, message)
+	}
+	for _, broken := range step.out.Broken {
+		r.suspect("promise", simText(broken.Promise), step)
+	}
+}
+
+// fit returns a hash of how the entries that a message names relate to a server's log.
+func (v *simView) fit(m *simMessage) uint64 {
+	end := m.entry
+	if count := len(m.entries); count > 0 {
+		end = Position{end.Index + uint64(count), m.entries[count-1].Term}
+	}
+	return simHash(simOrder(end.Index, v.last.Index), simOrder(end.Term, v.last.Term),
+		simBits(v.holds(m.entry), v.holds(end), m.entry.Index < v.snapshot.Index, end.Index <= v.commit, m.commit > v.commit))
+}
+
+// circumstances returns hashes of a server's membership, of its pending work, and of its log.
+func (v *simView) circumstances(id uint64) [3]uint64 {
+	members := v.inForce
+	return [...]uint64{
+		simBits(members.voting().has(id), members.outgoing != 0, members.voting().size() == 1, v.latest != v.committed, members != v.committed, v.transferee != 0),
+		simBits(v.durable.term != v.term, !v.durable.holds(v.last), !v.holds(v.durable.last), v.durable.snapshot != v.snapshot, v.backlog > 0, len(v.due) > 0),
+		simBits(v.commit < v.last.Index, v.positionAt(v.commit).Term == v.term, v.last == v.snapshot, len(v.reads) > 0),
+	}
+}
+
+// classifyChanges observes what a step does to its server, in ever narrower contexts.
+func (r *simRun) classifyChanges(step *simStep) {
+	before, now, trigger := step.before, step.now, step.trigger()
+	ofTerm := simHash(simText(now.role), simOrder(now.term, before.term), simBits(now.vote != before.vote, now.vote == 0))
+	ofLog := simHash(simOrder(now.commit, before.commit), simOrder(now.snapshot.Index, before.snapshot.Index),
+		simBits(now.holds(before.last), before.holds(now.last)))
+	r.observe(step, "term", trigger, ofTerm)
+	r.observe(step, "log", trigger, ofLog)
+	answer := uint64(0)
+	if len(step.messages) > 0 {
+		answer = step.messages[0].kind
+	} else if count := len(now.waiting); count > 0 && (now.writes > before.writes || count > len(before.waiting)) {
+		answer = simMessageOf(now.waiting[count-1]).kind
+	}
+	if m := step.message; m != nil {
+		r.observe(step, "answer", simHash(trigger, before.fit(m)), simHash(ofLog, answer))
+		if !now.holds(before.last) {
+			r.observe(step, "truncation", m.kind, simBits(before.holds(m.entry), now.last.Term > before.last.Term, now.holds(before.positionAt(before.commit))))
+		}
+	}
+	effect := simHash(simText(now.role), simBits(now.last != before.last, now.commit != before.commit, answer != 0))
+	if step.event.Type == "custom" {
+		r.observe(step, "custom", simHash(trigger, simText(step.event.Name)), effect)
+	} else if step.message == nil || step.message.term >= before.term {
+		for i, circumstance := range before.circumstances(step.node) {
+			r.observe(step, "effect", simHash(trigger, uint64(i), circumstance), effect)
+		}
+	}
+	if now.inForce != before.inForce || now.latest != before.latest || now.snapshot != before.snapshot {
+		applied := now.membersAt(r.histories[step.node].applied)
+		r.observe(step, "members", 0, simBits(now.inForce == now.latest, now.inForce == applied, now.snapshot != before.snapshot, r.histories[step.node].applied < now.snapshot.Index))
+	}
+	if now.leads && now.latest != before.latest {
+		r.observe(step, "change", 0, simBits(before.latest != now.committed, now.positionAt(now.commit).Term == now.term,
+			before.latest.outgoing != 0, now.latest.outgoing != 0, (before.latest.voters^now.latest.voters).size() > 1))
+	}
+	if now.vote == step.node && now.term > before.term {
+		r.observe(step, "campaign", 0, simHash(simMembership(now.inForce, step.node), simText(before.role), simBits(now.inForce == now.committed, step.message != nil)))
+	}
+	if now.transferee != 0 {
+		r.observe(step, "transfer", 0, simHash(simMembership(now.inForce, now.transferee), simBits(now.last != before.last)))
+	}
+	if simStandard(&step.event).Type == "restart" {
+		stored := &before.durable
+		r.observe(step, "restart", 0, simHash(simOrder(now.term, stored.term), simBits(now.vote == stored.vote, now.holds(stored.last))))
+	}
+}
+
+// classifyMessage observes how a message that leaves relates to its sender's memory and disk.
+func (r *simRun) classifyMessage(step *simStep, m *simMessage) {
+	now, durable := step.now, &step.now.durable
+	isStored := m.entry.Index <= durable.last.Index && durable.holds(now.positionAt(m.entry.Index))
+	r.observe(step, "durability", m.kind, simBits(m.term > durable.term, m.term == now.term && !isStored))
+	if m.term < now.term { // it has waited for the disk
+		return
+	}
+	isOwn := m.entry.Term == 0 || now.holds(m.entry)
+	for i, entry := range m.entries {
+		index := m.entry.Index + uint64(i) + 1
+		term, number := now.entryAt(index)
+		isOwn = isOwn && (index <= now.snapshot.Index || term == entry.Term && number == simCommandNumber(entry))
+	}
+	r.observe(step, "content", m.kind, simBits(now.leads, isOwn, m.entry.Index > now.last.Index, m.commit > now.commit, m.entry.Term == 0 && m.entry.Index > 0))
+	r.observe(step, "receiver", m.kind, simBits(now.inForce.voting().has(m.To), now.inForce.voting().has(step.node)))
+}
