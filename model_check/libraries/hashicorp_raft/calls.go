@@ -151,13 +151,13 @@ func (node *life) write(site string, act func()) {
 // The caller holds mu.
 func (node *life) failure(method string, isPart bool) error {
 	rate := node.local.failure
-	if node.hasStoreErrors && !node.isFaultFree && isPart {
+	if node.hasStoreErrors && !node.isFaultFree && isPart || node.isRecovering {
 		rate = 0.15
 	}
-	if node.raft == nil && !node.isStarting || !chance(rate) {
+	if node.raft == nil && !node.isStarting && !node.isRecovering || !chance(rate) {
 		return nil
 	}
-	for range int(pick(0, 3)) { // further requests overtake the refusal
+	for count := pick(0, 3); count > 0 && !node.isRecovering; count-- { // further requests overtake the refusal
 		time.AfterFunc(between(0, 3*time.Millisecond), func() { locked(func() { node.propose(1) }) })
 	}
 	noteCondition("store error")

@@ -48,6 +48,7 @@ type life struct {
 	isStopping, isAskedToStop, hasStopped bool
 	isBootstrapping                       bool // it runs, but has yet to store its first entry, which no leader creates
 	isStarting                            bool // it is within NewRaft
+	isRecovering                          bool // it is within RecoverCluster
 	// delayed counts the server's goroutines that are paused in a call to the harness. At 0, the
 	// server is idle.
 	delayed  int
@@ -131,7 +132,7 @@ func (c *cluster) newLife(server int) *life {
 		inbox:  inbox{requests: make(chan raft.RPC, maxQueued)},
 		traffic: traffic{
 			answers: map[int]exchange{}, sent: map[int]int{}, received: map[position]bool{},
-			links: make([]link, len(c.lives)), failing: map[*raft.AppendEntriesRequest]bool{},
+			links: make([]link, len(c.lives)), failing: map[*raft.AppendEntriesRequest]bool{}, pipelines: map[*pipeline]bool{},
 		},
 		claims:     claims{commitIn: map[uint64]uint64{}, transfers: map[uint64]bool{}},
 		stepRecord: stepRecord{repeated: map[string]bool{}, termSources: map[uint64]string{}, leaderOf: map[uint64]int{}},
@@ -188,8 +189,9 @@ func (node *life) run(members raft.Configuration) {
 	}
 	if forced := d.forced; forced != nil {
 		d.forced = nil
-		must("RecoverCluster", raft.RecoverCluster(&config, newMachine(node), logs, stable, snapshots, link, *forced))
-		locked(func() { node.checkReleased("RecoverCluster/") })
+		node.recoverStores(*forced, func() error {
+			return raft.RecoverCluster(&config, newMachine(node), logs, stable, snapshots, link, *forced)
+		})
 	}
 	if copied := config; node.number%8 == 0 {
 		found, err := raft.GetConfiguration(&copied, newMachine(node), logs, stable, snapshots, link)

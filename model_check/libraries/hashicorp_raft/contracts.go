@@ -28,6 +28,25 @@ func (node *life) checkContracts() {
 	node.checkLogStore("InmemStore")
 	node.checkLogStore("LogCache")
 	node.checkOtherStores()
+	node.checkExistingState()
+}
+
+// checkExistingState checks that a term, an entry and a snapshot each count as state by themselves.
+func (node *life) checkExistingState() {
+	_, link := raft.NewInmemTransport("a")
+	for _, kind := range []string{"a term", "an entry", "a snapshot"} {
+		store, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
+		if kind == "a term" {
+			_ = store.SetUint64([]byte(termKey), 1)
+		} else if kind == "an entry" {
+			_ = store.StoreLog(&raft.Log{Index: 1, Term: 1})
+		} else if sink, err := snapshots.Create(raft.SnapshotVersionMax, 1, 1, raft.Configuration{}, 1, link); err == nil {
+			_ = sink.Close()
+		}
+		if hasState, _ := raft.HasExistingState(store, store, snapshots); !hasState {
+			node.breaksAlways(storedState, "HasExistingState", "gets false from HasExistingState for stores with %v", kind)
+		}
+	}
 }
 
 // An idleMachine is a state machine that is never called.

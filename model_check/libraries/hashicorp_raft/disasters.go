@@ -115,6 +115,26 @@ func (node *life) forceMembers() {
 	node.awaitState(recoversCluster, forced, values)
 }
 
+// recoverStores repeats a call of RecoverCluster while the stores fail, as an operator does, and checks
+// what they hold after its success.
+func (node *life) recoverStores(forced raft.Configuration, call func() error) {
+	var err error
+	var failures int
+	end := node.disk.end()
+	for isRepeated := true; isRepeated; {
+		locked(func() { node.isRecovering, failures = true, node.failures })
+		err = call()
+		locked(func() { node.isRecovering, isRepeated = false, err != nil && node.failures > failures })
+	}
+	must("RecoverCluster", err)
+	locked(func() {
+		if found, _ := node.disk.members(); describe(found) != describe(forced) || node.disk.end().index < end.index {
+			node.breaks(recoversCluster, "stores", "ends RecoverCluster with %v up to %v, instead of %v up to %v", describe(found), node.disk.end(), describe(forced), end)
+		}
+		node.checkReleased("RecoverCluster/")
+	})
+}
+
 // awaitState checks that all members come to have these members and values, and agree on all other
 // values, also after a write and a restart.
 func (c *cluster) awaitState(promised promise, members raft.Configuration, values map[string]string) {

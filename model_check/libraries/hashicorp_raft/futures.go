@@ -102,6 +102,9 @@ func (node *life) shutDown(downtime time.Duration) {
 		if node.hasStopped = true; err != nil || node.transportCloses != 1 {
 			node.breaks(shutdownWaits, "transport", "ends Shutdown with %v, and has closed its transport %d times", err, node.transportCloses)
 		}
+		if count := len(node.pipelines); count > 0 {
+			node.breaks(shutdownWaits, "pipeline", "ends Shutdown, but has not closed %d pipelines", count)
+		}
 		if chance(0.3) && !node.isRewritten {
 			node.callAll()
 		}

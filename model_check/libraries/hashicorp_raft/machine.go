@@ -40,6 +40,9 @@ func (s *frozenState) Persist(sink raft.SnapshotSink) error {
 		stored.isLocal = true
 	}
 	if _, err := io.WriteString(sink, asJSON(s.state)); err != nil {
+		if s.node.isRecovering { // this is the duty of Persist, but a running server also does it
+			_ = sink.Cancel()
+		}
 		return err
 	}
 	err := sink.Close()

@@ -17,7 +17,7 @@
 //	messages.go   writes the wire, and steps.go the steps that the specification checks
 //	checks.go     the rules that neither shows; entries.go has all entries of the run
 //	promises.go   the library's own promises; see status.go, timers.go, refusals.go, contracts.go
-//	recovery.go   progress after the faults; stalls.go and stacks.go explain a lack of it
+//	recovery.go   progress after the faults, with service.go; stalls.go and stacks.go explain a stall
 //	disasters.go  Restore and RecoverCluster
 //	findings.go   reports violations
 package main

@@ -203,6 +203,11 @@ type change struct {
 	outcome map[memberStatus]memberStatus
 }
 
+// versionsOf has the first and last protocol version that has each call of the membership API.
+var versionsOf = map[string][2]raft.ProtocolVersion{
+	"AddPeer": {0, 2}, "RemovePeer": {0, 2}, "AddVoter": {2, 3}, "RemoveServer": {2, 3}, "AddNonvoter": {3, 3}, "DemoteVoter": {3, 3},
+}
+
 // changeMembers asks this server to add, demote or remove a server.
 func (node *life) changeMembers(server int) {
 	r, id, address := node.raft, idOf(server), addressOf(server)
@@ -237,12 +242,27 @@ func (node *life) changeMembers(server int) {
 			{"RemovePeer", func() raft.IndexFuture { return r.RemovePeer(address).(raft.IndexFuture) }, changes[len(changes)-1].outcome},
 		}[random.Intn(2)]
 	}
+	members, index := node.disk.members()
+	began, failures := time.Now(), node.failures
+	version, versions := node.config.ProtocolVersion, versionsOf[chosen.name]
+	isSupported := versions[0] <= version && version <= versions[1]
+	leavesVoter := chosen.outcome[voter] == voter || !slices.Equal(votersOf(members), []int{server})
+	isValid := isSupported && leavesVoter && (after == 0 || after == index)
 	node.begin(func() error {
 		term := r.CurrentTerm()
 		future, err := ask(node, chosen.name, timeout, chosen.call)
 		locked(func() {
-			if err == nil && !node.isDown && r.CurrentTerm() == term {
+			_, latest := node.disk.members()
+			hasLed := node.role == raft.Leader && node.roleSince.Before(began) && !node.isStopping
+			switch {
+			case node.isDown || r.CurrentTerm() != term:
+			case err == nil && !isSupported:
+				node.breaks(invalidRequests, chosen.name, "accepts "+chosen.name+" with protocol version %d", version)
+			case err == nil:
 				node.checkChange(chosen, server, address, after, position{future.Index(), term})
+			case err == raft.ErrEnqueueTimeout || err == raft.ErrLeadershipTransferInProgress:
+			case isValid && hasLed && latest == index && node.failures == failures:
+				node.breaks(validChanges, chosen.name, "leads, but answers "+chosen.name+" of server %d with %q", server, err)
 			}
 		})
 		return err

@@ -60,6 +60,7 @@ func (t transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress)
 	}
 	p.close = sync.OnceFunc(func() { close(p.closed) })
 	p.handled <- true
+	locked(func() { t.node.pipelines[p] = true })
 	go p.receive()
 	return p, nil
 }
@@ -67,6 +68,7 @@ func (t transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress)
 func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.done }
 
 func (p *pipeline) Close() error {
+	locked(func() { delete(p.node.pipelines, p) })
 	p.close()
 	return nil
 }

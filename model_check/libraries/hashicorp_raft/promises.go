@@ -22,8 +22,8 @@ var (
 		"A call with a timeout waits that long to be started, and no longer."}
 	shutdownEnds = promise{"shutdown-ends", "progress", "api.go, Raft.Shutdown",
 		"Shutdown stops the background routines, and its future then ends."}
-	shutdownWaits = promise{"shutdown-waits", "minor", "api.go, Raft.Shutdown; transport.go, WithClose",
-		"When the future of Shutdown ends, the background routines have exited, and the transport is closed."}
+	shutdownWaits = promise{"shutdown-waits", "minor", "api.go, Raft.Shutdown; transport.go, WithClose and AppendPipeline",
+		"When the future of Shutdown ends, the background routines have exited, and the transport and its pipelines are closed."}
 	shutdownIgnores = promise{"shutdown-ignores-requests", "minor", "raft.go, Raft.processHeartbeat",
 		"A server that is shut down ignores heartbeats."}
 	shutdownIsFinal = promise{"shutdown-is-final", "minor", "state.go, Shutdown",
@@ -34,6 +34,8 @@ var (
 		"A transfer succeeds only at a leader, and only if that gives up its leadership."}
 	invalidRequests = promise{"invalid-request", "minor", "api.go, the Err values and each call; configuration.go, Configuration",
 		"A request that is invalid, or that the protocol version lacks, returns an error."}
+	validChanges = promise{"valid-change", "progress", "api.go, Raft.AddVoter and the calls after it",
+		"A leader makes a membership change that leaves a voter, unless prevIndex names another configuration."}
 	validatesConfig = promise{"validates-config", "minor", "config.go, ValidateConfig",
 		"Unusable settings are refused, and usable ones are accepted."}
 	reloadsConfig = promise{"reload-config", "minor", "api.go, Raft.ReloadConfig",
@@ -74,6 +76,8 @@ var (
 		"A voting follower attempts an election when it has had no leader and given no vote for HeartbeatTimeout, and not before."}
 	electionTimeout = promise{"election-timeout", "minor", "config.go, Config.ElectionTimeout",
 		"A candidate attempts another election after ElectionTimeout, and not before."}
+	leaderLease = promise{"leader-lease", "minor", "config.go, Config.LeaderLeaseTimeout",
+		"A leader's lease lasts for LeaderLeaseTimeout after its contact with a quorum."}
 	sendsHeartbeats = promise{"sends-heartbeats", "minor", "replication.go, Raft.heartbeat",
 		"A leader sends heartbeats so often that a follower does not time out."}
 	commitTimeout = promise{"commit-timeout", "minor", "config.go, Config.CommitTimeout",
@@ -88,6 +92,8 @@ var (
 		"A request has its sender's protocol version, ID and address, the last also in the deprecated field."}
 	grantsVotes = promise{"grants-votes", "minor", "raft.go, Raft.requestVote and Raft.requestPreVote; Figure 2 of the paper",
 		"Unless it knows another leader, a server takes a later term from a member's RequestVote, and grants a free vote or a pre-vote to an up-to-date voter."}
+	heedsLaterTerm = promise{"heeds-later-term", "minor", "replication.go, Raft.handleStaleTerm; Figure 2 of the paper",
+		"A leader or candidate gives up its term when the reply to its entries, snapshot or RequestVote has a later one."}
 	takesEntries = promise{"takes-entries", "minor", "raft.go, Raft.appendEntries; Figure 2 of the paper",
 		"A server accepts a request of the current leader if it has the previous entry."}
 	reportsErrors = promise{"rpc-errors", "minor", "transport.go, RPCResponse; config.go, ProtocolVersion and SnapshotVersion",

@@ -11,7 +11,6 @@ package main
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -27,7 +26,8 @@ const progress = "Progress"
 // recover checks one goal after the other, and reports whether all are reached.
 func (c *cluster) recover() bool {
 	isRecovered := c.surviveOutage() && c.awaitShutdowns() && c.catchUp() && c.keepLeader() && c.awaitOpenCalls() &&
-		c.leadInTurn() && c.replaceLeader() && c.changeMember() && c.changeMember() && c.awaitOpenCalls() && c.restartAll()
+		c.leadInTurn() && c.serveOtherCalls() && c.replaceLeader() &&
+		c.changeMember() && c.changeMember() && c.awaitOpenCalls() && c.restartAll()
 	if isRecovered {
 		locked(func() { note("recovered", "") })
 	}
@@ -214,71 +214,6 @@ func (c *cluster) keepLeader() bool {
 	})
 }
 
-// leadInTurn hands the leadership to each voter, and awaits a write there.
-func (c *cluster) leadInTurn() bool {
-	if c.template.ProtocolVersion < 3 { // it has no transfers
-		return c.writeAtLeader()
-	}
-	var order []int
-	locked(func() {
-		for _, node := range c.leaders() {
-			order = append(append([]int{node.server}, order...), votersOf(node.members())...)
-		}
-	})
-	for _, server := range order {
-		if !c.writeAt(func(*life) int { return server }) {
-			return false
-		}
-	}
-	return true
-}
-
-func (c *cluster) writeAtLeader() bool {
-	return c.writeAt(func(leader *life) int { return leader.server })
-}
-
-// writeAt awaits a successful write at the server that choose names, given the present leader. It
-// first transfers the leadership there if necessary, and retries after errors.
-func (c *cluster) writeAt(choose func(leader *life) int) bool {
-	var leader *life
-	var done <-chan error
-	var isWrite bool
-	var next time.Time
-	key, problem := "no-answer", "no answer"
-	return c.await(func() bool {
-		select {
-		case err := <-done:
-			if err == nil && isWrite {
-				return true
-			}
-			if done, key, problem = nil, "no-error", "no error"; err != nil {
-				key, problem, next = err.Error(), err.Error(), time.Now().Add(unit)
-			}
-		default:
-		}
-		if found := c.soleLeader(); found != nil && (done == nil || leader.isDown) && time.Now().After(next) {
-			if leader, isWrite = found, choose(found) == found.server; isWrite {
-				done = leader.begin(leader.put)
-			} else {
-				done = leader.transferTo(choose(leader))
-			}
-		}
-		return false
-	}, func() {
-		named := strings.ReplaceAll(problem, "%", "%%")
-		switch {
-		case leader == nil:
-			c.explainNoLeader()
-		case problem == raft.ErrLeadershipTransferInProgress.Error():
-			leader.reportSymptom(progress, "stuck-transfer", "stuck transfer", "leads, but answers every call with: leadership transfer in progress")
-		case isWrite:
-			leader.report(progress, "write-fails/"+key, "leads term %d, but takes no write: "+named, leader.raft.CurrentTerm())
-		default:
-			leader.report(progress, "transfer-fails/"+key, "cannot transfer its leadership to server %d: "+named, choose(leader))
-		}
-	})
-}
-
 // replaceLeader cuts off the leader with its non-voters. It must step down, and a bare majority must
 // go on. Often one voter of that majority has just missed a write, and may have timed out.
 func (c *cluster) replaceLeader() bool {
@@ -302,20 +237,45 @@ func (c *cluster) replaceLeader() bool {
 		return false
 	}
 	time.Sleep(rest)
+	c.restartFromSnapshots(old)
 	locked(func() {
 		c.reconnect()
 		noteCondition("minority down")
 		c.keepAway(append(learnersOf(old.members()), old.server)...)
 		c.keepMinorityAway(random.Perm(len(c.lives)))
+		if learners := learnersOf(old.members()); len(learners) > 0 { // they get a change that is then undone
+			old.changeMembers(learners[0])
+		}
 	})
 	isReplaced := c.await(
 		func() bool { return old.raft.State() != raft.Leader || old.isDown || !c.away[old.server] },
 		func() {
 			old.report("QUORUM-CHECK", "isolated-leader-stays", "still leads, although no voter has answered it for %v", progressTimeout())
 		},
-	) && c.writeAtLeader()
+	) && c.writeAtLeader() && c.verifyLeader()
 	locked(c.reconnect)
 	return isReplaced && c.catchUp()
+}
+
+// restartFromSnapshots makes the present followers take a snapshot and restart, in runs in which that
+// leaves their logs empty. They must then vote by their snapshots.
+func (c *cluster) restartFromSnapshots(leader *life) {
+	if !c.hasRestarts || c.template.TrailingLogs > 0 {
+		return
+	}
+	forFollowers := func(do func(*life)) {
+		locked(func() {
+			for server, node := range c.lives {
+				if node != leader && c.isUp(server) && !c.away[server] {
+					do(node)
+				}
+			}
+		})
+		time.Sleep(unit / 20)
+	}
+	time.Sleep(2 * c.template.CommitTimeout) // for them to apply all entries
+	forFollowers(func(node *life) { node.begin(node.takeSnapshot) })
+	forFollowers(func(node *life) { c.restart(node.server, 0) })
 }
 
 // changeMember asks for a change, and awaits a stable cluster after it. The server that it concerns

@@ -95,6 +95,9 @@ func (node *life) arrive(sent *exchange) (*delivery, raft.RPC) {
 	}
 	rpc := raft.RPC{Command: sent.request, RespChan: request.responses}
 	record("deliver", `"id":%d,"call":%d,"life":%d`, sent.id, request.call, node.number)
+	if sent.method != requestPreVote {
+		node.seenTerm = max(node.seenTerm, sent.term)
+	}
 	switch command := sent.request.(type) {
 	case *raft.TimeoutNowRequest:
 		node.timeoutNows++

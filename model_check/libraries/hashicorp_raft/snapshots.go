@@ -18,11 +18,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// displaced is the kind of the event in which a store deletes a snapshot that has just arrived.
+const displaced = "displaced"
+
 var errNoSnapshot = errors.New("there is no such snapshot")
 
 // A snapshotStore behaves as FileSnapshotStore does: a snapshot exists once its sink is closed, the
-// list is ordered by term, index and age, and only the first few are retained. Unlike there, one
-// that is being installed can be opened even if newer ones have displaced it.
+// list is ordered by term, index and age, and only the first few are retained.
 type snapshotStore struct{ node *life }
 
 // A snapshot is a stored snapshot, and also the raft.SnapshotSink through which it is written.
@@ -78,9 +80,8 @@ func (s snapshotStore) Open(id string) (meta *raft.SnapshotMeta, data io.ReadClo
 	node := s.node
 	err = errNoSnapshot
 	node.enter("Open", 0, func() {
-		for place, stored := range node.disk.snapshots {
-			isNew := node.handling != nil && node.handling.stored == stored
-			if stored.meta.ID == id && (place < node.retained || isNew) {
+		for _, stored := range node.retainedSnapshots() {
+			if stored.meta.ID == id {
 				node.opened = stored
 				if err = node.loadFailure("Open"); err == nil {
 					node.openReaders++
@@ -95,8 +96,16 @@ func (s snapshotStore) Open(id string) (meta *raft.SnapshotMeta, data io.ReadClo
 // loadFailure is failure for a call that loads the last opened snapshot. NewRaft then tries an older
 // one, and panics on purpose unless the log reaches back to that, so it gets no error in that case.
 func (node *life) loadFailure(method string) error {
-	if !node.isStarting {
-		return node.failure(method, false)
+	if node.isRecovering { // it would go on with an older snapshot, whatever the log holds
+		return nil
+	}
+	if request := node.handling; !node.isStarting {
+		installs := request != nil && request.stored == node.opened
+		err := node.failure(method, installs)
+		if err != nil && installs && chance(0.5) { // another leader finds the installation half done
+			node.isolate(request.from)
+		}
+		return err
 	}
 	if kept := node.retainedSnapshots(); kept[len(kept)-1] != node.opened {
 		for index := kept[len(kept)-1].meta.Index + 1; index <= node.opened.meta.Index; index++ {
@@ -174,7 +183,9 @@ func (s *snapshot) Close() (err error) {
 			return cmp.Or(cmp.Compare(b.meta.Term, a.meta.Term), cmp.Compare(b.meta.Index, a.meta.Index))
 		})
 		if node.highestIndex = max(node.highestIndex, s.meta.Index); !s.isLocal && node.handling != nil {
-			node.handling.stored = s
+			if node.handling.stored = s; !slices.Contains(node.retainedSnapshots(), s) {
+				node.remember(displaced, "loses that snapshot at once, since its store retains only later ones")
+			}
 		} else if d.use(s, true); node.raft != nil {
 			node.recordChange()
 		}
@@ -197,11 +208,11 @@ func (node *life) checkReleased(prefix string) {
 }
 
 // checkTrailing checks a deletion up to last. If that is the end of the log, it may also be a
-// truncation, or follow a restore.
+// truncation, or follow a restore, such as that in NewRaft.
 func (node *life) checkTrailing(last uint64) {
-	isCompaction := last < node.disk.last || node.handling == nil && !node.isRewritten
-	if least := node.lowest.TrailingLogs; isCompaction && last+least > node.highestIndex {
-		node.breaks(trailingLogs, "too-few", "compacts up to index %d of %d; TrailingLogs is %d", last, node.highestIndex, least)
+	isCompaction := last < node.disk.last || node.handling == nil && node.raft != nil && !node.isRewritten
+	if least := node.lowest.TrailingLogs; isCompaction && last+least > max(node.highestIndex, node.disk.last) {
+		node.breaks(trailingLogs, "too-few", "compacts up to index %d of %d; TrailingLogs is %d", last, node.disk.last, least)
 	}
 }
 

@@ -57,6 +57,10 @@ func (node *life) explainLag(leader *life) {
 		symptom, key, text = "snapshot loop", "snapshot-loop", "it installs snapshots again and again, and keeps a conflicting log"
 	case refuses && node.disk.hasCompacted(max(after, 1)) && after < node.disk.end().index:
 		symptom, key, text = "compacted follower", "compacted", "it refuses entries that follow one which it has compacted"
+	case has(displaced) && !node.disk.snapshots[0].isUsed:
+		symptom, key, text = "unrestored snapshot", "unrestored-snapshot", "its store drops each snapshot for a later one, which it has failed to restore"
+	case has(displaced):
+		key, text = "displaced-snapshot", "it tries to install a snapshot that it has passed, which its store drops at once"
 	case installs && refuses:
 		key, text = "refuses-after-snapshot", "it refuses the entries that follow its snapshot"
 	case installs:

@@ -113,6 +113,9 @@ func (node *life) noteRole(before raft.RaftState) {
 			node.breaks(shutdownOnRemove, "missing", "keeps running after it has committed its removal")
 		}
 	}
+	if before == raft.Leader && node.role == raft.Follower {
+		node.checkSteppedDown()
+	}
 	if node.role != raft.Candidate && (node.handling == nil || node.handling.method != timeoutNow) {
 		node.timeoutNow = ""
 	}
@@ -134,6 +137,7 @@ func (node *life) checkIdle() {
 	}
 	node.checkRemoved(members, index)
 	node.checkTimers(reported)
+	node.checkHeeded()
 	node.checkSnapshotDue()
 	node.checkReleased("")
 	node.checkNotices(reported)

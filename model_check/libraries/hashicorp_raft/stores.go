@@ -226,8 +226,8 @@ func (s stableStore) set(key string, value any, act func()) (err error) {
 		if node.isBetweenWrites, node.tearsVote = false, false; key != termKey {
 			node.storedAt, node.storedKey = time.Now(), key
 		}
-		if key == candidateKey && value == string(addressOf(node.server)) {
-			node.ownVote = node.disk.numbers[termKey]
+		if string(node.disk.values[candidateKey]) == string(addressOf(node.server)) { // in either order of the writes
+			node.ownVote = node.disk.numbers[voteTermKey]
 		}
 	})
 	return err

@@ -27,6 +27,7 @@ type clocks struct {
 	contactAt, votedAt, heardAt time.Time
 	votedFor                    int       // at votedAt
 	stoodAt, askedAt            time.Time // its last new term as a candidate, and its last request for a vote
+	oldRefusalAt                time.Time // the last refusal of a request that it has sent as the leader of an earlier term
 	// lowest and highest bound the values that the reloadable settings have had.
 	lowest, highest raft.ReloadableConfig
 	isReloaded      bool
@@ -42,7 +43,9 @@ type stream struct {
 // A link is what a server has exchanged with one peer.
 type link struct {
 	heartbeats, appends stream
-	heardAt             time.Time
+	// heardAt is the last time at which the library may have noted a contact, and confirmedAt the
+	// last at which it must have.
+	heardAt, confirmedAt time.Time
 	// lateAppends counts the exchanges of lateTerm after the server has stepped down.
 	lateTerm    uint64
 	lateAppends int
@@ -86,6 +89,55 @@ func (node *life) noteContact(request *delivery, isAccepted bool) {
 		if node.heardAt = time.Now(); isAccepted && (node.handling == request || node.delayed == 0) {
 			node.contactAt, node.contactTerm = latest(node.contactAt, request.takenAt), request.term
 		}
+	}
+}
+
+// noteReply notes the contact and the term of a reply. One in a pipeline may stay unread.
+func (node *life) noteReply(sent *exchange, got reply) {
+	its := &node.links[sent.to]
+	term, _ := outcomeOf(got.RPCResponse)
+	its.heardAt, node.seenTerm = time.Now(), max(node.seenTerm, term)
+	switch {
+	case sent.term < node.term && term > sent.term && !sent.isVote:
+		node.oldRefusalAt = time.Now()
+	case sent.isPipelined || got.Error != nil || sent.term != node.term || sent.method == requestPreVote:
+	case got.isAccepted && !sent.isVote:
+		its.confirmedAt = time.Now()
+	case term > sent.term && sent.method != heartbeat:
+		node.outdated = sent
+	}
+}
+
+// checkHeeded checks that an idle server has acted on a reply with a later term. It reads no more
+// votes once it has won, has begun a new round of pre-votes, or has failed to store its own vote.
+func (node *life) checkHeeded() {
+	sent := node.outdated
+	if sent == nil || sent.term != node.term {
+		return
+	}
+	countsVotes := node.role == raft.Candidate && node.preVoteTerm <= node.term && node.failures == 0
+	if sent.isVote && countsVotes || !sent.isVote && node.role == raft.Leader {
+		node.breaks(heedsLaterTerm, sent.method, "is still %v after a later term in the reply to its %v", node.role, sent.message)
+	}
+}
+
+// checkSteppedDown checks that a leader which becomes a follower has a reason: a later term, the
+// loss of its vote, a disturbance, or the end of its lease.
+func (node *life) checkSteppedDown() {
+	members, _ := node.disk.members()
+	if node.seenTerm > node.term || node.isStopping || statusOf(node.server, members) != voter || node.waited() <= 0 {
+		return
+	}
+	lease := node.config.LeaderLeaseTimeout
+	isHeard := func(server int) bool {
+		return server == node.server || time.Since(latest(node.ledAt, node.links[server].confirmedAt)) < lease && !node.hasRemoved(server)
+	}
+	switch {
+	case !isMajority(members, isHeard):
+	case time.Since(node.oldRefusalAt) == 0:
+		node.breaksAlways(leaderLease, "old-refusal", "gives up term %d because a request of an earlier term is refused", node.term)
+	default:
+		node.breaks(leaderLease, "early", "steps down, although a majority has answered it within %v", lease)
 	}
 }
 

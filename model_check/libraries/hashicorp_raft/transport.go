@@ -50,8 +50,12 @@ type traffic struct {
 	links        []link            // by peer
 	// failing has the routines whose last heartbeat has failed, by the request that each reuses.
 	failing                            map[*raft.AppendEntriesRequest]bool
-	blocked                            *pipeline // one whose replies the library has ceased to read
-	leftTerm                           uint64    // the last term in which its main loop is known to lead no more
+	blocked                            *pipeline          // one whose replies the library has ceased to read
+	pipelines                          map[*pipeline]bool // those that it has not closed
+	seenTerm                           uint64             // the highest of the messages that it has got
+	outdated                           *exchange          // its last request whose reply had a later term
+	preVoteTerm                        uint64             // the last for which it has asked for pre-votes
+	leftTerm                           uint64             // the last term in which its main loop is known to lead no more
 	snapshotsInFlight, transportCloses int
 }
 
@@ -96,13 +100,14 @@ func (t transport) SetHeartbeatHandler(handler func(raft.RPC)) {
 func (t transport) AppendEntries(id raft.ServerID, address raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
 	node := t.node
 	if request.Entries != nil || request.PrevLogEntry > 0 || request.LeaderCommitIndex > 0 {
+		locked(func() { node.checkAddress("entries", id, address, request.Term) })
 		err := node.call(id, request, nil, response)
 		if err == nil {
 			locked(func() { node.checkStopped(serverOf(id), request.Term) })
 		}
 		return err
 	}
-	locked(func() { node.checkAddress(id, address, request.Term) })
+	locked(func() { node.checkAddress("heartbeat", id, address, request.Term) })
 	err := node.call(id, request, nil, response)
 	locked(func() {
 		if err != nil {
@@ -130,22 +135,27 @@ func (node *life) checkStopped(peer int, term uint64) {
 	}
 }
 
-// checkAddress checks the address of a heartbeat, unless the peer was removed in this term: its old
-// routine may then still run.
-func (node *life) checkAddress(id raft.ServerID, address raft.ServerAddress, term uint64) {
+// checkAddress checks the address to which a leader sends a heartbeat, entries or a snapshot.
+func (node *life) checkAddress(kind string, id raft.ServerID, address raft.ServerAddress, term uint64) {
 	if !node.hasChanges || node.role != raft.Leader || term != node.term || node.waited() <= 0 {
 		return
 	}
 	for _, member := range node.members().Servers {
-		if member.ID == id && member.Address != address {
-			for e := node.tips[term]; e != nil && e.term == term; e = e.previous {
-				if statusOf(serverOf(id), e.members) == absent && statusOf(serverOf(id), e.previous.members) != absent {
-					return
-				}
-			}
-			node.breaks(updatesAddress, "heartbeat", "sends a heartbeat to %q instead of %q", address, member.Address)
+		if member.ID == id && member.Address != address && !node.hasRemoved(serverOf(id)) {
+			node.breaks(updatesAddress, kind, "sends its "+kind+" to %q instead of %q", address, member.Address)
 		}
 	}
+}
+
+// hasRemoved reports whether a leader has removed the peer in its term. The old routine for that
+// peer may then still run beside a new one.
+func (node *life) hasRemoved(peer int) bool {
+	for e := node.tips[node.term]; e != nil && e.term == node.term; e = e.previous {
+		if statusOf(peer, e.members) == absent && statusOf(peer, e.previous.members) != absent {
+			return true
+		}
+	}
+	return false
 }
 
 func (t transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, request *raft.RequestVoteRequest, response *raft.RequestVoteResponse) error {
@@ -165,12 +175,15 @@ func (t transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, request *r
 	return t.node.call(id, request, nil, response)
 }
 
-func (t transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, request *raft.InstallSnapshotRequest, response *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t transport) InstallSnapshot(id raft.ServerID, address raft.ServerAddress, request *raft.InstallSnapshotRequest, response *raft.InstallSnapshotResponse, data io.Reader) error {
 	snapshot, err := io.ReadAll(data)
 	if err != nil {
 		return err
 	}
-	locked(func() { t.node.snapshotsInFlight++ })
+	locked(func() {
+		t.node.checkAddress("snapshot", id, address, request.Term)
+		t.node.snapshotsInFlight++
+	})
 	defer locked(func() { t.node.snapshotsInFlight-- })
 	return t.node.call(id, request, snapshot, response)
 }
@@ -210,6 +223,9 @@ func (node *life) send(id raft.ServerID, request any, snapshot []byte) (sent *ex
 	locked(func() {
 		if asked = messageOf(request); asked.method == requestVote || asked.method == requestPreVote {
 			node.askedAt = time.Now()
+		}
+		if asked.method == requestPreVote {
+			node.preVoteTerm = asked.term
 		}
 	})
 	if asked.method == requestVote && !node.awaitOwnVote(asked.term) {
@@ -319,7 +335,7 @@ func (node *life) receive(sent *exchange, done <-chan any, response any) error {
 			return
 		}
 		record("return", `"call":%d`, got.call)
-		node.links[sent.to].heardAt = time.Now()
+		node.noteReply(sent, got)
 		if node.recordReply(sent, got); sent.isVote && !got.isAccepted {
 			node.remember("refused"+sent.method, "is refused %v by server %d", sent.message, sent.to)
 		}

@@ -15,8 +15,6 @@ from tests.support.libraries import report_on, run_on
 
 REPORTED = "concurrent-heartbeat", "stuck-transfer", "conflicting-snapshot"
 """Issues 695 to 697."""
-MISSED = "vote-ignores-snapshot", "follower-commits-members-early", "cache-keeps-deleted-entries"
-"""The planted bugs that 500 runs do not show."""
 
 
 def conform(library, place, *options):
@@ -77,7 +75,7 @@ def test_a_baseline_holds_for_another_seed(baseline):
     assert done.returncode == 0, done.stdout
 
 
-@pytest.mark.parametrize("mutant", [each for each in MUTANTS if each not in MISSED])
+@pytest.mark.parametrize("mutant", MUTANTS)
 def test_a_baseline_hides_no_planted_bug(mutant, baseline, tmp_path):
     source = edited_copy(tmp_path / "planted", [mutant])
     assert names(

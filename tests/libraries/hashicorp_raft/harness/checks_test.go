@@ -294,6 +294,21 @@ func TestOnlyANewRoleRestartsTheTimer(t *testing.T) {
 	}
 }
 
+func TestAFollowerWhoseStoreDropsTheLeadersSnapshot(t *testing.T) {
+	for isUsed, key := range map[bool]string{false: "lag/unrestored-snapshot", true: "lag/displaced-snapshot"} {
+		s, later := newScene(false), snapshotOf(position{3, 2}, 3, three, 1)
+		later.isUsed, s.b.retained, s.b.disk.snapshots = isUsed, 1, []*snapshot{later}
+		sent := snapshotOf(position{2, 2}, 2, three, 1)
+		sent.node, sent.meta.ID, s.b.handling = s.b, "sent", &delivery{}
+		must("Close", sent.Close())
+		if _, _, err := (snapshotStore{s.b}).Open("sent"); err != errNoSnapshot {
+			t.Errorf("Open gives %v", err)
+		}
+		s.b.explainLag(s.a)
+		expectReported(t, progress+key)
+	}
+}
+
 // Server a has added the spare server, and is away. Servers b and c lack that change, and can win.
 func TestAFollowerThatVotesInsteadOfStanding(t *testing.T) {
 	for _, test := range []struct {
