@@ -117,7 +117,7 @@ def guided(kind: SubjectKind) -> Iterator[Rung]:
         )
 
 
-_SIMULATED_SHAPES = (3, None), (4, 3), (3, 2), (5, None), (3, None), (2, None), (5, 3), (4, None)
+_SIMULATED_SHAPES = (3, None), (5, 3), (3, 2), (4, 3), (5, None), (2, None), (3, None), (4, None)
 _SIMULATIONS: Mapping[Depth, tuple[int, float, int]] = {
     "quick": (3, 8, 10_000),
     "standard": (5, 15, 15_000),

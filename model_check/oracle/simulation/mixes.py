@@ -8,7 +8,7 @@ of weights, many of which are zero.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from random import Random
 from typing import TypeAlias
 
@@ -56,6 +56,8 @@ SCRIPTS: Mapping[SimulationScript, float] = {
     _begun("transfer", "leader"): 1,
     _begun("transfer"): 0.3,
     _begun("custom"): 4,
+    _begun("rarest"): 3,
+    _at_once("rarest", "leader") * 2 + _begun("rarest", "leader"): 1,
     _begun("custom", "leader"): 3,
     # Timers
     _begun("heartbeat_timeout", "any_leader"): 4,
@@ -84,6 +86,19 @@ SCRIPTS: Mapping[SimulationScript, float] = {
     },
     _at_once("custom") + _begun("duplicate"): 0.7,
     _at_once("custom") + _begun("release"): 0.7,
+    # A transport reconnects, and sends old messages again while a new request waits.
+    **{
+        _settled(request, "follower")
+        + _at_once(request, "leader")
+        + _at_once("duplicate", "leader") * 2: 0.5
+        for request in ("read", "propose")
+    },
+    # A leader changes its own membership, and a server misses several changes.
+    _LEADER + _begun("change") + _FOLLOWER + _begun("transfer", "leader"): 0.5,
+    _FOLLOWER + _ISOLATE + (_at_once("choose", "other") + _settled("change")) * 2: 0.5,
+    # A server that is cut off campaigns in vain, and gets ahead in terms (dissertation §9.6).
+    _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3: 0.3,
+    _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3 + _settled("change") + _REPLACE: 0.5,
     # A leader is replaced, perhaps with entries that conflict with the next leader's (§5.3).
     _LEADER + _ISOLATE + _REPLACE: 0.7,
     **{
@@ -106,12 +121,24 @@ SCRIPTS: Mapping[SimulationScript, float] = {
 }
 """The usual weight of each script."""
 
-FRESH_MOVES, EXTENDING_MOVES = 45, 20
+_ACTIONS = [{action.do for action in script} for script in SCRIPTS]
+_THEMES: Sequence[set[str]] = (
+    set(),
+    {"change"},
+    {"change", "isolate", "election_timeout", "elect"},
+    {"read", "duplicate", "release"},
+    {"compact", "custom", "release"},
+    {"elect", "election_timeout", "restart"},
+    {"propose", "custom"},
+)
+"""The groups of actions on which a run may concentrate, since most bugs need several of one kind."""
+THEME_FACTOR = 6
+FRESH_MOVES, EXTENDING_MOVES = 45, 30
 """The number of moves for each server in a new run, and in the extension of a run."""
 EXTENDING_SHARE = 0.5
 _WORKLOADS: Mapping[HealingWorkload | None, float] = {
-    None: 10,
-    "none": 3,
+    None: 7,
+    "none": 4,
     "all": 1,
     "command": 1,
     "change": 1,
@@ -122,7 +149,13 @@ _WORKLOADS: Mapping[HealingWorkload | None, float] = {
 
 def draw_mix(chance: Random, servers: int, events: Collection[EventDeclaration]) -> MixPart:
     """Return the rates of one run, on this many ``servers`` with these custom ``events``."""
-    factors = chance.choices((0, 0, 1, 1, 4), k=len(SCRIPTS))
+    theme = chance.choice(_THEMES)
+    factors: list[float] = [
+        factor * (THEME_FACTOR if actions & theme else 1)
+        for factor, actions in zip(
+            chance.choices((0, 0, 1, 1, 4), k=len(SCRIPTS)), _ACTIONS, strict=True
+        )
+    ]
     factors[0] = factors[0] or 0.25  # some script must have a weight
     share = chance.choice((0, *SUBSET_SIZES)) / (sum(event.weight for event in events) or 1)
     extends = chance.random() < EXTENDING_SHARE
@@ -133,7 +166,7 @@ def draw_mix(chance: Random, servers: int, events: Collection[EventDeclaration])
             int(chance.random() < event.weight * (0.4 if event.listed_only else share))
             for event in events
         ],
-        length=servers * (EXTENDING_MOVES if extends else FRESH_MOVES),
+        length=servers * (chance.randint(1, EXTENDING_MOVES) if extends else FRESH_MOVES),
         extends=extends,
         delivery=chance.choice((0.6, 0.8, 0.9, 0.97)),
         reordering=chance.choice((0, 0.1, 0.5)),

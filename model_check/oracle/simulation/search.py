@@ -1,7 +1,7 @@
 """A search that lets the adapter simulate runs, and checks the most surprising of them in full.
 
 The adapter gives each returned run a *surprise*: roughly, how many steps in the same context had
-shown nothing new before. A crash, a broken promise or a stall is *suspect*, and is replayed at once.
+shown nothing new before. A crash, a broken promise or a stall is *suspect*: it is replayed at once.
 Other runs wait, since more surprising runs may follow, and the steps for replays are limited.
 """
 
@@ -26,7 +26,7 @@ from model_check.oracle.wire.messages import ForeignMessage
 from model_check.oracle.wire.values import age_part
 from model_check.raft.check import Setup
 
-REQUEST_STEPS = 5_000
+REQUEST_STEPS = 4_000
 """The steps of one request, all of whose runs have the same settings."""
 MIXES = 12
 """The number of mixes in one request, which its runs take in turn."""

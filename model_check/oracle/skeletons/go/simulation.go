@@ -55,9 +55,9 @@ type simKept struct {
 }
 
 const (
-	simTournament  = 6   // the number of kept runs of which the rarest is extended
-	simLongestKept = 400 // moves; a longer run takes too long to repeat and to shorten
-	simRare        = 24  // the count up to which a kind of step is worth keeping its run
+	simTournament  = 6    // the number of kept runs of which the rarest is extended
+	simLongestKept = 400  // moves; a longer run takes too long to repeat and to shorten
+	simRarity      = 1000 // a kind is rare if at most one step in this many has it
 )
 
 // simulator does the work of one request.

@@ -5,14 +5,16 @@ package main
 // simServerHistory is what a run remembers of one server.
 type simServerHistory struct {
 	// past is a vector clock: for each server, the last of its moves that can have influenced this one.
-	past    []int
-	applied uint64
+	past       []int
+	applied    uint64
+	lastCustom uint64 // a hash of its last custom event that has sent a message
 }
 
 // simRead is a read, with the length of the run and the highest applied index at its start.
 type simRead struct {
 	node, number, applied uint64
 	length                int
+	members               simMembers
 	term                  uint64 // if it was sent to a leader that had committed in its term
 }
 
@@ -76,8 +78,30 @@ func (r *simRun) classifyInCluster(step *simStep) {
 			r.lastCommitted = entry
 		}
 	}
+	for i, circumstance := range now.circumstances(step.node) {
+		r.observe(step, "state", uint64(i), simHash(simBits(now.leads), circumstance))
+	}
+	for id, other := range r.views {
+		if id == 0 || uint64(id) == step.node {
+			continue
+		} else if now.leads {
+			r.classifyPair(step, step.node, uint64(id))
+		} else if other.leads {
+			r.classifyPair(step, uint64(id), step.node)
+		}
+	}
 	r.classifyApplied(step)
 	r.classifyReads(step)
+}
+
+// classifyPair observes how far a server has drifted from a leader, in its members and in its log.
+func (r *simRun) classifyPair(step *simStep, leader, id uint64) {
+	ahead, behind := r.views[leader], r.views[id]
+	terms := simOrder(behind.term, ahead.term)
+	r.observe(step, "state", 3, simHash(terms, simBits(r.declares["feature pre_vote"] || r.declares["feature sticky"]), simBits(ahead.inForce.voting().has(id), behind.inForce.voting().has(id),
+		behind.inForce.voting().has(leader), behind.inForce.voting()&ahead.inForce.voting()&^simSetOf(id) == 0)))
+	r.observe(step, "state", 4, simHash(terms, simBits(behind.leads, ahead.holds(behind.last), behind.last.Index > ahead.last.Index,
+		behind.last.Index < ahead.snapshot.Index, behind.latest != behind.inForce)))
 }
 
 func (r *simRun) advanceClock(step *simStep) {
@@ -120,7 +144,7 @@ func (r *simRun) classifyReads(step *simStep) {
 	now := step.now
 	isSettled := now.positionAt(now.commit).Term == now.term
 	if event := simStandard(&step.event); event.Type == "read" {
-		r.reads = append(r.reads, simRead{step.node, event.Read, r.lastApplied, len(r.moves), now.term * simBits(now.leads && isSettled)})
+		r.reads = append(r.reads, simRead{step.node, event.Read, r.lastApplied, len(r.moves), step.before.inForce, now.term * simBits(now.leads && isSettled)})
 	}
 	for _, answer := range step.out.ReadReady {
 		for _, read := range r.reads {
@@ -128,7 +152,7 @@ func (r *simRun) classifyReads(step *simStep) {
 				continue
 			}
 			heard := r.where(func(id uint64) bool { return r.histories[step.node].past[id] >= read.length })
-			r.observe(step, "read", simBits(r.declares["lease_expired"]), simBits(now.leads, isSettled, now.inForce.isQuorum(heard),
+			r.observe(step, "read", simBits(r.declares["lease_expired"]), simBits(now.leads, isSettled, now.inForce.isQuorum(heard) || read.members.isQuorum(heard),
 				now.inForce.voting().has(step.node), read.length == len(r.moves)))
 			if r.answeredReads++; answer.Index < read.applied {
 				r.suspect("stale read", 0, step)

@@ -15,19 +15,23 @@ type simContext struct{ steps, outcomes float64 }
 type simCounts struct {
 	contexts map[uint64]*simContext
 	kinds    map[uint64]int
+	steps    int
 }
 
-func newSimCounts() *simCounts { return &simCounts{map[uint64]*simContext{}, map[uint64]int{}} }
+func newSimCounts() *simCounts { return &simCounts{map[uint64]*simContext{}, map[uint64]int{}, 0} }
 
-// ofSuspect counts a symptom, and returns its surprise. Two bugs may have one symptom, so the 4th,
-// 16th, 64th... occurrences are still a little surprising.
+// simIsReported returns whether a count is 1, 4, 16 or 64. A kind may have two causes, so some of its
+// later occurrences are still a little surprising.
+func simIsReported(count int) bool { return count == 1 || count == 4 || count == 16 || count == 64 }
+
+// ofSuspect counts a symptom, and returns its surprise.
 func (c *simCounts) ofSuspect(symptom uint64) float64 {
 	c.kinds[symptom]++
 	switch count := c.kinds[symptom]; {
 	case count == 1:
 		return simSuspect
-	case count&(count-1) == 0 && count%3 == 1:
-		return 1e3
+	case simIsReported(count):
+		return 1e4
 	}
 	return 0
 }
@@ -77,12 +81,37 @@ type simStep struct {
 }
 
 // trigger returns a hash of the server's role and the event; for a message, of its kind and term.
-func (step *simStep) trigger() uint64 {
-	role := simText(step.before.role)
-	if m := step.message; m != nil {
-		return simHash(role, m.kind, simOrder(m.term, step.before.term))
+func (v *simView) trigger(move *simMove) uint64 {
+	if m := move.message; m != nil {
+		return simHash(simText(v.role), m.kind, simOrder(m.term, v.term))
 	}
-	return simHash(role, simText(simStandard(&step.event).Type))
+	return simHash(simText(v.role), simText(simStandard(&move.event).Type))
+}
+
+// situations returns the narrow contexts of a move: its trigger, with each kind of circumstance.
+func (r *simRun) situations(move *simMove, v *simView) [4]uint64 {
+	trigger, circumstances := v.trigger(move), v.circumstances(move.node)
+	lastCustom := r.histories[move.node].lastCustom
+	if move.event.Type == "custom" {
+		trigger, circumstances, lastCustom = simHash(trigger, simText(move.event.Name)), [3]uint64{simBits(v.inForce.voting().has(move.node), v.inForce.outgoing != 0)}, 0
+	} else if move.message != nil && move.message.term < v.term {
+		circumstances, lastCustom = [3]uint64{}, 0 // it is probably ignored
+	}
+	return [...]uint64{simHash(trigger, 0, circumstances[0]), simHash(trigger, 1, circumstances[1]),
+		simHash(trigger, 2, circumstances[2], simBits(move.isRepeated)), simHash(trigger, 3, lastCustom)}
+}
+
+// frequency returns how often the rarest situation of a move has occurred.
+func (r *simRun) frequency(move *simMove) float64 {
+	least := simSuspect
+	for _, situation := range r.situations(move, r.views[move.node]) {
+		if counted := r.counts.contexts[simHash(simText("effect"), situation)]; counted == nil {
+			return 0
+		} else if counted.steps < least {
+			least = counted.steps
+		}
+	}
+	return least
 }
 
 // observe counts one kind of a step. The reason names the family of its context.
@@ -97,11 +126,27 @@ func (r *simRun) observe(step *simStep, reason string, context, outcome uint64) 
 	r.counts.kinds[kind] = count
 	if counted.steps++; count == 1 {
 		counted.outcomes++
-		r.offer(reason, counted.steps/counted.outcomes)
 	}
-	if step.count == 0 || count < step.count {
+	if simIsReported(count) {
+		r.offer(reason, simWeight(reason)*counted.steps/counted.outcomes/float64(count*count*count))
+	}
+	if reason != "effect" && reason != "answer" && (step.count == 0 || count < step.count) {
 		step.rarest, step.count = kind, count
 	}
+}
+
+// simWeight returns the factor on the surprise in a family of contexts. A family with thousands of
+// kinds keeps finding new ones, also in a correct Raft.
+func simWeight(reason string) float64 {
+	switch reason {
+	case "state":
+		return 0 // it only guides the search
+	case "effect", "answer", "log":
+		return 1
+	case "term", "durability", "receiver":
+		return 5
+	}
+	return 100
 }
 
 // suspect counts a step that seems wrong.
@@ -120,6 +165,7 @@ func (r *simRun) offer(reason string, surprise float64) {
 }
 
 func (r *simRun) classify(step *simStep) {
+	r.counts.steps++
 	r.classifyInCluster(step)
 	r.classifyChanges(step)
 	for _, message := range step.messages {
@@ -145,14 +191,14 @@ func (v *simView) circumstances(id uint64) [3]uint64 {
 	members := v.inForce
 	return [...]uint64{
 		simBits(members.voting().has(id), members.outgoing != 0, members.voting().size() == 1, v.latest != v.committed, members != v.committed, v.transferee != 0),
-		simBits(v.durable.term != v.term, !v.durable.holds(v.last), !v.holds(v.durable.last), v.durable.snapshot != v.snapshot, v.backlog > 0, len(v.due) > 0),
-		simBits(v.commit < v.last.Index, v.positionAt(v.commit).Term == v.term, v.last == v.snapshot, len(v.reads) > 0),
+		simBits(v.durable.term != v.term, !v.durable.holds(v.last), !v.holds(v.durable.last), v.durable.snapshot != v.snapshot, v.backlog > 0, len(v.due) > 0, members.voting().size() == 1),
+		simBits(v.commit < v.last.Index, v.positionAt(v.commit).Term == v.term, v.last == v.snapshot, len(v.reads) > 0, members.voting().size() == 1),
 	}
 }
 
 // classifyChanges observes what a step does to its server, in ever narrower contexts.
 func (r *simRun) classifyChanges(step *simStep) {
-	before, now, trigger := step.before, step.now, step.trigger()
+	before, now, trigger := step.before, step.now, step.before.trigger(step.simMove)
 	ofTerm := simHash(simText(now.role), simOrder(now.term, before.term), simBits(now.vote != before.vote, now.vote == 0))
 	ofLog := simHash(simOrder(now.commit, before.commit), simOrder(now.snapshot.Index, before.snapshot.Index),
 		simBits(now.holds(before.last), before.holds(now.last)))
@@ -171,12 +217,11 @@ func (r *simRun) classifyChanges(step *simStep) {
 		}
 	}
 	effect := simHash(simText(now.role), simBits(now.last != before.last, now.commit != before.commit, answer != 0))
-	if step.event.Type == "custom" {
-		r.observe(step, "custom", simHash(trigger, simText(step.event.Name)), effect)
-	} else if step.message == nil || step.message.term >= before.term {
-		for i, circumstance := range before.circumstances(step.node) {
-			r.observe(step, "effect", simHash(trigger, uint64(i), circumstance), effect)
-		}
+	for _, situation := range r.situations(step.simMove, before) {
+		r.observe(step, "effect", situation, effect)
+	}
+	if step.event.Type == "custom" && answer != 0 {
+		r.histories[step.node].lastCustom = simText(step.event.Name)
 	}
 	if now.inForce != before.inForce || now.latest != before.latest || now.snapshot != before.snapshot {
 		applied := now.membersAt(r.histories[step.node].applied)
@@ -190,7 +235,7 @@ func (r *simRun) classifyChanges(step *simStep) {
 		r.observe(step, "campaign", 0, simHash(simMembership(now.inForce, step.node), simText(before.role), simBits(now.inForce == now.committed, step.message != nil)))
 	}
 	if now.transferee != 0 {
-		r.observe(step, "transfer", 0, simHash(simMembership(now.inForce, now.transferee), simBits(now.last != before.last)))
+		r.observe(step, "transfer", 0, simBits(now.inForce.voting().has(now.transferee), now.latest.voting().has(now.transferee), now.inForce.voting().has(step.node), now.last != before.last))
 	}
 	if simStandard(&step.event).Type == "restart" {
 		stored := &before.durable

@@ -6,11 +6,11 @@ import "fmt"
 
 // simMove is an event at a server, or the delivery or loss of a message.
 type simMove struct {
-	node    uint64
-	event   Event
-	message *simMessage
-	isLoss  bool
-	after   *[4]uint64 // term, last index, commit index, messages; nil if the step has not ended
+	node               uint64
+	event              Event
+	message            *simMessage
+	isLoss, isRepeated bool
+	after              *[4]uint64 // term, last index, commit index, messages; nil if the step has not ended
 }
 
 func (m *simMove) encoded() []byte {
@@ -168,11 +168,12 @@ func (r *simRun) expireLeases(node uint64) {
 
 // deliver takes the arrival of a message that is pending, delayed, or was delivered before.
 func (r *simRun) deliver(message *simMessage) {
-	if r.remove(message) && r.Network == "replayable" {
+	isFirst := r.remove(message)
+	if isFirst && r.Network == "replayable" {
 		r.delivered = append(r.delivered, message)
 	}
 	event := Event{Type: "deliver", From: message.From, Payload: message.Payload}
-	r.take(&simMove{node: message.To, event: event, message: message})
+	r.take(&simMove{node: message.To, event: event, message: message, isRepeated: !isFirst})
 }
 
 // delay sets a pending message aside. On a link that keeps the order, it is lost instead.

@@ -2,7 +2,10 @@
 
 package main
 
-import "strconv"
+import (
+	"math"
+	"strconv"
+)
 
 // simAction is one line of a script: what to do, at which server, and how many messages follow.
 type simAction struct{ Do, At, Then string }
@@ -18,12 +21,13 @@ type simChoices struct {
 
 const (
 	simSettling        = 20 // the most moves for each server that follow one action
-	simFailedElections = 3  // the number of elections without a winner after which faults end
+	simFailedElections = 3  // the number of elections without a winner after which faults end; after twice as many, the run
 )
 
 // followScripts draws and follows scripts until the run has this length.
 func (r *simRun) followScripts(length int) {
-	for tries := 0; len(r.moves) < length && tries < length && !r.hasEnded; tries++ {
+	r.followUp()
+	for tries := 0; len(r.moves) < length && tries < length && r.failedElections < 2*simFailedElections && !r.hasEnded; tries++ {
 		if r.chosen = r.oneOf(0); r.isInterrupted {
 			r.chosen = r.moves[len(r.moves)-1].node
 		}
@@ -38,22 +42,34 @@ func (r *simRun) followScripts(length int) {
 				r.exchange(1, false)
 			} else if action.Then == "some" {
 				r.exchange(r.mix.Delivery, true)
+				r.followUp()
 			}
 		}
+	}
+}
+
+// followUp may take a few rare steps at the server whose step has interrupted an exchange.
+func (r *simRun) followUp() {
+	for r.isInterrupted && r.chance(0.5) {
+		r.takeRarest(r.moves[len(r.moves)-1].node)
 	}
 }
 
 // react may interrupt the exchange of messages after a rare or critical step, and keeps a rare run.
 func (r *simRun) react(step *simStep) {
 	before, now := step.before, step.now
-	if now.leads && !before.leads {
+	if now.leads && (!before.leads || now.commit > before.commit) {
 		r.failedElections = 0
 	}
-	isRare := step.count <= simRare
+	if simStandard(&step.event).Type == "propose" {
+		r.commands++
+	}
+	isRare := step.count <= 1+r.counts.steps/simRarity
 	isCritical := now.role != before.role || now.vote != before.vote || now.commit != before.commit ||
 		now.snapshot != before.snapshot || now.inForce != before.inForce || len(now.due) > len(before.due)
 	r.isInterrupted = (isRare || isCritical) && r.chance(r.mix.Curiosity)
-	if isRare && !r.isHealing && !r.hasEnded && len(r.moves) < simLongestKept {
+	isNew := len(r.kept) == 0 || r.kept[len(r.kept)-1].kind != step.rarest
+	if isRare && isNew && !r.isHealing && !r.hasEnded && len(r.moves) < simLongestKept {
 		r.kept = append(r.kept, simKept{r.clone(), step.rarest})
 	}
 }
@@ -119,6 +135,8 @@ func (r *simRun) perform(action string, among simSet) {
 		r.resend(node, r.delayed)
 	case "duplicate":
 		r.resend(node, r.delivered)
+	case "rarest":
+		r.takeRarest(node)
 	case "custom":
 		r.causeCustom(node, func(*CustomEvent) bool { return true })
 	default:
@@ -144,9 +162,9 @@ func (r *simRun) canWin(node uint64) bool {
 
 // elect starts an election, mostly at a server that can win, after its voters have lost contact.
 func (r *simRun) elect(among simSet) {
-	if r.failedElections++; r.failedElections > simFailedElections {
+	if r.failedElections++; r.failedElections >= simFailedElections {
 		r.split(0)
-		r.failedElections, r.slowDisks, r.slowAppliers = 0, 0, 0
+		r.slowDisks, r.slowAppliers = 0, 0
 	}
 	if among &^= r.leaders(); among&r.where(r.canWin) != 0 && r.chance(0.85) {
 		among &= r.where(r.canWin)
@@ -161,6 +179,40 @@ func (r *simRun) elect(among simSet) {
 		}
 	}
 	r.request(candidate, "election_timeout")
+}
+
+// takeRarest takes the event or old message at a server whose situation is the least tried.
+func (r *simRun) takeRarest(node uint64) {
+	moves := make([]simMove, 0, 24)
+	for _, name := range [...]string{"election_timeout", "restart", "read", "compact", "propose", "change", "transfer", "heartbeat_timeout", "quorum_check"} {
+		if name == "propose" && !r.views[node].leads {
+			break
+		}
+		if r.declares[name] && (name != "compact" || r.views[node].commit > r.views[node].snapshot.Index) {
+			moves = append(moves, simMove{node: node, event: Event{Type: name}})
+		}
+	}
+	for tries := 0; tries < 2; tries++ {
+		if event := r.drawCustom(node, func(i int) float64 { return float64(simBits(!r.adapter.Events[i].Arms)) }); event != nil {
+			moves = append(moves, simMove{node: node, event: *event})
+		}
+	}
+	for i, old := range [...][]*simMessage{r.delayed, r.delivered} {
+		for _, message := range old {
+			if message.To == node && message.term >= r.views[node].term {
+				moves = append(moves, simMove{node: node, message: message, isRepeated: i == 1})
+			}
+		}
+	}
+	if drawn := r.weighted(len(moves), func(i int) float64 { return math.Pow(1+r.frequency(&moves[i]), -2) }); drawn < 0 {
+		return
+	} else if move := moves[drawn]; move.message != nil {
+		r.deliver(move.message)
+	} else if move.event.Type == "custom" {
+		r.cause(node, move.event)
+	} else {
+		r.request(node, move.event.Type)
+	}
 }
 
 // resend delivers a few consecutive old messages to a server, as a transport that reconnects does.
@@ -261,6 +313,17 @@ func (r *simRun) arm(node uint64) {
 
 // causeCustom draws one of the custom events that fit, and returns whether there was any.
 func (r *simRun) causeCustom(node uint64, fits func(*CustomEvent) bool) bool {
+	event := r.drawCustom(node, func(i int) float64 {
+		return r.mix.Events[i] * float64(simBits(fits(&r.adapter.Events[i])))
+	})
+	if event != nil {
+		r.cause(node, *event)
+	}
+	return event != nil
+}
+
+// drawCustom returns a custom event that a server's state allows, by these weights; or nil.
+func (r *simRun) drawCustom(node uint64, weight func(int) float64) *Event {
 	view, kinds := r.views[node], r.adapter.Events
 	offers := func(kind *CustomEvent) []ListedEvent {
 		return simFilter(simCopy(view.offered), func(offer ListedEvent) bool { return offer.Name == kind.Name })
@@ -270,13 +333,13 @@ func (r *simRun) causeCustom(node uint64, fits func(*CustomEvent) bool) bool {
 		for _, role := range kinds[i].Roles {
 			hasRole = hasRole || role == view.role
 		}
-		if r.mix.Events[i] == 0 || !hasRole || !fits(&kinds[i]) || kinds[i].ListedOnly && len(offers(&kinds[i])) == 0 {
+		if weight(i) == 0 || !hasRole || kinds[i].ListedOnly && len(offers(&kinds[i])) == 0 {
 			return 0
 		}
-		return r.mix.Events[i]
+		return weight(i)
 	})
 	if drawn < 0 {
-		return false
+		return nil
 	}
 	kind := &kinds[drawn]
 	argument := r.Uint64() % (kind.Max + 1)
@@ -285,8 +348,8 @@ func (r *simRun) causeCustom(node uint64, fits func(*CustomEvent) bool) bool {
 	} else if kind.Argument == "server" {
 		argument = r.oneOf(0)
 	}
-	r.cause(node, r.customEvent(node, kind, argument))
-	return true
+	event := r.customEvent(node, kind, argument)
+	return &event
 }
 
 func (r *simRun) customEvent(node uint64, kind *CustomEvent, argument uint64) Event {
@@ -303,8 +366,7 @@ func (r *simRun) event(node uint64, name string) Event {
 	view, event := r.views[node], Event{Type: name}
 	switch name {
 	case "propose":
-		r.commands++
-		event.Command = "v" + strconv.Itoa(r.commands)
+		event.Command = "v" + strconv.Itoa(r.commands+1)
 	case "read":
 		for event.Read = 1; view.hasRead(event.Read); {
 			event.Read++
@@ -333,12 +395,15 @@ func (r *simRun) change(old simMembers) simMembers {
 	}
 	isJoint := r.declares["feature joint_consensus"] && (!r.declares["feature single_server_changes"] || r.chance(0.4))
 	moved := simSetOf(r.chosen)
-	for (isJoint || isCareless) && r.chance(0.5) {
-		moved |= simSetOf(r.oneOf(0))
+	if (isJoint || isCareless) && r.chance(0.6) {
+		moved = r.everyone() & simSet(r.Uint64()|r.Uint64())
 	}
-	toLearners := moved & simSet(r.Uint64()) &^ old.learners
+	toLearners := moved & simSet(r.Uint64()) & (old.voters | simSet(r.Uint64())) &^ old.learners
 	dropped := moved & old.learners & simSet(r.Uint64()&r.Uint64())
 	next.voters, next.learners = (old.voters^moved)&^toLearners&^dropped, next.learners&^moved|toLearners
+	if next.voters == 0 {
+		next.voters, next.learners = simSetOf(r.chosen), next.learners&^simSetOf(r.chosen)
+	}
 	if isJoint && (next.voters != old.voters || r.declares["feature single_server_changes"]) {
 		next.outgoing = old.voters
 	}
