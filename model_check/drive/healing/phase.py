@@ -247,11 +247,13 @@ class _Healer(Generic[MessageT]):
     def _time_out_repeatedly(self) -> bool:
         """Let each server without a leader time out several times in a row, and return whether
         that elects one. Candidates that take turns may always spoil each other's election, which
-        random timeouts would not."""
-        if self._goals.leader() is not None:
+        random timeouts would not. A winner counts even if it commits its own removal at once."""
+        goals = self._goals
+        if goals.leader() is not None:
             return False
+        led = {*map(goals.term, goals.leaders())}
         self._fire(self._timers.repeated())
-        return self._goals.leader() is not None
+        return goals.leader() is not None or not led.issuperset(map(goals.term, goals.leaders()))
 
     def _applies_exemption(self) -> bool:
         """End the phase if a correct Raft may stay stuck. If the other goals can still be checked,

@@ -113,7 +113,9 @@ class PhaseTimers(Generic[MessageT]):
                     silent
                 )  # the last leader may have been deposed at once
                 yield from self._fire_election_timer(node)
-                if goals.leader() is not None:
+                if goals.leader() is not None or (
+                    node in goals.leaders() and goals.term(node) > term
+                ):
                     return
                 tries += not term < goals.term(node) <= highest
 

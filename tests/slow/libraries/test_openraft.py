@@ -82,6 +82,7 @@ def test_an_odd_but_correct_run_is_not_reported(name: str) -> None:
         "transfer-fails-with-pre-votes",
         "heartbeat-before-stepping-down",
         "pipeline-out-of-order",
+        "removed-server-wins-late",
         "restored-leader-reuses-an-index",
     ],
 )
