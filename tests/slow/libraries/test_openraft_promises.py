@@ -1,0 +1,66 @@
+"""The adapter reports each promise of openraft that a planted fault breaks, and none without it.
+
+One build has all faults, and an environment variable chooses one.
+"""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from model_check.libraries.catalogue import choose
+from model_check.libraries.checkout import mirror
+from model_check.libraries.release import release_files
+from model_check.oracle.foreign.signatures import signatures_of
+from tests.support.libraries import LIBRARIES, adapter_command, played_on, require_tools
+
+FAULTS = tomllib.loads((LIBRARIES / "openraft" / "faults.toml").read_text("utf-8"))
+VARIABLE = "OPENRAFT_FAULT"
+ELECTION = """\
+servers 4
+voters 3
+option settings=default
+option max_payload_entries=2
+option snapshot_policy=4
+option max_in_snapshot_log_to_keep=1
+option replication_lag_threshold=0
+timeout 1
+settle
+"""
+
+
+@pytest.fixture(scope="module")
+def faulty(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    require_tools("openraft")
+    files = dict(release_files("openraft", "0.10.2"))
+    for name, fault in FAULTS.items():
+        is_chosen = f'std::env::var("{VARIABLE}").is_ok_and(|it| it == "{name}")'
+        lines, at = files[fault["file"]].split(b"\n"), fault["line"] - 1
+        lines[at] = fault["code"].replace("FAULT", is_chosen).encode() + lines[at]
+        files[fault["file"]] = b"\n".join(lines)
+    mirror(files, source := tmp_path_factory.mktemp("openraft"))
+    adapter_command("openraft", source)  # a failed build is not tried again for each fault
+    return source
+
+
+@pytest.mark.parametrize("promise", FAULTS)
+def test_a_promise_is_reported_only_with_its_fault(
+    promise: str, faulty: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    run = tmp_path / "run.txt"
+    run.write_text(ELECTION + "\n".join(FAULTS[promise]["steps"]))
+    assert not played_on("openraft", run, faulty).replay.findings
+    monkeypatch.setenv(VARIABLE, promise)
+    replay = played_on("openraft", run, faulty).replay
+    checker = replay.setup.checker(replay.hidden)
+    found = [it for each in replay.findings for it in signatures_of(each, checker).of_finding]
+    assert any(promise in f"{it.violates} {it.key}" for it in found), found
+
+
+def test_each_promise_has_a_fault() -> None:
+    text = (choose("openraft").library.directory / "promises.rs").read_text("utf-8")
+    declared = {*re.findall(r'[A-Z] = "([a-z-]+)"', text)}
+    assert declared - {*FAULTS} == {"max-chunk-size"}  # 0.10 sends no chunks
