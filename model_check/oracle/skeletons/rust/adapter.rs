@@ -1,6 +1,6 @@
 //! An adapter for raft-ref; `raft-ref adapter protocol` prints the protocol.
 //!
-//! `Raft` is a small Raft. Implement `Server` for yours instead, and keep protocol.rs as it is.
+//! `Raft` is a small Raft. Implement `Server` for yours instead, and change no other Rust file.
 //! Standard output is for replies: log with `eprintln!`.
 
 mod protocol;

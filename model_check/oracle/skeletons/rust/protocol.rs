@@ -1,10 +1,15 @@
 //! The adapter protocol of raft-ref, which `raft-ref adapter protocol` prints.
 //!
-//! This file is the same for every Raft: implement [`Server`], and call [`serve`].
+//! This file is the same for every Raft: implement [`Server`], and call [`serve`]. Keep the
+//! simulation files in the same directory.
 #![allow(dead_code)] // few adapters use the whole protocol
+
+#[path = "simulation.rs"]
+mod simulation;
 
 use serde::{ser::SerializeMap, Deserialize, Serialize, Serializer};
 use serde_json::{json, Value};
+use std::cell::RefCell;
 use std::collections::{hash_map::DefaultHasher, BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 use std::io::{self, Write};
@@ -18,6 +23,10 @@ pub type Id = u64;
 pub trait Server {
     /// The settings that all servers share.
     type Settings;
+
+    /// About how many steps the servers take in a second. It scales the simulated runs, and 0 turns
+    /// them off.
+    const SIMULATION_SPEED: u32 = 10_000;
 
     /// Reads the options, and describes the adapter. An error is shown to the user.
     fn configure(init: &mut Init) -> Result<(About, Self::Settings), String>;
@@ -240,7 +249,8 @@ pub struct OpenCall {
 }
 
 /// `Restart` includes the crash before it: the server keeps only what is on its disk.
-#[derive(Debug, Deserialize)]
+#[rustfmt::skip]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Event {
     ElectionTimeout,
@@ -260,7 +270,12 @@ pub enum Event {
     LeaseExpired { round: u64 },
     Change { members: Members },
     // One of `About::events`.
-    Custom { name: String, argument: u64, like: Option<Box<Event>> },
+    Custom {
+        name: String,
+        argument: u64,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        like: Option<Box<Event>>,
+    },
 }
 
 /// The outputs of a server in one event.
@@ -664,6 +679,7 @@ struct Request {
 }
 
 struct Cluster<S: Server> {
+    about: About,
     settings: S::Settings,
     servers: BTreeMap<Id, S>,
 }
@@ -686,12 +702,13 @@ impl<S: Server> Cluster<S> {
         for (name, value) in json!(about).as_object().into_iter().flatten() {
             line.field(name, value);
         }
+        line.field_if(S::SIMULATION_SPEED > 0, "simulation_speed", &S::SIMULATION_SPEED);
         line.field_if(!init.settings.is_empty(), "settings", &init.settings);
         line.objects("states", &servers, |line, (id, server)| {
             line.field("node", id);
             line.server(server);
         });
-        Ok(Self { settings, servers })
+        Ok(Self { about, settings, servers })
     }
 
     fn answer(&mut self, request: Request, text: &str, line: &mut Line) -> Outcome {
@@ -728,6 +745,7 @@ fn record_panics() {
 
 fn reply<S: Server>(
     cluster: &mut Option<Cluster<S>>,
+    counts: &RefCell<simulation::Counts>,
     request: Request,
     text: &str,
     line: &mut Line,
@@ -738,6 +756,9 @@ fn reply<S: Server>(
     let outcome = panic::catch_unwind(AssertUnwindSafe(|| match cluster {
         _ if request.r#type == "init" => {
             Cluster::new(&request, text, line).map(|new| *cluster = Some(new))
+        }
+        Some(cluster) if request.r#type == "simulate" => {
+            simulation::answer(cluster, counts, text, line)
         }
         Some(cluster) => cluster.answer(request, text, line),
         None => Err(malformed("the first request must be init")),
@@ -757,10 +778,11 @@ fn reply<S: Server>(
 pub fn serve<S: Server>() -> io::Result<()> {
     record_panics();
     let (mut cluster, mut line, mut output) = (None::<Cluster<S>>, Line::default(), io::stdout());
+    let counts = RefCell::default(); // they outlast an init with other settings
     for text in io::stdin().lines() {
         let text = text?;
         let request = serde_json::from_str(&text)?;
-        line.enclosed(b"{}", |line| reply(&mut cluster, request, &text, line));
+        line.enclosed(b"{}", |line| reply(&mut cluster, &counts, request, &text, line));
         line.text.push(b'\n');
         output.write_all(line.text.drain(..).as_slice())?;
         // At once: if the next event hangs or aborts, the missing reply must be that event's.
