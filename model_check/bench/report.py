@@ -14,6 +14,7 @@ from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
 from model_check.bench.real_bugs.measure import BugResult
+from model_check.bench.searches.comparison import SearchComparison
 from model_check.bench.traces import TraceSpeed
 from model_check.bench.wires import WireSpeed
 from model_check.present.json.report import Report
@@ -41,8 +42,11 @@ class ConformBenchReport(MeasuredReport, frozen=True, kw_only=True):
     """The seconds that each run of `conform` had."""
     bugs: Sequence[str]
     """The function of the core that each bug is in."""
-    installations: Annotated[Sequence[OracleSpeed], Meta(min_length=1)]
+    installations: Sequence[OracleSpeed]
     """This one, and then that of `--against`."""
+    searches: SearchComparison | None = None
+    """The result if libraries or commits were named. Only then `bugs` and `installations` are
+    empty, and `budget` is in processor seconds."""
 
 
 class BugsBenchReport(MeasuredReport, frozen=True, kw_only=True):

@@ -41,6 +41,7 @@ from model_check.bench.text import (
 from model_check.bench.tlc import TlcMissing, require_tlc
 from model_check.bench.traces import measure_traces
 from model_check.bench.wires import measure_wires
+from model_check.cli.bench_searches import bench_searches
 from model_check.cli.cluster.errors import complaining
 from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
 from model_check.cli.options.common import json_option
@@ -166,6 +167,7 @@ def cluster_command(
 
 
 @bench_command.command("conform")
+@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT]...")
 @against_option
 @click.option(
     "--bugs",
@@ -173,7 +175,20 @@ def cluster_command(
     default=len(SLIPS),
     help="Try so many of the bugs.",
 )
-@click.option("--seconds", type=POSITIVE, default=30.0, help="The budget of each run of conform.")
+@click.option(
+    "--seconds",
+    type=POSITIVE,
+    default=30.0,
+    help="The budget of each run of conform. With names, it is in processor time.",
+)
+@click.option(
+    "--seed",
+    "seeds",
+    type=click.IntRange(0),
+    multiple=True,
+    default=(0, 1, 2, 3, 4),
+    help="With names: a seed to measure on; may be given several times.",
+)
 @click.option(
     "--subject",
     metavar="ARGUMENTS",
@@ -184,9 +199,11 @@ def cluster_command(
 @json_option
 def conform_command(
     *,
+    names: tuple[str, ...],
     against: str | None,
     bugs: int,
     seconds: float,
+    seeds: tuple[int, ...],
     subject: tuple[str, ...],
     json_path: Path | None,
 ) -> int:
@@ -195,16 +212,25 @@ def conform_command(
     It runs on the core behind its adapter, with the features of a library in production:
     unchanged, and then with each of a few bugs of one line. Then check runs on the core in process.
 
-    Exit codes: 0 measured; 2 usage, or it could not be measured.
+    With names, it times the random searches on a library's bugs instead, with and without
+    simulation in the adapter. LIBRARY@VERSION names the known findings of a release, COMMIT a bug
+    of bench bugs, and LIBRARY both kinds.
+
+    Exit codes: 0 measured; 2 usage, or it could not be measured; 4 interrupted, or an adapter
+    failed during a search.
     """
     require("adapters")
     require_writable(json_path)
+    if names:
+        refuse(given("against", "bugs", "subject"), "does not apply to a library or a commit")
+        return bench_searches(names, sorted({*seeds}), seconds, json_path)
+    refuse(given("seeds"), "needs a library or a commit")
     with _measuring() as on_progress:
         commands = _installations(against)
         subjects = _subjects(subject, len(commands))
         speeds = measure_oracles(commands, SLIPS[:bugs], seconds, on_progress, subjects)
-    names = [each.function for each in SLIPS[:bugs]]
-    report = ConformBenchReport(budget=seconds, bugs=names, installations=speeds)
+    functions = [each.function for each in SLIPS[:bugs]]
+    report = ConformBenchReport(budget=seconds, bugs=functions, installations=speeds)
     if write_json(report, json_path):
         show_table(conform_table(speeds))
     return 0

@@ -154,7 +154,7 @@ class ForeignSubject(Subject[Finding]):
         if self.failure is not None and rung.is_exploration:
             return RungResult.skipped(rung, "the adapter has failed")
         try:
-            result = self._searches.search(rung, ignored, deadline, goes_on=goes_on)
+            result = self.searches.search(rung, ignored, deadline, goes_on=goes_on)
             return self._with_old_marked(result)
         except AdapterFailed as failed:
             self.failure = self.failure or failed
@@ -185,7 +185,8 @@ class ForeignSubject(Subject[Finding]):
         return result
 
     @property
-    def _searches(self) -> AdapterSearches:
+    def searches(self) -> AdapterSearches:
+        """Its searches, under the profile that is now in force."""
         return AdapterSearches(self, self.setup, self.init, self.tested, self.tables)
 
     def _with_old_marked(self, result: RungResult[Finding]) -> RungResult[Finding]:
@@ -305,7 +306,7 @@ class ForeignSubject(Subject[Finding]):
         It checks all properties, even client redirection, for which the rungs check only a rule.
         """
         voters = shape.voters if shape.voters < shape.servers else None
-        setup = self._searches.setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
+        setup = self.searches.setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
         setup = setup.configured_like(like).aged(age_of(like))
         return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
 

@@ -8,12 +8,15 @@ states within small bounds. Its cluster and bounds are first adjusted to what th
 from __future__ import annotations
 
 import os
-from contextlib import closing
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from math import ceil
 from pathlib import Path
 
+from model_check.drive.guided.continuing import ContinuingSearch
+from model_check.drive.guided.large import Stratum
 from model_check.drive.run import Run
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
@@ -68,8 +71,7 @@ class AdapterSearches:
         """
         if rung.steps:
             guided = partial(self._take_guided_runs, rung, ignored, deadline, goes_on=goes_on)
-            is_exact = self.tested.failure is not None or repeats_whole_runs(rung)
-            return guided(shortcuts=False) if is_exact else with_shortcuts(guided)
+            return guided(shortcuts=False) if self._is_exact(rung) else with_shortcuts(guided)
         setup = self.setup_for(rung.bounds if rung.plan else self._adapted_bounds(rung), ignored)
         if not self._starts(setup):
             why = f"the adapter does not start with {setup.adapter.servers} servers"
@@ -96,24 +98,40 @@ class AdapterSearches:
                 return False
         return True
 
-    def _take_guided_runs(
-        self,
-        rung: Rung,
-        ignored: frozenset[str],
-        deadline: Deadline,
-        *,
-        goes_on: bool,
-        shortcuts: bool,
-    ) -> RungResult[Finding]:
-        """Take the guided random runs of ``rung``; on the self-test's cluster, if the adapter
-        cannot start the rung's. With ``shortcuts``, states are restored by the shortest known
-        path."""
+    @contextmanager
+    def random_search(
+        self, rung: Rung, before_each: Callable[[], None]
+    ) -> Iterator[tuple[ContinuingSearch[ForeignMessage], int, Sequence[Stratum]]]:
+        """Give the search of a random ``rung``, with its steps and strata, to a caller that needs
+        no findings. It has the runs that `search` takes."""
+        servers, _, _ = self._servers_for(rung, frozenset(), shortcuts=not self._is_exact(rung))
+        with closing(servers):
+            if self.subject.base:
+                self.subject.base.begin(Deadline())
+            given = servers, rung.seed_from(self.subject.seed), before_each
+            simulated, sized = self._simulated_steps(rung), self._sized(rung)
+            search = SimulationSearch(*given, simulated) if simulated else ContinuingSearch(*given)
+            yield search, sized.steps, sized.strata
+
+    def _is_exact(self, rung: Rung) -> bool:
+        return self.tested.failure is not None or repeats_whole_runs(rung)
+
+    def _sized(self, rung: Rung) -> Rung:
+        return rung if WIDE_LIMITS in self.init.provided else smaller(rung)
+
+    def _simulated_steps(self, rung: Rung) -> int:
+        return ceil(rung.simulation_seconds * self.init.simulation_speed)
+
+    def _servers_for(
+        self, rung: Rung, ignored: frozenset[str], *, shortcuts: bool
+    ) -> tuple[AdapterServers, ForeignSetup, str | None]:
+        """Return the servers of a random ``rung`` and their setup; those of the self-test with a
+        remark, if the adapter cannot start the rung's."""
         voters = rung.bounds.voters if self.subject.features & MEMBERSHIP else None
         setup = self.setup_for(replace(rung.bounds, voters=voters), ignored)
         usual, remark = self.setup_for(self.setup.space.bounds, ignored), None
         is_wide = bool(rung.strata) and WIDE_LIMITS in self.init.provided
         setup, usual = setup.widened(is_wide), usual.widened(is_wide)
-        sized_rung = rung if WIDE_LIMITS in self.init.provided else smaller(rung)
         needs_two = (
             ASYNC_DISK in self.subject.features and SOLE_VOTER_WAITS not in self.init.provided
         )
@@ -124,11 +142,24 @@ class AdapterSearches:
         except AdapterFailed:
             remark = f"{usual.adapter.servers} servers, since the adapter does not start otherwise"
             servers = AdapterServers(setup := usual, shortcuts=shortcuts)
+        return servers, setup, remark
 
+    def _take_guided_runs(
+        self,
+        rung: Rung,
+        ignored: frozenset[str],
+        deadline: Deadline,
+        *,
+        goes_on: bool,
+        shortcuts: bool,
+    ) -> RungResult[Finding]:
+        """Take the guided random runs of ``rung``. With ``shortcuts``, states are restored by the
+        shortest known path."""
+        servers, setup, remark = self._servers_for(rung, ignored, shortcuts=shortcuts)
         finding_of = partial(_confirmed_finding, setup)
         with closing(servers):
-            runs = GuidedRung(self.subject, sized_rung, servers, finding_of, deadline)
-            if simulated := ceil(rung.simulation_seconds * self.init.simulation_speed):
+            runs = GuidedRung(self.subject, self._sized(rung), servers, finding_of, deadline)
+            if simulated := self._simulated_steps(rung):
                 search = SimulationSearch(servers, runs.seed, runs.before_each, simulated)
                 result = runs.result_of(search, goes_on=goes_on)
             else:

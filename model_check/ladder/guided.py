@@ -49,7 +49,7 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         self._subject, self._rung, self._deadline = subject, rung, deadline
         self._servers: Servers[MessageT] = servers
         self._confirmed: Callable[[Run[MessageT]], RungFinding[CounterexampleT]] = confirmed
-        self.seed = f"{subject.seed} {rung.name}"
+        self.seed = rung.seed_from(subject.seed)
         reserve = min(RESERVED_SECONDS, RESERVED_SHARE * (deadline.seconds or 0))
         self.before_each = partial(deadline.check, reserve)
         self._findings: dict[str, RungFinding[CounterexampleT]] = {}

@@ -70,6 +70,10 @@ class Rung:
         """Whether it is an exhaustive search of the states within its bounds."""
         return self.plan is None and not self.steps
 
+    def seed_from(self, seed: int) -> str:
+        """Return the seed of its random runs in a check with this ``seed``."""
+        return f"{seed} {self.name}"
+
     def is_for(self, features: frozenset[str]) -> bool:
         """Whether a Raft with these features has all that the rung uses."""
         return features_in(self.bounds) <= features

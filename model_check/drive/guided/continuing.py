@@ -124,6 +124,8 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         self._is_large = False
         self.is_given_up = False
         """Whether the search ended early, since crashed or hung servers wasted too much time."""
+        self.on_violation: Callable[[Run[MessageT]], None] = lambda _: None
+        """Called with a run at each violation that neither the baseline nor the base accepts."""
 
     def discoveries(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[list[str]]:
         """Search for ``steps`` steps, and yield the newly found labels after each run. With
@@ -194,6 +196,7 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         The fewest rules broken ``earlier`` count first, then a start from an empty cluster, and
         then length. So 90 moves that break only this rule beat 20 moves that break another first.
         """
+        self.on_violation(run)
         label = run.label
         # A fault-free phase checks no rule, so `earlier` may be incomplete: the phase may be the
         # first to deliver a large backlog, or to send the message on which a server fails.

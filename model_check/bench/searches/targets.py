@@ -1,0 +1,90 @@
+"""Chooses the builds and the bugs to time, and tells which known bug a violation shows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from model_check.bench.real_bugs.corpus import RealBug, select_bugs
+from model_check.findings.conditions import AFTER
+from model_check.findings.settings import SettingValue
+from model_check.findings.signature import Signature, covering
+from model_check.libraries.catalogue import LibraryChoice, LibraryError, choose, libraries
+from model_check.libraries.known_bugs import KnownBug, known_bugs_of
+from model_check.oracle.adapter.settings import SettingPart
+
+
+class BenchTarget(NamedTuple):
+    """A release with its known findings, or else with one ``bug`` of the corpus put back."""
+
+    release: LibraryChoice
+    bug: RealBug | None = None
+
+    def __str__(self) -> str:
+        return f"{self.release} with {self.bug.commit}" if self.bug else str(self.release)
+
+    @property
+    def known(self) -> list[KnownBug]:
+        """The known findings that the release may have: all, if it is not a tested one."""
+        library, version = self.release.library, self.release.version
+        bugs = known_bugs_of(library)
+        return [bug for bug in bugs if version in bug.versions or version not in library.versions]
+
+
+def select_targets(names: Sequence[str]) -> list[BenchTarget]:
+    """Return the targets that libraries, releases and commits of the corpus stand for.
+
+    Raises:
+        LibraryError: if a name stands for nothing that can be timed.
+    """
+    targets = dict.fromkeys(target for name in names for target in _targets_of(name))
+    for release, bug in targets:
+        if release.library.has_threads:
+            raise LibraryError(
+                f"{release.name} owns its threads, and has no simulation: use raft-ref bench bugs"
+            )
+        if bug is None and release.version not in (tested := release.library.versions):
+            raise LibraryError(f"{release} has no known findings: choose {' or '.join(tested)}")
+    return [*targets]
+
+
+def _targets_of(name: str) -> list[BenchTarget]:
+    targets = [BenchTarget(choose(name))] if "@" in name or name in libraries() else []
+    targets += (
+        BenchTarget(choose(f"{library}@{bug.release}"), bug)
+        for library, bug in select_bugs()
+        if name in (library, bug.commit)
+    )
+    if not targets:
+        raise LibraryError(
+            f"{name!r} names no bug: give a library or a commit from raft-ref bench bugs --list"
+        )
+    return targets
+
+
+def is_drawn(bug: KnownBug, declared: Sequence[SettingPart]) -> bool:
+    """Return whether a search can draw each of the settings that ``bug`` needs."""
+    return {
+        f"{setting.name or setting.option}={value}"
+        for setting in declared
+        for value in (setting.default, *setting.draw, *setting.presets.values(), *setting.values)
+    }.issuperset(bug.settings)
+
+
+def credited_bug(
+    bugs: Sequence[KnownBug], found: Signature, settings: Sequence[SettingValue]
+) -> str | None:
+    """Return the name of the only bug that explains a violation in a run with these ``settings``.
+
+    A run that is not shortened meets conditions by chance. So no bug is credited if two fit, or if
+    another bug may have corrupted the state before.
+    """
+    possible = [bug for bug in bugs if bug.fits(settings)]
+    fitting = {bug.name for bug in possible if covering(bug.signatures, found)}
+    earlier = {
+        bug.name
+        for bug in possible
+        for entry in bug.signatures
+        if bug.corrupts_state and entry.needs | {AFTER + entry.violates} <= found.needs
+    }
+    return fitting.pop() if len(fitting) == 1 and earlier <= fitting else None

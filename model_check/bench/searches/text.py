@@ -1,0 +1,72 @@
+"""The tables and sentences of ``raft-ref bench conform LIBRARY``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from rich.table import Column, Table
+
+from model_check.bench.searches.comparison import SLOW_SECONDS, SearchComparison
+from model_check.bench.searches.trial import TrialResult
+from model_check.present.text.summary import count
+
+
+def times_table(comparison: SearchComparison) -> Table:
+    """Return a table with both medians of each bug, and their ratios."""
+    table = Table(
+        Column("bug", no_wrap=True),
+        *("without", "with", "ratio", "if slow"),
+        title="Median processor seconds, without and with simulation",
+        caption="In parentheses: the seeds that found the bug.",
+    )
+    for release in dict.fromkeys(bug.release for bug in comparison.bugs):
+        table.add_row(release)
+        for bug in (bug for bug in comparison.bugs if bug.release == release):
+            table.add_row(
+                f"  {bug.bug}",
+                f"{bug.seconds_without:.1f} ({bug.found_without})",
+                f"{bug.seconds_with:.1f} ({bug.found_with})",
+                f"{bug.ratio:.1f}",
+                "" if bug.slow_ratio is None else f"{bug.slow_ratio:.1f}",
+            )
+    return table
+
+
+def rates_table(trials: Sequence[TrialResult]) -> Table:
+    """Return a table of the steps in a processor second, for each release and plan."""
+    headings = "release", "simulation", "checked", "simulated", "in the adapter"
+    table = Table(*headings, title="Steps a processor second")
+    for release, simulates in sorted({(trial.release, trial.simulates) for trial in trials}):
+        own = [it for it in trials if (it.release, it.simulates) == (release, simulates)]
+        seconds, simulated = sum(it.seconds for it in own), sum(it.simulated_steps for it in own)
+        table.add_row(
+            release,
+            "with" if simulates else "without",
+            _rate(sum(it.checked_steps for it in own), seconds),
+            _rate(simulated, seconds),
+            _rate(simulated, sum(it.simulating_seconds for it in own)),
+        )
+    return table
+
+
+def _rate(steps: int, seconds: float) -> str:
+    return f"{steps / seconds:,.0f}" if steps and seconds else ""
+
+
+def conclusions(comparison: SearchComparison, limit: float) -> Iterator[str]:
+    """Yield the method, the gain on slow bugs, and the bugs that simulation has missed."""
+    yield (
+        f"On {count(len(comparison.seeds), 'seed')}, the random searches of each plan ran in "
+        "order, up to a bug's first checked violation, without shortening. The times include the "
+        f"adapter's. A miss counts as {limit:g} s."
+    )
+    slow = f"over {SLOW_SECONDS} s without simulation on the other seeds"
+    if comparison.slow_ratio is None:
+        yield f"No bug was measured at {slow}."
+    else:
+        bugs = count(sum(bug.slow_ratio is not None for bug in comparison.bugs), "slow bug")
+        yield f"Median ratio of {bugs} ({slow}): {comparison.slow_ratio:.1f}"
+    missed = [bug for bug in comparison.bugs if not bug.found_with]
+    for heading, is_lost in (("Found only without simulation", True), ("Found by neither", False)):
+        names = (f"{it.bug} ({it.release})" for it in missed if bool(it.found_without) == is_lost)
+        yield f"{heading}: {', '.join(names) or 'none'}"

@@ -1,0 +1,138 @@
+"""``raft-ref bench conform LIBRARY``: runs the plans of ``conform`` under the benchmark's clock."""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, closing
+from dataclasses import replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from textwrap import fill
+
+import click
+
+from model_check.bench.real_bugs.corpus import files_with_bug
+from model_check.bench.report import ConformBenchReport
+from model_check.bench.searches.comparison import compare_trials
+from model_check.bench.searches.targets import BenchTarget, select_targets
+from model_check.bench.searches.text import conclusions, rates_table, times_table
+from model_check.bench.searches.trial import SearchTrial, TrialResult, UntimedComparison
+from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
+from model_check.cli.options.library import first_profile, library_adapter, library_command
+from model_check.cli.output import STARTING, live_status, write_json
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.foreign import ForeignSubject, foreign_subject
+from model_check.libraries.catalogue import LibraryError, choose
+from model_check.libraries.checkout import mirror
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed
+from model_check.oracle.adapter.reuse import end_idle_processes
+from model_check.oracle.setup import ForeignSetup
+from model_check.present.text.paragraph import WIDTH
+from model_check.present.text.tables import show_table
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+
+
+def bench_searches(
+    names: Sequence[str], seeds: Sequence[int], limit: float, json_path: Path | None
+) -> int:
+    """Time both plans on the bugs with these ``names``, report, and return the exit code."""
+    try:  # all builds come first, so that none fails after hours
+        subjects = {target: _tested_subject(target) for target in select_targets(names)}
+    except LibraryError as error:
+        raise click.ClickException(str(error)) from None
+    trials: list[TrialResult] = []
+    is_complete = True
+    try:
+        with live_status(STARTING) as on_progress:
+            for target, subject in subjects.items():
+                trials += [*_trials(target, subject, seeds, limit, on_progress)]
+    except KeyboardInterrupt:
+        if not trials:
+            raise
+        is_complete = False
+        click.echo("warning: interrupted; only the finished builds are reported", err=True)
+    comparison = compare_trials(trials, limit)
+    report = ConformBenchReport(budget=limit, bugs=[], installations=[], searches=comparison)
+    if write_json(report, json_path):
+        show_table(times_table(comparison))
+        show_table(rates_table(trials))
+        for sentence in conclusions(comparison, limit):
+            click.echo(fill(sentence, WIDTH, break_on_hyphens=False))
+    return 0 if is_complete and not any(trial.failures for trial in trials) else EXIT_INCONCLUSIVE
+
+
+def _built_setup(target: BenchTarget) -> ForeignSetup:
+    """Build ``target``, and return the setup with which ``conform --library`` checks it."""
+    choice, bounds = target.release, Bounds()
+    settings = Adapter(command=(), servers=bounds.servers, step_timeout=STEP_TIMEOUT)
+    adapter = library_adapter(choice, settings)
+    if target.bug:
+        with TemporaryDirectory(prefix="raft-ref-") as source:
+            mirror(files_with_bug(choice.name, target.bug), Path(source))
+            command = library_command(choose(choice.name, Path(source)), name=str(target))
+        adapter = replace(adapter, command=command)
+    space = Setup(bounds=bounds, rules=True, network=choice.library.network)
+    return ForeignSetup(adapter=adapter, space=space, profile=first_profile(None, choice))
+
+
+def _tested_subject(target: BenchTarget) -> ForeignSubject:
+    context = click.get_current_context()
+    try:
+        subject = context.with_resource(foreign_subject(_built_setup(target), Deadline()))
+    except AdapterFailed as failed:
+        problem = f"the adapter of {target} fails: {failed.reason}"
+        raise click.ClickException(f"{problem}; name other bugs") from None
+    if not subject.simulates:
+        raise click.ClickException(f"the adapter of {target} cannot simulate; name other bugs")
+    return subject
+
+
+def _trials(
+    target: BenchTarget,
+    subject: ForeignSubject,
+    seeds: Sequence[int],
+    limit: float,
+    on_progress: Callable[[str], None],
+) -> Iterator[TrialResult]:
+    """Yield the trials of a build. The plans take turns to be first, and to warm the caches."""
+    release = library_command(target.release) if target.bug else None
+    for number, seed in enumerate(seeds):
+        for simulates in (False, True) if number % 2 else (True, False):
+            name = f"{target}, seed {seed}, {'with' if simulates else 'without'} simulation"
+            on_progress(name)
+            result = _trial(
+                target, replace(subject, seed=seed), release, limit, simulates=simulates
+            )
+            for failure in result.failures:
+                click.echo(f"warning: {name}: the adapter has failed: {failure}", err=True)
+            yield result
+
+
+def _trial(
+    target: BenchTarget,
+    subject: ForeignSubject,
+    release: tuple[str, ...] | None,
+    limit: float,
+    *,
+    simulates: bool,
+) -> TrialResult:
+    """Time one plan. Violations do not count if the adapter with the command ``release`` shows
+    them too."""
+    end_idle_processes()  # no trial inherits a warm JVM, or garbage
+    gc.collect()
+    trial = SearchTrial(target, subject.init.settings, limit)
+    with ExitStack() as stack:
+        if release:
+            known = tuple(signature for bug in target.known for signature in bug.signatures)
+            base = stack.enter_context(closing(UntimedComparison(release, known, trial.clock)))
+            subject = replace(subject, given=replace(subject.given, base=base))
+        subject.simulates = simulates
+        for rung in subject.plan("deep"):
+            if trial.is_over:
+                break
+            if rung.steps and not rung.is_aged:  # an aged search follows stored runs
+                trial.take(subject.searches.random_search(rung, trial.check))
+        return trial.result(subject.seed, simulates=simulates)
