@@ -101,6 +101,11 @@ func (c *cluster) explainNoLeader() {
 		return
 	}
 	best := slices.MaxFunc(electable, byLog)
+	if !slices.ContainsFunc(electable, (*life).winsWithoutLedCandidates) {
+		best.reportSymptom(progress, "no-leader/led-candidate", "candidate with a leader",
+			"is not elected: it needs the vote of a candidate that still names a former leader")
+		return
+	}
 	key, text := "no-answer", "nobody answers its requests"
 	switch {
 	case time.Since(best.ledAt) < progressTimeout()/2:
@@ -137,10 +142,21 @@ func (node *life) hasWinningLog() bool {
 
 // isElectable reports whether a majority that is not kept away has no better log than this voter,
 // and has no configuration in which it lacks a vote.
-func (node *life) isElectable() bool {
+func (node *life) isElectable() bool { return node.winsAmong(node.hasVoteAt) }
+
+func (node *life) hasVoteAt(server int) bool {
+	theirs, index := node.disks[server].members()
+	return index == 0 || statusOf(node.server, theirs) == voter
+}
+
+// winsWithoutLedCandidates is isElectable without the candidates that have taken another server for
+// their leader during their campaign, and still name it.
+func (node *life) winsWithoutLedCandidates() bool {
 	return node.winsAmong(func(server int) bool {
-		theirs, index := node.disks[server].members()
-		return index == 0 || statusOf(node.server, theirs) == voter
+		peer := node.lives[server]
+		leader := peer.observedLeader.LeaderAddr
+		isLed := peer.role == raft.Candidate && !peer.heardAt.Before(peer.roleSince) && leader != "" && leader != addressOf(node.server)
+		return node.hasVoteAt(server) && (peer == node || !isLed)
 	})
 }
 

@@ -309,6 +309,23 @@ func TestAFollowerWhoseStoreDropsTheLeadersSnapshot(t *testing.T) {
 	}
 }
 
+// Server a is away. Server b has the best log, and needs the vote of the candidate c.
+func TestACandidateThatNamesALeader(t *testing.T) {
+	for _, test := range []struct {
+		leader int
+		heard  time.Duration // after the start of its campaign
+		key    string
+	}{{0, time.Second, "led-candidate"}, {0, -time.Second, "no-answer"}, {1, time.Second, "no-answer"}} {
+		s := newScene(false)
+		s.a.lives, s.a.away[0] = []*life{s.a, s.b, s.c}, true
+		s.b.disk.store(command(3, 2))
+		s.b.role, s.c.role, s.c.observedLeader.LeaderAddr = raft.Candidate, raft.Candidate, addressOf(test.leader)
+		s.c.heardAt = s.c.roleSince.Add(test.heard)
+		s.b.explainNoLeader()
+		expectReported(t, progress+"no-leader/"+test.key)
+	}
+}
+
 // Server a has added the spare server, and is away. Servers b and c lack that change, and can win.
 func TestAFollowerThatVotesInsteadOfStanding(t *testing.T) {
 	for _, test := range []struct {
