@@ -65,6 +65,8 @@ def _compiled(text, path):
 
 
 class _AdapterThread(AdapterProcess):
+    _on_other_line = None
+
     def __init__(self, command, _step_timeout):
         self._input, self._output, self._lines = SimpleQueue(), SimpleQueue(), deque()
         self._stderr_tail = ()
