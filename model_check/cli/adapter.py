@@ -18,6 +18,7 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.settings import settings_field
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.oracle.self_test.checks import self_test
+from model_check.oracle.self_test.simulation import with_simulation
 from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.skeletons import SKELETONS, skeleton_files
 from model_check.present.json.self_test import self_test_report
@@ -89,7 +90,7 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     require_writable(json_path)
     adapter = options.adapter.with_servers(options.bounds.servers)
     adapter = replace(adapter, voters=options.bounds.voters)
-    result = self_test(adapter)
+    result = with_simulation(self_test(adapter))
     refuse_bad_options(adapter, result.failure)
     init = result.init
     visible = visibility(init.provided, init.features) if init and not result.failure else None

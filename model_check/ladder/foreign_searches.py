@@ -109,7 +109,7 @@ class AdapterSearches:
             if self.subject.base:
                 self.subject.base.begin(Deadline())
             given = servers, rung.seed_from(self.subject.seed), before_each
-            simulated, sized = self._simulated_steps(rung), self._sized(rung)
+            simulated, sized = _simulated_steps(rung, servers), self._sized(rung)
             search = SimulationSearch(*given, simulated) if simulated else ContinuingSearch(*given)
             yield search, sized.steps, sized.strata
 
@@ -118,9 +118,6 @@ class AdapterSearches:
 
     def _sized(self, rung: Rung) -> Rung:
         return rung if WIDE_LIMITS in self.init.provided else smaller(rung)
-
-    def _simulated_steps(self, rung: Rung) -> int:
-        return ceil(rung.simulation_seconds * self.init.simulation_speed)
 
     def _servers_for(
         self, rung: Rung, ignored: frozenset[str], *, shortcuts: bool
@@ -159,9 +156,11 @@ class AdapterSearches:
         finding_of = partial(_confirmed_finding, setup)
         with closing(servers):
             runs = GuidedRung(self.subject, self._sized(rung), servers, finding_of, deadline)
-            if simulated := self._simulated_steps(rung):
+            if simulated := _simulated_steps(rung, servers):
                 search = SimulationSearch(servers, runs.seed, runs.before_each, simulated)
                 result = runs.result_of(search, goes_on=goes_on)
+                if search.unreplayed_suspects and result.has_gone_on and not result.incomplete:
+                    remark = "; ".join(filter(None, (remark, "too many suspect runs to replay")))
             else:
                 result = runs.result(goes_on=goes_on)
         result = replace(
@@ -257,6 +256,13 @@ class AdapterSearches:
             max_term=bounds.max_term + initial.current_term,
             max_log=bounds.max_log + initial.log.last_index + no_ops,
         )
+
+
+def _simulated_steps(rung: Rung, servers: AdapterServers) -> int:
+    """The steps that ``servers`` take by themselves. Their speed may depend on their number."""
+    init = servers.reader.init
+    speed = init.simulation_speed if can_simulate(init, servers.setup) else 0
+    return ceil(rung.simulation_seconds * speed)
 
 
 def _has_no_op(step: RecordedStep) -> bool:

@@ -78,7 +78,9 @@ class RungPart(ReportPart, frozen=True, kw_only=True):
     """The bounds of an exhaustive search; null for guided or played runs. Terms and logs count from
     their initial values."""
     size: Count
-    """The states explored, of a space that may be reduced; or the steps taken."""
+    """The states explored, of a space that may be reduced; or the steps taken and checked."""
+    simulated_steps: Count | UnsetType = UNSET
+    """The steps that the adapter has taken by itself, without the rules; missing for none."""
     seconds: Duration
     violated: Sequence[str]
     """The properties and rules that this rung was the first to find violated."""
@@ -106,7 +108,9 @@ class CoveragePart(ReportPart, frozen=True, kw_only=True):
     """The coverage of the system under test, including that by rungs that were cut short."""
 
     steps: Count
-    """The steps of guided runs."""
+    """The fully checked steps: those of guided runs, and of the replays of simulated runs."""
+    simulated_steps: Count | UnsetType = UNSET
+    """The steps that the adapter has taken by itself, without the rules; missing for none."""
     reached: Sequence[str]
     not_reached: Sequence[str]
     """The milestones (notable events, such as a commit) that are not among those `reached`."""
@@ -320,6 +324,7 @@ def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
         ),
         "coverage": CoveragePart(
             steps=result.steps,
+            simulated_steps=result.simulated_steps or UNSET,
             reached=milestone_names(result, reached=True),
             not_reached=milestone_names(result, reached=False),
             situations=len(result.situations),
@@ -381,6 +386,7 @@ def _rung_part(result: RungResult[CounterexampleT]) -> RungPart:
         looks_for=rung.looks_for,
         bounds=bounds if rung.is_exploration else None,
         size=result.size,
+        simulated_steps=(result.coverage.simulated_steps if result.coverage else 0) or UNSET,
         seconds=round(result.seconds, 3),
         violated=result.violated,
         incomplete=result.incomplete,

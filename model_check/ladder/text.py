@@ -72,6 +72,8 @@ def describe_rung(result: RungResult[CounterexampleT]) -> str:
     """Return a line on one search: its findings, its size, and why it was not completed."""
     names = ", ".join(result.violated)
     unit = "states" if result.rung.is_exploration else "steps"
+    if result.coverage and result.coverage.simulated_steps:
+        unit = f"checked steps, {result.coverage.simulated_steps:,} simulated"
     size = f"{result.size:,} {unit}, in {result.seconds:.1f} s" if result.size else ""
     return "; ".join(
         filter(None, (names and f"violates {names}", size, result.remark, result.incomplete))
@@ -118,6 +120,10 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
     runs = _random_runs(result)
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
+    if result.simulated_steps:
+        replayed = sum(it.size for it in result.results if it.rung.simulation_seconds)
+        inside = f"{result.simulated_steps:,} steps inside the adapter, without the rules"
+        yield "simulated", f"{inside}; {replayed:,} of the guided steps replay and check such runs"
     yield "sizes", _describe_sizes(result)[0] if runs else ""
     healed = result.healed  # the fault-free phases, in which the cluster must recover
     phases = (
@@ -263,6 +269,8 @@ def answer_of_core_ladder(result: PlanResult[CheckResult], name: str) -> ShortAn
 def _describe_effort(result: PlanResult[CounterexampleT]) -> str:
     """Return the end of the row "checked": the amount of work that the headline does not give."""
     parts = [f"{result.steps:,} random steps" if result.steps else ""]
+    if result.simulated_steps:
+        parts = [f"{result.steps:,} fully checked steps", f"{result.simulated_steps:,} simulated"]
     if result.outcome != "passed" or result.known:
         parts.append(_describe_other_searches(result))
     return "".join(f", {part}" for part in parts if part)
@@ -360,15 +368,21 @@ def _describe_drawn_settings(subject: ForeignSubject) -> str:
 
 def rungs_table(kind: SubjectKind, depth: Depth) -> Table:
     """Return the table of ``raft-ref check rungs``: each search with its bounds, and the number of
-    known bugs that the plan has found by the end of that search."""
+    known bugs that the plan has found by the end of that search. For adapters, it merges the plans
+    with and without simulations."""
     table = Table("rung", "from depth", "looks for", "within", f"of {len(KNOWN_BUGS)} bugs")
     so_far: dict[str, tuple[str, ...]] = {}
-    for rung in ladder(kind, depth, ALL_FEATURES):
+    usual = ladder(kind, depth, ALL_FEATURES)
+    simulating = ladder(kind, depth, ALL_FEATURES, simulates=kind == "adapter")
+    merged = *simulating, *(rung for rung in usual if rung not in simulating)
+    for rung in sorted(merged, key=lambda rung: DEPTHS.index(rung.depth)):
         so_far[rung.name] = ()
+        condition = "" if rung in usual else ", if it simulates"
+        condition += "" if rung in simulating else ", unless it simulates"
         found = detection(kind, so_far, features=ALL_FEATURES).found
         table.add_row(
             rung.name,
-            rung.depth,
+            rung.depth + condition,
             rung.looks_for,
             _describe_rung_bounds(kind, rung),
             str(len(found)),
@@ -382,6 +396,9 @@ def _describe_rung_bounds(kind: SubjectKind, rung: Rung) -> str:
         voters = f", {count(rung.bounds.voters, 'voter')} at first" if rung.bounds.voters else ""
         largest = max((stratum.size for stratum in rung.strata), default=None)
         sizes = "" if largest is None else f", sizes up to {largest:,}"
+        if rung.simulation_seconds:
+            work = f"the steps of {rung.simulation_seconds:g} s at the declared speed"
+            return f"{servers}{voters}, {work}, about {rung.steps:,} replayed"
         return f"{servers}{voters}{sizes}, {rung.steps:,} steps"
     if rung.plan is not None:
         return f"{servers}, playing {' and '.join(rung.plan.kinds) or 'random schedules'}"

@@ -123,7 +123,7 @@ class PlanResult(Generic[CounterexampleT]):
 
     @property
     def steps(self) -> int:
-        """The steps of the guided runs."""
+        """The fully checked steps: of guided runs, and of the replays of simulated runs."""
         return sum(result.coverage.steps for result in self.results if result.coverage)
 
     @property
@@ -173,7 +173,9 @@ class PlanResult(Generic[CounterexampleT]):
 
     def _work_in(self, result: RungResult[CounterexampleT]) -> float:
         """Return the work that a rung has done, in `estimated_seconds`."""
-        if result.rung.steps:
+        if result.rung.simulation_seconds:  # its replays may take more or fewer steps than planned
+            share = min(result.size / result.rung.steps, 1) if result.incomplete else 1
+        elif result.rung.steps:
             share = result.size / result.rung.steps
         else:
             share = 1 if result.incomplete is None else 0

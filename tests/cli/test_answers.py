@@ -13,7 +13,7 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from model_check.cli import answers, ladder, maelstrom, output
+from model_check.cli import answers, maelstrom, output
 from model_check.cli.main import run
 from model_check.kernel.deadline import COMPILING
 from model_check.kernel.stop_reason import StopReason
@@ -88,7 +88,7 @@ def test_the_advice_follows_the_limit_and_not_its_words(
 
 def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
     first = replace(next(each for each in RUNGS["core"] if each.steps), steps=20)
-    monkeypatch.setattr(ladder, "ladder", lambda *_: (first,))
+    monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: (first,))
     text = flat(answer(4, "check --workers 1"))
     assert text.startswith("inconclusive: ")
     assert "limits not a proof" in text
@@ -96,7 +96,7 @@ def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
 
 def test_a_pass_of_the_plan_begins_with_the_work_that_was_done(answer, monkeypatch):
     first = replace(next(rung for rung in RUNGS["core"] if rung.steps), steps=20)
-    monkeypatch.setattr(ladder, "ladder", lambda *_: (first,))
+    monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: (first,))
     monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
     text = answer(0, "check --workers 1")
     assert re.match(r"holds: no violation found in [1-9]\d* random runs\n", text)

@@ -46,7 +46,9 @@ def conform(monkeypatch, capsys, known):
     """The command on the toy, with a plan of a few hundred steps."""
     monkeypatch.setattr(Adapter, "start", in_process.start)
     monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
-    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [guided("adapter", 400)])
+    monkeypatch.setattr(
+        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
+    )
     monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
     monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 50})
     bugs = "vote-forgets-voted-for", "vote-not-persisted", "truncate-without-conflict"
@@ -144,7 +146,9 @@ def test_played_runs_update_a_baseline_too(conform, known):
 
 
 def test_an_unfinished_check_is_not_green(conform, monkeypatch):
-    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [guided("adapter", 3)])
+    monkeypatch.setattr(
+        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 3)]
+    )
     assert conform("votes-twice")[0] == 4
 
 

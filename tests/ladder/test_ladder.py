@@ -30,6 +30,7 @@ from model_check.ladder.measure import measure_matrix
 from model_check.ladder.plan import RUNGS, ladder
 from model_check.ladder.rungs import DEPTHS, Rung, SubjectKind
 from model_check.ladder.subject import RungFinding, RungResult, Subject
+from model_check.ladder.text import rungs_table
 from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.bounds import Bounds
@@ -284,7 +285,8 @@ def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]
     prepare(Deadline())
 
     def choose(*names: str, steps: int = 0, **scripts: str) -> None:
-        def rungs(kind: SubjectKind, *_: object) -> list[Rung]:
+        def rungs(subject, _depth) -> list[Rung]:
+            kind = subject.kind
             chosen = [rung_named(kind, each) for each in names]
             for name, script in scripts.items():
                 rung = rung_named(kind, name)
@@ -292,7 +294,7 @@ def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]
                 chosen.append(replace(rung, bounds=bounds))
             return chosen + [replace(rung_named(kind, "random-1"), steps=steps)] * bool(steps)
 
-        monkeypatch.setattr("model_check.cli.ladder.ladder", rungs)
+        monkeypatch.setattr("model_check.ladder.subject.Subject.plan", rungs)
 
     return choose
 
@@ -418,9 +420,24 @@ def test_explorations_cover_each_feature_and_at_the_greatest_depth_each_pair() -
     assert [pair for pair in pairs() if not any(pair <= each for each in deep)] == []
 
 
-@pytest.mark.parametrize("kind", RUNGS)
-def test_each_depth_begins_with_the_one_before_and_has_one_to_nine_servers(kind) -> None:
-    quick, standard, deep = (ladder(kind, each, ALL_FEATURES) for each in DEPTHS)
+def test_simulations_replace_no_search_that_is_first_to_find_a_known_bug() -> None:
+    plan = ladder("adapter", "quick", ALL_FEATURES, simulates=True)
+    assert not detection("adapter", {it.name: () for it in plan}, features=ALL_FEATURES).missed
+
+
+def test_the_table_of_rungs_has_both_plans_for_adapters() -> None:
+    names = [*rungs_table("adapter", "quick").columns[0].cells]
+    plans = (ladder("adapter", "quick", ALL_FEATURES, simulates=it) for it in (False, True))
+    assert sorted(names) == sorted({rung.name for plan in plans for rung in plan})
+
+
+@pytest.mark.parametrize(
+    ("kind", "simulates"), [("core", False), ("adapter", False), ("adapter", True)]
+)
+def test_each_depth_begins_with_the_one_before_and_has_one_to_nine_servers(kind, simulates) -> None:
+    quick, standard, deep = (
+        ladder(kind, each, ALL_FEATURES, simulates=simulates) for each in DEPTHS
+    )
     assert (standard[: len(quick)], deep[: len(standard)]) == (quick, standard)
     assert len({each.name for each in deep}) == len(deep)
     assert {each.bounds.servers for each in standard if each.steps} == {*range(1, 10)}

@@ -44,7 +44,7 @@ from model_check.liveness.report import (
     LivenessReport,
 )
 from model_check.oracle.adapter.replies import AnyReply
-from model_check.oracle.adapter.requests import AnyRequest
+from model_check.oracle.adapter.requests import AnyRequest, SimulatedMove
 from model_check.oracle.adapter.schedule import SchedulePart
 from model_check.oracle.traces.native.lines import (
     NAMED_REQUEST_FIELDS,
@@ -125,7 +125,7 @@ SCHEMAS: Mapping[str, Schema] = {
             Annotated[AnyRequest, Meta(title="A request")],
             Annotated[AnyReply, Meta(title="A reply")],
         ),
-        (*MESSAGE_FIELDS.values(),),
+        (*MESSAGE_FIELDS.values(), SimulatedMove),
         f"Explained in spec/formats/adapter_protocol.md. {_FIELDS}",
     ),
     "history": Schema(

@@ -17,7 +17,7 @@ import click
 
 from model_check.cli.help import CommandHelp, command_helps
 from model_check.cli.main import cli
-from model_check.ladder.plan import RUNGS
+from model_check.ladder.plan import RUNGS, WITH_SIMULATIONS
 from model_check.libraries.catalogue import libraries
 from model_check.libraries.known_bugs import KnownBug, known_bugs_of
 from model_check.liveness.mutants import LIVENESS_BUGS, NEEDED_FOR_LIVENESS
@@ -100,6 +100,8 @@ def rungs() -> Rows:
     for name, rung in {each.name: each for each in chain(*RUNGS.values())}.items():
         if not name.startswith(("random-", "large-", "with-")):
             yield f"`{name}`", rung.looks_for, *(each.get(name, "") for each in depths)
+    first = next(rung for rung in WITH_SIMULATIONS if rung.simulation_seconds)
+    yield "`simulated-N`", first.looks_for, "", f"{first.depth}, if it simulates"
 
 
 def bug_counts() -> Rows:

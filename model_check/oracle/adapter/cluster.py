@@ -336,20 +336,23 @@ class Cluster(AdapterProcess):
     def simulate(
         self, request: SimulateRequest, on_trace: Callable[[bytes], None] | None
     ) -> SimulateOk:
-        """Number and send ``request``. ``on_trace`` gets the lines of its trace.
+        """Number and send ``request``. With ``on_trace``, ask for a trace, and pass its lines on.
 
         Raises:
             AdapterFailed, Unanswered: as `exchange` does.
         """
+        request = structs.replace(request, msg_id=next(self._msg_ids), trace=bool(on_trace))
         self._on_other_line = on_trace
         try:
-            (reply,) = self.exchange([structs.replace(request, msg_id=next(self._msg_ids))])
+            (reply,) = self.exchange([request])
         finally:
             self._on_other_line = None
         if isinstance(reply, ErrorReply):
-            where = "a simulation made new servers, or repeated steps that had not failed before"
-            raise self.failed(f"error {reply.code} while {where}: {reply.text}", reply)
+            where = "a simulation, outside a new step"
+            raise self.failed(f"error {reply.code} in {where}: {reply.text}", reply)
         assert isinstance(reply, SimulateOk)
+        if fault := request.unmet_by(reply):
+            raise self.failed(f"{fault}: correct that, or declare no simulation_speed", reply)
         return reply
 
     def _last_replies(

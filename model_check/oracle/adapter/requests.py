@@ -17,6 +17,7 @@ from model_check.oracle.adapter.replies import (
     DeliverOk,
     EventReply,
     ImpossibleReply,
+    SimulateOk,
 )
 from model_check.oracle.adapter.simulation import ActionPart, MixPart
 from model_check.oracle.wire.cache import BoundedCache
@@ -170,6 +171,14 @@ class SimulateRequest(AdapterRequest, frozen=True, kw_only=True, tag="simulate")
     max_in_flight: Natural
     scripts: tuple[tuple[ActionPart, ...], ...]
     mixes: list[MixPart]
+
+    def unmet_by(self, reply: SimulateOk) -> str | None:
+        """Return how ``reply`` falls short of the requested work, if it does."""
+        if not reply.steps or reply.steps + reply.runs < self.steps:
+            return f"a simulation took {reply.steps:,} of the {self.steps:,} requested steps"
+        if not self.min_surprise and not reply.returned:
+            return "a simulation returned no run, although min_surprise was 0"
+        return None
 
 
 class SimulatedMove(

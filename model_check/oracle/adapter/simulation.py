@@ -57,7 +57,7 @@ class ReturnedRun(ProtocolPart, frozen=True, kw_only=True):
     """A simulated run that is worth a replay."""
 
     moves: Raw
-    """An array of moves. Most runs are never replayed, so it is decoded only then."""
+    """An array of `SimulatedMove`. It is decoded only for a replay, which most runs never get."""
     reason: str
     surprise: float
     heal: SuspectedStall | None = None

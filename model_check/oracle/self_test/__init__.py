@@ -2,4 +2,5 @@
 
 In reading order: `recording` takes a few runs, `checks` repeats them in several ways and compares
 the replies, and `visibility` computes which known bugs the adapter's reports could show.
+`simulation` tries the request of that name.
 """

@@ -101,6 +101,8 @@ class SelfTest:
     custom_failure: str = ""
     """How a server failed in the run with custom events. It is no shortfall: such events provoke
     bugs, which searches report, and a baseline may know."""
+    replayed_steps: int = 0
+    """The steps of simulated runs that a replay has verified."""
 
     @property
     def warnings(self) -> tuple[str, ...]:

@@ -8,6 +8,7 @@ from typing import cast
 import msgspec
 from msgspec import UNSET
 
+from model_check.drive.guided.continuing import ContinuingChecker
 from model_check.drive.run import Run, RunMove, SentMessage, delivery_of, loss_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.requests import (
@@ -19,12 +20,14 @@ from model_check.oracle.adapter.requests import (
 from model_check.oracle.adapter.schedule import within_cluster
 from model_check.oracle.adapter.simulation import ReturnedRun
 from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.simulation.requests import TRACED
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.custom_events import custom_event
 from raft_ref.event_kinds import EnvironmentEvent
 
 _MOVES = msgspec.json.Decoder(list[SimulatedMove])
+_RESULT = "term {}, last index {}, commit index {} and {} new messages"
 _REMEDY = "remove clocks, random numbers and unordered maps, and any state that servers share"
 
 
@@ -32,6 +35,9 @@ def replayed_moves(
     returned: ReturnedRun, run: Run[ForeignMessage]
 ) -> Iterator[RunMove[ForeignMessage]]:
     """Yield the moves of ``returned`` for a new ``run``. Take each before asking for the next.
+
+    They end early at an event that is impossible after a violation: the adapter tracks leases and
+    removed servers on the assumption that its Raft is correct.
 
     Raises:
         AdapterFailed: if a move is impossible, or has another result than in the simulation.
@@ -41,21 +47,39 @@ def replayed_moves(
     except AdapterProtocolError as error:
         raise AdapterFailed(f"the moves of a simulated run are malformed: {error}") from None
     sent: list[SentMessage[ForeignMessage]] = []
+    is_traced = returned.surprise == TRACED
     for number, part in enumerate(parts, start=1):
+        is_last, lacks_result = number == len(parts), part.after is None and part.lose is None
         try:
             move = _move(part, run, sent)
+            if lacks_result and not (is_last or is_traced):
+                raise AdapterProtocolError("it needs `after`, since the run goes on")
+            if move.event is not None and next(run.moves_for(move.node, move.event), None) != move:
+                if _has_violation(run):
+                    return
+                raise AdapterProtocolError("the protocol does not allow that event in this state")
         except AdapterProtocolError as error:
             raise AdapterFailed(f"{_describe(number, part)} is illegal: {error}") from None
         yield move
         sent += run.sent
         state = run.states[part.node - 1]
         after = state.current_term, state.log.last_index, state.commit_index, len(run.sent)
-        must_fail = number == len(parts) and part.after is None and not move.is_loss
-        if must_fail or part.after not in (None, after):
-            raise AdapterFailed(
-                f"the servers are not deterministic: {_describe(number, part)} gave "
-                f"{_result(part.after)}, but its replay {_result(after)}; {_REMEDY}"
-            )
+        if is_last and (is_traced or lacks_result):
+            simulated = f"a failure ({returned.reason})" if is_traced else "a failure"
+        elif part.after is not None and part.after != after:
+            simulated = _RESULT.format(*part.after)
+        else:
+            continue
+        raise AdapterFailed(
+            f"the servers are not deterministic: {_describe(number, part)} gave {simulated}, but "
+            f"its replay {_RESULT.format(*after)}; {_REMEDY}"
+        )
+
+
+def _has_violation(run: Run[ForeignMessage]) -> bool:
+    """Return whether ``run`` has gone on after a new or known violation."""
+    checker = cast(ContinuingChecker, run.checker)
+    return bool(checker.broken or checker.is_harmed or checker.known.has_accepted)
 
 
 def _describe(number: int, part: SimulatedMove) -> str:
@@ -63,21 +87,15 @@ def _describe(number: int, part: SimulatedMove) -> str:
     return f"step {number} of a simulated run, {move},"
 
 
-def _result(after: tuple[int, int, int, int] | None) -> str:
-    words = "term {}, last index {}, commit index {} and {} new messages"
-    return "a failure" if after is None else words.format(*after)
-
-
 def _move(
     part: SimulatedMove, run: Run[ForeignMessage], sent: list[SentMessage[ForeignMessage]]
 ) -> RunMove[ForeignMessage]:
     if part.node not in run.nodes:
         raise AdapterProtocolError("there is no such server")
+    if (part.event, part.deliver, part.lose).count(None) != 2:
+        raise AdapterProtocolError("a move has exactly one of `event`, `deliver` and `lose`")
     if part.event is not None:
-        move = RunMove[ForeignMessage](part.node, event := _event(part.event, run))
-        if next(run.moves_for(part.node, event), None) != move:
-            raise AdapterProtocolError("the protocol does not allow that event in this state")
-        return move
+        return RunMove(part.node, _event(part.event, run))
     number = part.deliver if part.lose is None else part.lose
     if number is None or number >= len(sent) or sent[number].link[1] != part.node:
         raise AdapterProtocolError("no such message was sent to that server")

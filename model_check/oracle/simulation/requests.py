@@ -6,30 +6,43 @@ process gets the same requests, and *traces* the last: it prints each move befor
 
 from __future__ import annotations
 
+import zlib
 from math import inf
 
-from msgspec import Raw, structs
+from msgspec import Raw, json, structs
 
 from model_check.drive.failures import HANG_COST, RESTART_COST
 from model_check.findings.crashes import NO_ANSWER
+from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.process import AdapterFailed, Unanswered
 from model_check.oracle.adapter.replies import SimulateOk
 from model_check.oracle.adapter.requests import SimulateRequest
+from model_check.oracle.adapter.settings import ChosenSettings
 from model_check.oracle.adapter.simulation import ReturnedRun
 from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.process import SharedProcess
+
+TRACED = inf
+"""The surprise of a run that was read from a trace. JSON has no such number, so no reply has it."""
+MOST_REMEMBERED = 2_000
+"""The number of requests after which the adapter forgets their steps. It bounds the memory of both
+processes, and the work that is repeated after a hang or an exit."""
+MOST_EXTRA_LINES = 1_000_000
+"""The lines that a trace may have beyond the requested steps. Each line renews the timeout."""
 
 
 class SimulationRequests:
     """The requests of one search. All their servers must share one process."""
 
     def __init__(self) -> None:
-        self._history: list[tuple[AdapterServers, SimulateRequest]] = []
-        """The requests whose kinds of steps the process has counted."""
-        self._counting: object = None
+        self._history: list[bytes] = []
+        """The requests whose kinds of steps the process has counted: compressed, with settings."""
+        self._counting: Cluster | None = None
         """That process."""
         self._traces = False
         self._moves: list[bytes] = []
         """The traced moves of the present run."""
+        self._lines_left = 0
 
     def reply_to(self, request: SimulateRequest, servers: AdapterServers) -> SimulateOk:
         """Return the reply of ``servers``; or the run in which their process has ended.
@@ -37,42 +50,70 @@ class SimulationRequests:
         Raises:
             AdapterFailed: if the adapter is at fault.
         """
+        process = servers.process
         try:
             return self._exchange(request, servers)
         except Unanswered as unanswered:
-            servers.process.replace()
+            process.replace()
             if self._traces:
-                return self._last_run(unanswered, servers)
-            how = unanswered.how
+                return self._last_run(unanswered, process)
+            first = unanswered
         # A slow machine may be the only reason. With a trace, each move has the whole timeout.
         self._traces = True
-        for earlier_servers, earlier in [*self._history]:
-            self.reply_to(earlier, earlier_servers)
-        process, reply = servers.process.cluster, self.reply_to(request, servers)
-        if process is servers.process.cluster and not how.startswith(NO_ANSWER):
-            raise AdapterFailed(f"{how} during a simulation, but not when that was repeated")
+        self._repeat_history(process)
+        cluster, reply = process.cluster, self.reply_to(request, servers)
+        if cluster is process.cluster and not first.how.startswith(NO_ANSWER):
+            raise _failed(first, "during a simulation, but not when that was repeated")
         return reply
 
     def _exchange(self, request: SimulateRequest, servers: AdapterServers) -> SimulateOk:
         servers.restore((), servers.initial)
-        cluster, self._moves = servers.process.cluster, []
-        if cluster is not self._counting:
+        cluster = servers.process.cluster
+        if cluster is not self._counting or len(self._history) >= MOST_REMEMBERED:
             self._counting, self._history = cluster, []
-        sent = structs.replace(request, forget=not self._history, trace=self._traces)
-        reply = cluster.simulate(sent, self._note_move if self._traces else None)
-        self._history.append((servers, request))
+        request = structs.replace(request, forget=not self._history)
+        reply = self._send(request, cluster, traces=self._traces)
+        self._history.append(zlib.compress(json.encode((cluster.settings, request)), 1))
         return reply
 
-    def _note_move(self, line: bytes) -> None:
+    def _repeat_history(self, process: SharedProcess, *, traces: bool = False) -> None:
+        """Give a new process the counts of the one that has ended."""
+        try:
+            for earlier in map(zlib.decompress, self._history):
+                settings, request = json.decode(
+                    earlier, type=tuple[ChosenSettings, SimulateRequest]
+                )
+                if settings != process.cluster.settings:
+                    process.cluster.configure(settings)
+                self._send(request, process.cluster, traces=traces)
+        except Unanswered as unanswered:
+            if traces or not unanswered.how.startswith(NO_ANSWER):
+                raise _failed(unanswered, "in a simulation that had not failed before") from None
+            process.replace()
+            self._repeat_history(process, traces=True)
+        self._counting = process.cluster
+
+    def _send(self, request: SimulateRequest, cluster: Cluster, *, traces: bool) -> SimulateOk:
+        self._moves, self._lines_left = [], request.steps + MOST_EXTRA_LINES
+        return cluster.simulate(request, self._note_line if traces else None)
+
+    def _note_line(self, line: bytes) -> None:
+        self._lines_left -= 1
+        if self._lines_left < 0:
+            raise AdapterFailed("a simulation does not end: begin no run after the requested steps")
         if line.strip() == b"null":
             self._moves.clear()
         else:
             self._moves.append(line)
 
-    def _last_run(self, unanswered: Unanswered, servers: AdapterServers) -> SimulateOk:
+    def _last_run(self, unanswered: Unanswered, process: SharedProcess) -> SimulateOk:
         if not self._moves:
-            reason = f"{unanswered.how}, at the start of a simulated run"
-            raise AdapterFailed(reason, unanswered.request, stderr=unanswered.stderr)
-        servers.process.waste += HANG_COST if unanswered.how.startswith(NO_ANSWER) else RESTART_COST
-        run = ReturnedRun(moves=Raw(b"[%s]" % b",".join(self._moves)), reason="crash", surprise=inf)
+            raise _failed(unanswered, "before the first move of a simulated run")
+        process.waste += HANG_COST if unanswered.how.startswith(NO_ANSWER) else RESTART_COST
+        moves = Raw(b"[%s]" % b",".join(self._moves))
+        run = ReturnedRun(moves=moves, reason=unanswered.how, surprise=TRACED)
         return SimulateOk(in_reply_to=0, steps=len(self._moves), runs=1, returned=[run])
+
+
+def _failed(unanswered: Unanswered, when: str) -> AdapterFailed:
+    return AdapterFailed(f"{unanswered.how}, {when}", unanswered.request, stderr=unanswered.stderr)

@@ -21,7 +21,7 @@ from model_check.oracle.adapter.simulation import ReturnedRun
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.simulation.mixes import SCRIPTS, draw_mix
 from model_check.oracle.simulation.replay import replayed_moves
-from model_check.oracle.simulation.requests import SimulationRequests
+from model_check.oracle.simulation.requests import TRACED, SimulationRequests
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.oracle.wire.values import age_part
 from model_check.raft.check import Setup
@@ -34,15 +34,17 @@ SUSPECT = 1e9
 """The surprise above which a run is suspect."""
 MIN_SURPRISE = 20.0
 """The surprise below which no run is returned. Guided runs check the common kinds of steps."""
+TRIAL_STEPS = 100
+"""The steps of the first request. All its runs are replayed, to test the adapter."""
 MOST_WAITING = 150
 """The number of runs that wait for a replay. The least surprising are dropped."""
 
 
 def can_simulate(init: InitOk, space: Setup) -> bool:
     """Return whether an adapter offers simulations, and its runs can be verified in ``space``.
-    They need the main fields of a state, and a network that can lose messages."""
-    is_observable = init.provided >= {"current_term", "role", "log", "commit_index"}
-    return bool(init.simulation_speed) and is_observable and (space.loss or space.network != "fifo")
+    They need the main fields of a state, elections, and a network that can lose messages."""
+    has_all = init.provided >= {"current_term", "role", "log", "commit_index", "election_timeout"}
+    return bool(init.simulation_speed) and has_all and (space.loss or space.network != "fifo")
 
 
 class _WaitingRun(NamedTuple):
@@ -63,30 +65,47 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         self._waiting: list[_WaitingRun] = []
         """The most surprising run is last."""
 
+    @property
+    def unreplayed_suspects(self) -> int:
+        """The number of suspect runs for whose replay no steps were left."""
+        return sum(run.returned.surprise > SUSPECT for run in self._waiting)
+
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[ForeignMessage]]:
         """Yield the replayed runs, which have about this many ``steps``, or twice as many if that
         many runs are suspect."""
         count, waiting = ceil(self._simulated / REQUEST_STEPS), self._waiting
+        self._request(self._servers, TRIAL_STEPS, min_surprise=0)
+        while waiting:
+            yield self._replay(*waiting.pop())
         for done in range(1, count + 1):
             self._simulate()
             while waiting:
                 share = 2 if waiting[-1].returned.surprise > SUSPECT else done / count
-                if self.coverage.steps >= share * steps:
+                if self.coverage.steps >= share * steps and waiting[-1].returned.surprise != TRACED:
                     break
                 yield self._replay(*waiting.pop())
 
     def _simulate(self) -> None:
-        """Send one request with drawn settings, and add the returned runs to the waiting runs."""
+        """Send one request with drawn settings. Slower settings get fewer steps."""
+        servers, waiting = self._servers.drawn(self._chance), self._waiting
+        if not can_simulate(servers.reader.init, servers.setup):
+            servers = self._servers
+        speed = servers.reader.init.simulation_speed / self._servers.reader.init.simulation_speed
+        steps = ceil(min(speed, 1) * min(REQUEST_STEPS, self._simulated))
+        is_full = len(waiting) >= MOST_WAITING // 2
+        least = min(waiting[0].returned.surprise, SUSPECT) if is_full else MIN_SURPRISE
+        self._request(servers, steps, least)
+
+    def _request(self, servers: AdapterServers, steps: int, min_surprise: float) -> None:
+        """Send one request, and add the returned runs to the waiting runs."""
         self._before_each()
         chance, waiting = self._chance, self._waiting
-        servers = self._servers.drawn(chance)
         size, events = len(servers.initial), servers.custom_events.values()
-        is_full = len(waiting) >= MOST_WAITING // 2
         request = SimulateRequest(
             msg_id=0,
             seed=chance.getrandbits(48),
-            steps=min(REQUEST_STEPS, self._simulated),
-            min_surprise=min(waiting[0].returned.surprise, SUSPECT) if is_full else MIN_SURPRISE,
+            steps=steps,
+            min_surprise=min_surprise,
             snapshot=age_part(servers.setup.age),
             network=servers.setup.network,
             max_in_flight=servers.setup.max_in_flight,

@@ -11,7 +11,7 @@ from importlib.resources import files
 
 @dataclass(frozen=True, kw_only=True)
 class Skeleton:
-    """The commands for a skeleton, to be run in its directory."""
+    """The shell commands for a skeleton, to be run in its directory."""
 
     needs: str
     build: str = ""
@@ -31,7 +31,7 @@ SKELETONS = {
     ),
     "go": Skeleton(
         needs="Go (Debian: golang-go)",
-        build="go build -o adapter adapter.go protocol.go",
+        build="go build -o adapter adapter.go protocol.go simulation*.go",
         run="./adapter",
     ),
     "java": Skeleton(

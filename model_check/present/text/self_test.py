@@ -45,6 +45,10 @@ def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
     unread = ", ".join(kind for kind, is_read in result.kinds.items() if not is_read)
     yield "other kinds", unread and f"{unread}: delivered, but no rule reads them"
     yield from ((name, CHECKS[name]) for name in result.passed)
+    if result.verdict == "passed" and result.init and (speed := result.init.simulation_speed):
+        used = f"{result.replayed_steps:,} steps repeat; it declares {speed:,} a second"
+        unused = "not used: it needs current_term, role, log, commit_index and election_timeout"
+        yield "simulation", used if result.replayed_steps else unused
     if result.failure is not None:
         if not_passed := [*CHECKS][len(result.passed) :]:  # the checks run in this order
             yield not_passed[0], "FAILED"

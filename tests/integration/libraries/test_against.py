@@ -49,7 +49,9 @@ def conform(monkeypatch, capsys, tmp_path):
     """Checks a checkout with the ``old`` and ``new`` edits. The release has the old ones."""
     monkeypatch.setattr(Adapter, "start", in_process.start)
     monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
-    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [guided("adapter", 400)])
+    monkeypatch.setattr(
+        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
+    )
     monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
     monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 20})
     monkeypatch.setattr(nearby, "MOST_TRIES", 12)
@@ -137,7 +139,9 @@ def test_a_new_stall_or_a_new_way_to_an_old_assertion_fails(
     conform, old, new, violates, monkeypatch
 ):
     # Waiting out the first stall takes all the fault-free steps of a shorter search.
-    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [guided("adapter", 4000)])
+    monkeypatch.setattr(
+        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 4000)]
+    )
     code, _, report = conform([old], [new], AGAINST, "--stop-at-first")
     assert (code, report["findings"][0]["property"]) == (1, violates)
     assert (violates in old_in(report)) == (old is STALL)
@@ -145,7 +149,9 @@ def test_a_new_stall_or_a_new_way_to_an_old_assertion_fails(
 
 def test_an_exploration_says_that_it_has_compared_only_one_run(conform, monkeypatch):
     rung = next(rung for rung in RUNGS["adapter"] if rung.name == "restarts")
-    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: [replace(rung, max_states=50)])
+    monkeypatch.setattr(
+        "model_check.ladder.subject.Subject.plan", lambda *_: [replace(rung, max_states=50)]
+    )
     _, out, report = conform([forgets_vote(1, 2, 3)], [SMALL_BATCHES], AGAINST, "--verbose")
     assert report["findings"] == []
     assert "only one run to each old violation was compared" in out

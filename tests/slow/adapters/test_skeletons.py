@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.oracle.skeletons import SKELETONS
+from model_check.oracle.skeletons import SKELETONS, skeleton_files
 
 DEBIANS_CRATES = """
 [source]
@@ -35,7 +35,7 @@ def test_a_skeleton_conforms_as_it_is_written(
     monkeypatch.setenv("CARGO_HOME", str(tmp_path))
     (tmp_path / "config.toml").write_text(DEBIANS_CRATES)
     if skeleton.build:
-        build = shlex.split(skeleton.build)
+        build = ["sh", "-c", skeleton.build]
         done = subprocess.run(build, capture_output=True, text=True, check=False)  # noqa: S603
         assert (done.returncode, "warning" in done.stderr) == (0, False), done.stderr
     command = ["--json", "report.json", "--", *shlex.split(skeleton.run)]
@@ -45,3 +45,6 @@ def test_a_skeleton_conforms_as_it_is_written(
     assert run(["conform", "play", "--schedules", "mutants", *command]) == 0
     assert run(["conform", "explore", "--values", "1", "--restarts", *command]) == 0
     assert json.loads(Path("report.json").read_text())["states"] == 79_587  # in each language
+    if any(name.lower().startswith("simulation") for name in skeleton_files(language)):
+        assert run(["conform", "--depth=quick", *command]) == 0
+        assert json.loads(Path("report.json").read_text())["coverage"]["simulated_steps"] > 0

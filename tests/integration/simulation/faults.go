@@ -1,0 +1,124 @@
+// The Raft of the Go skeleton with a planted fault, which the option "fault" chooses.
+// The tests rename the skeleton's own main.
+
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"strconv"
+	"syscall"
+	"time"
+)
+
+var (
+	options      map[string]string
+	isSimulating bool
+	requests     int // the simulations of this process
+)
+
+var speed = Setting{Option: "speed", Default: "10000", Draw: []string{"-1", "100"}}
+
+func main() {
+	simulate := answerSimulate
+	answerSimulate = func(d *dispatcher, r *request, line []byte) []byte {
+		if reply, isGiven := options["reply"]; isGiven {
+			return fmt.Appendf(nil, `{"type":"simulate_ok","in_reply_to":%d,%s}`, r.MsgID, reply)
+		}
+		var asked struct{ Trace bool }
+		must(json.Unmarshal(line, &asked))
+		if requests++; requests == 3 {
+			disturb(d, asked.Trace)
+		}
+		isSimulating = true
+		defer func() { isSimulating = false }()
+		return simulate(d, r, line)
+	}
+	Serve(start)
+}
+
+// disturb delays or ends a request, through no fault of a server.
+func disturb(d *dispatcher, isTraced bool) {
+	switch fault := options["fault"]; {
+	case fault == "late reply" && !isTraced, fault == "endless trace" && !isTraced:
+		time.Sleep(time.Hour)
+	case fault == "endless trace":
+		for {
+			d.emit([]byte("null"))
+		}
+	case fault == "exit without trace" && !isTraced, fault == "exit between runs":
+		os.Exit(9)
+	case options["interrupt"] != "":
+		test, _ := strconv.Atoi(options["interrupt"])
+		if test == os.Getppid() {
+			must(syscall.Kill(test, syscall.SIGINT))
+		}
+		time.Sleep(time.Hour)
+	}
+}
+
+func start(cluster Cluster) (Adapter, error) {
+	options = cluster.Options
+	adapter := Adapter{Name: "faulty", Reports: []string{"applied"}}
+	if fields, isGiven := options["declare"]; isGiven {
+		must(json.Unmarshal([]byte(fields), &adapter))
+	}
+	if options["speeds"] == "by settings" {
+		adapter.Settings = []Setting{speed}
+		adapter.SimulationSpeed, _ = strconv.Atoi(cluster.Value(speed, 1))
+	} else if options["speeds"] == "by size" && len(cluster.Nodes) != 3 {
+		adapter.SimulationSpeed = -1
+	}
+	adapter.NewServer = func(id uint64, _ Position) Server { return &faulty{Raft: NewRaft(id, cluster)} }
+	return adapter, nil
+}
+
+type faulty struct {
+	*Raft
+	isDeaf bool
+}
+
+func (s *faulty) Fingerprint() string { return fmt.Sprint(s.isDeaf, s.Raft.Fingerprint()) }
+
+func (s *faulty) Handle(event Event) Outputs {
+	fault := options["fault"]
+	if s.isDeaf && event.Type == "deliver" {
+		return Outputs{}
+	}
+	if fault == "slow" && isSimulating {
+		time.Sleep(time.Millisecond)
+	}
+	last, term := s.lastIndex(), s.termAt(s.lastIndex())
+	out := s.Raft.Handle(event)
+	if s.termAt(last) != term { // a conflict has truncated the log, which the self-test does not reach
+		s.strike(fault, &out)
+	}
+	if fault == "forgets its vote" && event.Type == "restart" {
+		s.vote = 0
+	}
+	for i := range out.Messages {
+		if fault == "unknown kinds" {
+			out.Messages[i].Kind = "My" + out.Messages[i].Kind
+			out.Messages[i].Fields = Fields{"term": "new", "index": nil, "entries": 3, "success": []int{1}}
+		}
+	}
+	return out
+}
+
+func (s *faulty) strike(fault string, out *Outputs) {
+	switch {
+	case fault == "breach":
+		s.vote = 0
+	case fault == "stall":
+		s.isDeaf = true
+	case fault == "crash", fault == "crash in simulations" && isSimulating:
+		panic("cannot truncate")
+	case fault == "exit", fault == "exit in simulations" && isSimulating:
+		os.Exit(7)
+	case fault == "hang":
+		time.Sleep(time.Hour)
+	case fault == "silence in simulations" && isSimulating:
+		out.Messages = nil
+	}
+}

@@ -1,0 +1,308 @@
+"""Simulated runs of the Go skeleton: faults of its Raft are findings; others fail the adapter."""
+
+import json
+import os
+import re
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.drive.failures import has_hung
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.foreign import foreign_subject
+from model_check.ladder.runs import simulations
+from model_check.oracle.adapter.cluster import Adapter, Cluster
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.simulation import requests
+from model_check.oracle.simulation.search import REQUEST_STEPS, SimulationSearch
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from tests.integration.packaging.shell import succeed
+from tests.ladder.test_surveys import guided
+from tests.support.libraries import require_tools
+
+RUNG = replace(next(simulations()), bounds=Bounds(), steps=500, simulation_seconds=0.6)
+TIMEOUT = 1.5
+"""Seconds after which the tests of hangs give a step up."""
+
+
+@pytest.fixture(autouse=True)
+def _small_searches(monkeypatch, tmp_path):
+    monkeypatch.setattr("model_check.oracle.simulation.search.REQUEST_STEPS", 500)
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
+    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 20})
+    monkeypatch.setenv("RAFT_REF_VERBOSE", "0")
+    monkeypatch.chdir(tmp_path)
+
+
+def setup_of(faulty, network="replayable", timeout=60, **options):
+    adapter = Adapter(
+        command=(str(faulty),), servers=3, options=(*options.items(),), step_timeout=timeout
+    )
+    return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True, network=network))
+
+
+def searched(setup, simulated=1500, steps=300):
+    """A search that has run to its end, or to its first finding."""
+    with closing(AdapterServers(setup)) as servers:
+        search = SimulationSearch(servers, "0", lambda: None, simulated)
+        any(search.discoveries(steps))
+    return search
+
+
+@pytest.fixture
+def conform(faulty, monkeypatch, capsys):
+    def check(*options, plan=(RUNG,)):
+        monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: plan)
+        capsys.readouterr()
+        code = run(["conform", "--workers=1", "--json=report.json", *options, "--", str(faulty)])
+        return code, capsys.readouterr().out, json.loads(Path("report.json").read_bytes())
+
+    return check
+
+
+@pytest.fixture
+def exchanges(monkeypatch):
+    """The declared speed, the request and the reply of each simulation that is answered."""
+
+    def noting(cluster, request, on_trace):
+        noted.append((cluster.init.simulation_speed, request, simulate(cluster, request, on_trace)))
+        return noted[-1][-1]
+
+    noted, simulate = [], Cluster.simulate
+    monkeypatch.setattr(Cluster, "simulate", noting)
+    return noted
+
+
+# --- a correct Raft ------------------------------------------------------------------------------
+
+
+def test_each_report_counts_checked_and_simulated_steps_apart(conform):
+    code, out, report = conform("--html=page.html", plan=(RUNG, guided("adapter", 400)))
+    checked, simulated = report["coverage"]["steps"], report["coverage"]["simulated_steps"]
+    assert (code, simulated > 3 * checked) == (0, True)
+    assert checked == sum(rung["size"] for rung in report["rungs"])
+    assert [rung.get("simulated_steps") for rung in report["rungs"]] == [simulated, None]
+    assert f"{checked:,} fully checked steps, {simulated:,} simulated" in " ".join(out.split())
+    assert len(out.splitlines()) <= 24
+    assert f"{simulated:,} steps inside the adapter" in Path("page.html").read_text("utf-8")
+
+
+def test_the_skeleton_works_without_the_simulation_files():
+    require_tools("etcd-raft")
+    assert run(["adapter", "new", "--lang=go", "."]) == 0
+    succeed("go build -o adapter adapter.go protocol.go", Path.cwd())
+    with foreign_subject(setup_of("./adapter"), Deadline()) as subject:
+        assert (subject.tested.verdict, subject.simulates) == ("passed", False)
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"network": "once"},
+        {"network": "fifo"},
+        {"fault": "unknown kinds"},
+        {"declare": '{"unobservable": ["voted_for"], "reports": []}'},
+        {"declare": '{"unsupported": ["restart", "heartbeat_timeout"]}'},
+    ],
+    ids=str,
+)
+def test_runs_are_legal_and_repeat(faulty, options):
+    search = searched(setup_of(faulty, **options))
+    assert (search.witnesses, search.coverage.steps > 100) == ({}, True)
+
+
+@pytest.mark.parametrize(
+    ("declared", "simulates"),
+    [
+        ("{}", True),
+        ('{"simulation_speed": -1}', False),
+        ('{"unobservable": ["log"]}', False),
+        ('{"unsupported": ["election_timeout"]}', False),
+    ],
+)
+def test_the_plan_has_simulations_if_they_can_be_verified(faulty, declared, simulates):
+    with foreign_subject(setup_of(faulty, declare=declared), Deadline()) as subject:
+        assert any(rung.simulation_seconds for rung in subject.plan("quick")) == simulates
+
+
+def test_settings_get_steps_by_their_speed(faulty, exchanges):
+    searched(setup_of(faulty, speeds="by settings"), simulated=6000, steps=0)
+    assert {(speed, asked.steps) for speed, asked, _ in exchanges[1:]} == {(10_000, 500), (100, 5)}
+
+
+def test_a_cluster_that_does_not_simulate_gets_guided_runs(faulty):
+    with foreign_subject(setup_of(faulty, speeds="by size"), Deadline()) as subject:
+        result = subject.search(
+            replace(RUNG, bounds=Bounds(servers=2), steps=50), frozenset(), Deadline()
+        )
+    assert (result.incomplete, result.size, result.coverage.simulated_steps) == (None, 50, 0)
+
+
+@pytest.mark.parametrize("fault", ["late reply", "slow"])
+def test_a_request_that_only_times_out_changes_no_run(faulty, exchanges, monkeypatch, fault):
+    def runs(**options):
+        exchanges.clear()
+        search = searched(setup_of(faulty, **options), simulated=3000, steps=0)
+        return search.witnesses, {
+            asked.seed: (reply.steps, reply.returned) for _, asked, reply in exchanges
+        }
+
+    monkeypatch.setattr("model_check.oracle.simulation.search.REQUEST_STEPS", 1500)
+    assert runs() == runs(fault=fault, timeout=TIMEOUT)
+    assert len(exchanges) > len({asked.seed for _, asked, _ in exchanges})
+
+
+def test_old_requests_are_forgotten(faulty, exchanges, monkeypatch):
+    monkeypatch.setattr(requests, "MOST_REMEMBERED", 2)
+    search = searched(setup_of(faulty), simulated=2000, steps=0)
+    assert [asked.forget for _, asked, _ in exchanges] == [True, False, True, False, True]
+    assert len(search._requests._history) == 1
+
+
+def test_the_budget_ends_a_request(conform):
+    code, _, report = conform("--option=fault=late reply", "--budget=3", "--step-timeout=600")
+    assert (code, report["plan"]["left"]) == (4, [RUNG.name])
+    assert "budget" in report["stopped_by"]
+
+
+# --- faults of the Raft --------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("fault", "violated"),
+    [("breach", "VOTE-ONCE"), ("crash", "Totality"), ("exit", "Totality"), ("stall", "Progress")],
+)
+def test_a_rare_fault_is_a_finding_with_a_saved_run(conform, faulty, fault, violated):
+    option, rung = f"--option=fault={fault}", replace(RUNG, simulation_seconds=3, steps=30_000)
+    code, _, report = conform(option, "--stop-at-first", "--save-schedule=run.txt", plan=[rung])
+    assert (code, violated in report["rungs"][0]["violated"]) == (1, True)
+    assert run(["conform", "replay", "run.txt", option, "--", str(faulty)]) == 1
+
+
+def test_the_run_to_a_hang_is_recovered_even_without_steps_for_replays(faulty):
+    search = searched(setup_of(faulty, fault="hang", timeout=TIMEOUT), simulated=30_000, steps=0)
+    assert [*map(has_hung, search.witnesses)] == [True]
+
+
+def test_suspect_runs_are_not_dropped_in_silence(conform):
+    _, out, _ = conform("--option=fault=crash", plan=[replace(RUNG, steps=1)])
+    assert "too many suspect runs to replay" in " ".join(out.split())
+
+
+def test_a_baseline_accepts_a_known_crash(conform):
+    entry = 'violates = "Totality"\nkey = "panic at faults go cannot truncate"\nstep = {}'
+    Path("known.toml").write_text(f"version = 2\n[[finding]]\n{entry}\nneeds = []")
+    plan = RUNG, guided("adapter", 400)
+    code, _, report = conform("--option=fault=crash", "--baseline=known.toml", plan=plan)
+    assert (code, report["verdict"], report["findings"]) == (0, "violates", [])
+
+
+def test_the_number_of_workers_changes_no_result(conform, monkeypatch):
+    def result(workers):
+        _, _, report = conform("--option=fault=crash", f"--workers={workers}", plan=plan)
+        assert report["findings"]
+        return report["coverage"], report["findings"]
+
+    monkeypatch.setattr(
+        "model_check.oracle.simulation.search.REQUEST_STEPS", REQUEST_STEPS
+    )  # as in workers
+    plan = [replace(RUNG, name=name, steps=200, simulation_seconds=0.4) for name in "ab"]
+    assert result(1) == result(2)
+
+
+def returning(*moves, **more):
+    """The fields of a reply that has one run."""
+    returned = {"moves": moves, "reason": "odd", "surprise": 50, **more}
+    return json.dumps({"steps": 10_000, "runs": 1, "returned": [returned]})[1:-1]
+
+
+CAMPAIGN = {"node": 1, "event": {"type": "election_timeout"}, "after": [1, 0, 0, 2]}
+VOTE = {"node": 2, "deliver": 0, "after": [1, 0, 0, 1]}
+RESTART = {"node": 1, "event": {"type": "restart"}, "after": [1, 0, 0, 0]}
+PERSIST = {**RESTART, "event": {"type": "persist"}}
+
+
+def test_an_impossible_event_after_a_breach_does_not_hide_it(faulty):
+    setup = setup_of(faulty, fault="forgets its vote", reply=returning(CAMPAIGN, RESTART, PERSIST))
+    assert "RESTART-VOTE" in searched(setup).witnesses
+
+
+@pytest.mark.parametrize(("fault", "expected"), [("none", 4), ("forgets its vote", 1)])
+def test_an_interrupt_ends_a_request_and_keeps_the_findings(conform, monkeypatch, fault, expected):
+    monkeypatch.setattr("model_check.oracle.simulation.search.TRIAL_STEPS", 800)
+    code, _, report = conform(f"--option=fault={fault}", f"--option=interrupt={os.getpid()}")
+    assert (code, report["stopped_by"]) == (expected, "an interrupt")
+
+
+# --- faults of the adapter -----------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("network", "reply", "reason"),
+    [
+        ("once", '"steps": 0, "runs": 10000, "returned": []', "took 0 of"),
+        ("once", '"steps": 5, "runs": 1, "returned": []', "took 5 of"),
+        ("once", '"steps": 10000, "runs": 1, "returned": []', "returned no run"),
+        ("once", '"steps": 10000, "runs": 1', "`returned`"),
+        ("once", returning({"server": 1}), "malformed: .*`server`"),
+        ("once", returning({**CAMPAIGN, "node": 4}), "step 1 .* no such server"),
+        ("once", returning({**CAMPAIGN, "deliver": 0}), "step 1 .* exactly one of"),
+        ("once", returning({**CAMPAIGN, "after": None}, VOTE), "step 1 .* needs `after`"),
+        (
+            "once",
+            returning({**CAMPAIGN, "event": {"type": "custom", "name": "x", "argument": 0}}),
+            "step 1 .* illegal",
+        ),
+        ("once", returning(CAMPAIGN, RESTART, PERSIST), "step 3 .* does not allow"),
+        ("once", returning(VOTE), "step 1 .* no such message"),
+        ("once", returning(CAMPAIGN, {**VOTE, "node": 3}), "step 2 .* no such message"),
+        ("once", returning(CAMPAIGN, VOTE, VOTE), "step 3 .* cannot come next"),
+        ("once", returning(CAMPAIGN, {"node": 2, "lose": 0}), "step 2 .* only a fifo"),
+        ("fifo", returning(CAMPAIGN, RESTART, VOTE), "step 3 .* cannot come next"),
+        ("once", returning(CAMPAIGN, CAMPAIGN), "step 2 .* gave term 1, .* replay term 2,"),
+    ],
+    ids=lambda text: text[:30],
+)
+def test_a_wrong_reply_fails_the_adapter(faulty, network, reply, reason):
+    with pytest.raises(AdapterFailed, match=reason):
+        searched(setup_of(faulty, network, reply=reply))
+
+
+@pytest.mark.parametrize("down", [[], [1, 2], [1, 2, 3], [9]])
+def test_a_wrongly_suspected_stall_is_no_finding(faulty, down):
+    reply = returning(CAMPAIGN, heal={"without": down, "workload": "transfer"})
+    assert not searched(setup_of(faulty, reply=reply), simulated=0).witnesses
+
+
+@pytest.mark.parametrize(
+    ("fault", "reason"),
+    [
+        ("silence in simulations", r"step \d+ .* 0 new messages, but its replay .* 1 new"),
+        ("crash in simulations", r"step \d+ .* gave a failure, but"),
+        ("exit in simulations", r"step \d+ .* gave a failure \(.* 7\), but"),
+        ("exit without trace", "9, during a simulation, but not when that was repeated"),
+        ("exit between runs", "9, before the first move"),
+        ("endless trace", "does not end"),
+    ],
+)
+def test_what_does_not_repeat_fails_the_adapter(faulty, monkeypatch, fault, reason):
+    monkeypatch.setattr(requests, "MOST_EXTRA_LINES", 5000)
+    with pytest.raises(AdapterFailed, match=reason):
+        searched(setup_of(faulty, fault=fault, timeout=TIMEOUT), simulated=30_000, steps=30_000)
+
+
+def test_both_commands_name_the_differing_step(conform, faulty, capsys):
+    assert run(["adapter", "test", "--", str(faulty)]) == 0
+    assert re.search(r"simulation +\d+ steps repeat", capsys.readouterr().out)
+    option = f"--option=reply={returning(CAMPAIGN, CAMPAIGN)}"
+    assert run(["adapter", "test", option, "--", str(faulty)]) == 3
+    assert "step 2 of a simulated run" in capsys.readouterr().out
+    code, _, report = conform(option)
+    assert (code, "step 2 of a simulated run" in report["reason"]) == (3, True)
