@@ -44,7 +44,7 @@ from model_check.oracle.play.plan import Plan
 from model_check.oracle.self_test.checks import SelfTest
 from model_check.oracle.self_test.recording import RecordedStep
 from model_check.oracle.setup import ForeignSetup, unjudged, with_features
-from model_check.oracle.simulation.search import SimulationSearch
+from model_check.oracle.simulation.search import SimulationSearch, can_simulate
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from raft_ref import ClientRequest, Leader
