@@ -27,6 +27,11 @@ from model_check.present.text.summary import as_rows
 from model_check.raft.bounds import Bounds
 from spec import formats
 
+_PAGES = (
+    *("protocol", "snapshots_and_reads", "membership"),
+    *("settings", "events_and_promises", "simulation"),
+)
+
 
 @click.group("adapter", invoke_without_command=True)
 @click.pass_context
@@ -102,4 +107,4 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
 @adapter_command.command("protocol")
 def protocol_command() -> None:
     """Print the definition of the adapter protocol."""
-    click.echo(formats.page("adapter_protocol"), nl=False)
+    click.echo("\n".join(formats.page(f"adapter_{name}") for name in _PAGES), nl=False)

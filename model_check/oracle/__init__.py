@@ -32,7 +32,8 @@ bounds follows the known runs in which breaking the same rule violates a propert
 
 **Without exhaustive exploration**, `play` takes known and random runs on the implementation, and
 `guided` lets the searches of `model_check.drive` run on it. Both check every step. So does
-`stateful`, in which hypothesis chooses the runs.
+`stateful`, in which hypothesis chooses the runs. With `simulation`, the adapter takes runs by
+itself, and only the surprising runs are replayed and checked.
 `model_check.libraries` has the adapters that are shipped for real libraries, and `skeletons`
 has those from which users start.
 

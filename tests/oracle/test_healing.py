@@ -322,6 +322,12 @@ def test_without_its_timer_a_transfer_need_not_end():
     assert heal(run, frozenset(down)).undecided == exemptions.NO_TRANSFER_TIMEOUT
 
 
+def test_without_heartbeats_progress_is_not_judged():
+    servers = core([], required=True)
+    servers.events -= {HeartbeatTimeout}
+    assert lacking(servers) == ("heartbeat_timeout",)
+
+
 def test_without_a_timer_of_its_features_progress_is_not_judged():
     servers = core(["check_quorum"], required=True)
     checker = replace(servers.checks.checker, unobserved=frozenset({"quorum_check", "voted_for"}))

@@ -43,7 +43,7 @@ from raft_ref import (
     QuorumCheck,
     TransferTimeout,
 )
-from raft_ref.event_kinds import EnvironmentEvent
+from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent
 from raft_ref.features import events_of
 from spec.extensions.reads.evidence import ALL_ROUNDS
 
@@ -55,10 +55,8 @@ that answer each other in a loop."""
 MOST_LUCKY_ELECTIONS = 3
 """The number of leaders that may be elected in that way, only to lose their office again."""
 
-_NEEDED = (
-    *("current_term", "role", "log", "commit_index"),
-    *("election_timeout", "heartbeat_timeout", "propose"),
-)
+_NEEDED_EVENTS = "election_timeout", "heartbeat_timeout", "propose"
+_NEEDED = "current_term", "role", "log", "commit_index", *_NEEDED_EVENTS
 """The fields and events that an adapter must provide for a healing phase."""
 LOGS_GROW = "the log keeps growing by entries that no client has asked for"
 
@@ -86,7 +84,9 @@ def lacking(servers: Servers[MessageT]) -> tuple[str, ...]:
     be fired would make a correct implementation look stuck."""
     checker = servers.checks.checker
     needed = [*_NEEDED, *events_of(checker.features - {"read_index", "transfer"})]
-    return tuple(name for name in dict.fromkeys(needed) if name in checker.unobserved)
+    unsupported = (name for name in _NEEDED_EVENTS if EVENT_KINDS[name].type not in servers.events)
+    missing = checker.unobserved.union(unsupported)
+    return tuple(name for name in dict.fromkeys(needed) if name in missing)
 
 
 def heal(

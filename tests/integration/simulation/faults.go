@@ -60,6 +60,9 @@ func disturb(d *dispatcher, isTraced bool) {
 
 func start(cluster Cluster) (Adapter, error) {
 	options = cluster.Options
+	if len(os.Args) > 1 { // for two builds that get the same options
+		options["fault"] = os.Args[1]
+	}
 	adapter := Adapter{Name: "faulty", Reports: []string{"applied"}}
 	if fields, isGiven := options["declare"]; isGiven {
 		must(json.Unmarshal([]byte(fields), &adapter))

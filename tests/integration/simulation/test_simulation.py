@@ -14,6 +14,7 @@ from model_check.drive.failures import has_hung
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.runs import simulations
+from model_check.libraries.checkout import mirror
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.guided.adapter import AdapterServers
@@ -24,7 +25,8 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from tests.integration.packaging.shell import succeed
 from tests.ladder.test_surveys import guided
-from tests.support.libraries import require_tools
+from tests.support.libraries import report_on, require_tools
+from tests.support.paths import ROOT
 
 RUNG = replace(next(simulations()), bounds=Bounds(), steps=500, simulation_seconds=0.6)
 TIMEOUT = 1.5
@@ -204,6 +206,21 @@ def test_a_baseline_accepts_a_known_crash(conform):
     assert (code, report["verdict"], report["findings"]) == (0, "violates", [])
 
 
+@pytest.mark.parametrize(("base", "is_new"), [("exit", False), ("none", True)])
+def test_only_an_exit_that_the_base_lacks_is_new(faulty, monkeypatch, tmp_path, base, is_new):
+    def built(choice, *_, **__):
+        return str(faulty), "exit" if choice.source else base
+
+    manifest = b'name = "toy"\nlanguage = "go"\npackage = "toy"\nversions = ["1.0.0"]'
+    mirror({"toy/library.toml": manifest}, tmp_path / "shipped")
+    monkeypatch.setattr("model_check.libraries.catalogue.SHIPPED", tmp_path / "shipped")
+    monkeypatch.setattr("model_check.cli.options.library.built", built)
+    monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: [RUNG])
+    options = "--source=.", "--against=1.0.0", "--workers=1", "--stop-at-first"
+    report = report_on("toy", "conform", *options)
+    assert (bool(report["findings"]), bool(report["against"]["old"])) == (is_new, not is_new)
+
+
 def test_the_number_of_workers_changes_no_result(conform, monkeypatch):
     def result(workers):
         _, _, report = conform("--option=fault=crash", f"--workers={workers}", plan=plan)
@@ -306,3 +323,10 @@ def test_both_commands_name_the_differing_step(conform, faulty, capsys):
     assert "step 2 of a simulated run" in capsys.readouterr().out
     code, _, report = conform(option)
     assert (code, "step 2 of a simulated run" in report["reason"]) == (3, True)
+
+
+def test_every_page_of_the_protocol_is_printed(capsys):
+    assert run(["adapter", "protocol"]) == 0
+    pages, out = [*ROOT.glob("spec/formats/adapter_*.md")], capsys.readouterr().out
+    assert pages
+    assert [page.name for page in pages if page.read_text("utf-8") not in out] == []

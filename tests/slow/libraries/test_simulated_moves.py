@@ -1,0 +1,29 @@
+"""The simulations of real libraries keep to each network, to leases and to unique ids."""
+
+from contextlib import closing
+
+import pytest
+
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.simulation.search import SimulationSearch
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from tests.support.libraries import adapter_command
+
+
+@pytest.mark.parametrize("leases", ["false", "true"])
+@pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
+@pytest.mark.parametrize("library", ["etcd-raft", "raft-rs"])
+def test_runs_are_legal_and_repeat(library, network, leases, monkeypatch):
+    # The libraries' known bugs would excuse impossible events.
+    monkeypatch.setattr("model_check.oracle.simulation.replay._has_violation", lambda _: False)
+    monkeypatch.setattr("model_check.oracle.simulation.search.REQUEST_STEPS", 1000)
+    command, options = adapter_command(library), (("lease_reads", leases),)
+    adapter = Adapter(command=command, servers=4, voters=3, options=options, step_timeout=60)
+    space = Setup(bounds=Bounds(servers=4, voters=3), rules=True, network=network)
+    with closing(AdapterServers(ForeignSetup(adapter=adapter, space=space))) as servers:
+        search = SimulationSearch(servers, "0", lambda: None, 30_000)
+        assert len([*search.discoveries(4000)]) > 10
+    assert search.coverage.steps > 3000
