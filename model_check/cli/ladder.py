@@ -178,7 +178,9 @@ def _workers(where: Means | Plan, stack: ExitStack, deadline: Deadline) -> Worke
     if where.engine == "ray":
         require("ray")
         with enforced(deadline):
-            actors = stack.enter_context(actor_pool(where.address, number, deadline=deadline))
+            actors = stack.enter_context(
+                actor_pool(where.address, number, collect_garbage_rarely, deadline)
+            )
         return Workers(actors, actors.count, are_local=False)
     number = number or min(cores(), MOST_WORKERS)
     if number == 1:

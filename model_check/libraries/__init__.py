@@ -7,7 +7,7 @@ of its language (`go`, `cargo` or `maven`), against a release or a user's `check
 result in the `cache`. `known_bugs` has the named bugs of its releases, with their saved runs.
 `release` gets the sources of a release, and `base` those that ``--against`` names.
 A build has `probes`, by which `locating` names the functions behind a finding. `coverage` measures
-the code that a check runs.
+the code that a check runs. `transfer` copies a build to the nodes of a Ray cluster.
 
 To add a library:
 

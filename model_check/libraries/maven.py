@@ -28,6 +28,8 @@ _JACOCO = "org.jacoco.agent:0.8.13:jar:runtime", "org.jacoco.cli:0.8.13:jar:node
 _STANDARD_OUTPUT = b"new FileOutputStream(FileDescriptor.out)"
 """The expression with which the protocol file opens the stream for its replies."""
 SOURCES, _RESOURCES = "src/main/java", "src/main/resources"
+CLASS_ARCHIVE = "classes.jsa"
+"""A build's archive of loaded classes, which fits only one JVM and one directory."""
 _JVM_OPTIONS = "jvm.options"
 """An adapter's file with arguments for ``java``."""
 _WARM_UP = "warm-up.jsonl"
@@ -76,7 +78,7 @@ class Maven(Toolchain):
         """
         paths = os.pathsep.join(str(build / jar) for jar in (cls.program, "jars/*"))
         java = cls.find_tool("java"), f"@{build / _JVM_OPTIONS}", "-cp", paths
-        archive = build / "classes.jsa"
+        archive = build / CLASS_ARCHIVE
         if not archive.exists():  # it has the paths of the jars, which `compile` does not know yet
             _archive_classes(java, archive)
         shared = [f"-XX:SharedArchiveFile={archive}"] if archive.exists() else []

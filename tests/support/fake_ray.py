@@ -86,7 +86,8 @@ class FakeRay:
 
     def remote(self, **options):
         def start(kind, *arguments):
-            self.actors.append(_Actor(self, kind(*_sent(arguments)), options))
+            given = [self.get(it) if isinstance(it, Reference) else _sent(it) for it in arguments]
+            self.actors.append(_Actor(self, kind(*given), options))
             return self.actors[-1]
 
         return lambda kind: SimpleNamespace(remote=lambda *arguments: start(kind, *arguments))

@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterable, Mapping
 from contextlib import closing
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from textwrap import TextWrapper
 from typing import Any
@@ -16,6 +17,7 @@ import click
 from model_check.cli.options.groups import option_field, parameter_field
 from model_check.cli.output import live_status
 from model_check.cli.verbose import is_verbose
+from model_check.kernel.distributed.pool import sent_to_actors
 from model_check.libraries.build import TOOLCHAINS, built
 from model_check.libraries.catalogue import (
     Library,
@@ -27,6 +29,7 @@ from model_check.libraries.catalogue import (
 )
 from model_check.libraries.known_bugs import known_bugs_of
 from model_check.libraries.toolchain import Instrumentation
+from model_check.libraries.transfer import installer_of
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.settings import BASE
@@ -212,8 +215,9 @@ def library_command(
             command = built(choice, tell, instrumentation)
     except LibraryError as error:
         raise click.ClickException(str(error)) from None
-    # A cold cache must not use up --budget, and so change the verdict.
-    context = click.get_current_context(silent=True)
-    if context is not None and context.obj is not None:
+    if (context := click.get_current_context(silent=True)) is None:
+        return command
+    context.with_resource(sent_to_actors(partial(installer_of, choice, command)))
+    if context.obj is not None:  # a cold cache must not use up --budget, and so change the verdict
         context.obj += time.monotonic() - start
     return command

@@ -23,11 +23,29 @@ from model_check.kernel.distributed.connection import (
 
 RETRIES = 3
 """How often a call is repeated after the loss of its worker. Then it raises `WorkerLost`."""
+_packers: list[Callable[[], Callable[[], None]]] = []
+
+
+@contextmanager
+def sent_to_actors(pack: Callable[[], Callable[[], None]]) -> Iterator[None]:
+    """Give the pools that start in this context something that their machines may lack.
+
+    ``pack`` is called here, once for each pool. Each actor calls its result whenever it starts.
+    """
+    _packers.append(pack)
+    try:
+        yield
+    finally:
+        _packers.remove(pack)
 
 
 class _CallingActor:
-    def __init__(self, initializer: Callable[[], None] | None) -> None:
+    def __init__(
+        self, initializer: Callable[[], None] | None, *installers: Callable[[], None]
+    ) -> None:
         restore_environment()
+        for install in installers:
+            install()
         if initializer is not None:
             initializer()
 
@@ -83,10 +101,14 @@ def actor_pool(
     """
     deadline = deadline or Deadline()
     with connected(address, deadline):
+        import ray
+
+        # A node fetches each once. The references outlive the pool, for actors that restart.
+        installers = [ray.put(pack()) for pack in _packers]
         # They reserve nothing, so that the actors of a lost node find a place on the others.
         options = {"num_cpus": 0, "max_restarts": -1, "max_task_retries": RETRIES}
         pool = ActorExecutor(
-            start_actors(_CallingActor, count or processors(), initializer, **options)
+            start_actors(_CallingActor, count or processors(), initializer, *installers, **options)
         )
         try:
             yield pool

@@ -123,6 +123,9 @@ class Adapter:
         }
 
 
+LOCAL_COMMANDS: dict[tuple[str, ...], Callable[[], tuple[str, ...]]] = {}
+"""In a worker: for a command of another machine, a function that returns the command here."""
+
 RESET = -1
 """The position of a reset, which precedes the events of a history."""
 _REPEATED = -2
@@ -192,7 +195,8 @@ class Cluster(AdapterProcess):
     """
 
     def __init__(self, adapter: Adapter) -> None:
-        super().__init__(adapter.command, adapter.step_timeout)
+        local = LOCAL_COMMANDS.get(adapter.command)
+        super().__init__(local() if local else adapter.command, adapter.step_timeout)
         self._msg_ids = count(1)
         self.begin(adapter)
 
