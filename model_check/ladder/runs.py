@@ -61,7 +61,18 @@ PLAYS = (
         "anything in many random runs",
         "play",
         Bounds(),
-        SchedulesToPlay(kinds=("cover", "random", "partitions"), walks=5000, seed=1),
+        SchedulesToPlay(kinds=("cover", "random", "partitions"), walks=500, seed=1),
+    ),
+    # As one rung, these runs would keep one worker busy long after the others have ended.
+    *(
+        Rung(
+            f"more-walks-{number}",
+            "anything in many random runs",
+            "play",
+            Bounds(),
+            SchedulesToPlay(kinds=("random", "partitions"), walks=500, seed=1000 * number),
+        )
+        for number in range(2, 11)
     ),
 )
 """The rungs that play recorded or generated schedules on an external implementation."""

@@ -15,6 +15,7 @@ failure to do so.
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import starmap
@@ -37,6 +38,9 @@ from spec.monitor.run import MonitoredStep, RunMonitor
 KEPT_AFTER_KNOWN = 0.2
 """The probability that a run is still kept for extension after it has met a known bug that other
 runs avoid. It is not zero, since a new bug may need the same conditions."""
+MOVES_PER_COLLECTION = 50_000
+"""The total length of the runs between two garbage collections. Callers turn automatic collection
+off for speed, but scripted runs leave reference cycles."""
 
 
 class ContinuingChecker(RunChecker):
@@ -130,7 +134,7 @@ class ContinuingSearch(GuidedSearch[MessageT]):
     def discoveries(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[list[str]]:
         """Search for ``steps`` steps, and yield the newly found labels after each run. With
         ``strata``, the runs are the large runs that these describe."""
-        count, self._is_large = 0, bool(strata)
+        count, moves, self._is_large = 0, 0, bool(strata)
         for run in self._runs(steps, strata):
             self._record_ending(run)
             if self._healer is not None and self._healer.finding is not None:
@@ -138,6 +142,9 @@ class ContinuingSearch(GuidedSearch[MessageT]):
                 self._healer.finding = None
             yield [*self.witnesses][count:]
             count = len(self.witnesses)
+            if (moves := moves + len(run.moves)) >= MOVES_PER_COLLECTION:
+                gc.collect()
+                moves = 0
             if self._servers.waste >= MOST_WASTE:
                 self.is_given_up = True
                 return
