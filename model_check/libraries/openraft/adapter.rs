@@ -73,6 +73,8 @@ struct Node {
 impl Server for Node {
     type Settings = Settings;
 
+    const SIMULATION_SPEED: u32 = 35_000;
+
     fn configure(init: &mut Init) -> Result<(About, Settings), String> {
         let settings = Settings::read(init)?;
         Ok((settings.about(), settings))
