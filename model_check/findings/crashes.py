@@ -16,8 +16,10 @@ OUTPUT_CLOSED = "the process closed its standard output"
 KILLED = "the process was killed by"
 """Begins the description of a process that a signal has ended. The signal's name follows."""
 EXITED = "the process ended with exit code"
+FATAL = " (the process ended)"
+"""Follows the words of a panic that the adapter has not caught. It is no part of the key."""
 
-HANG_KEY = "hang"
+HANG_KEY, EXIT_KEY = "hang", "exit"
 
 
 def failure_key(words: str) -> str:
@@ -32,6 +34,6 @@ def failure_key(words: str) -> str:
         "": "no-message",
         f"{NO_ANSWER} {SECONDS}": HANG_KEY,
         OUTPUT_CLOSED: "output-closed",
-        EXITED: "exit",
+        EXITED: EXIT_KEY,
     }
-    return keys.get(words) or re.sub(f"^{re.escape(KILLED)}", "killed", words)
+    return keys.get(words) or re.sub(f"^{re.escape(KILLED)}", "killed", words.removesuffix(FATAL))

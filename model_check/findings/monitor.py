@@ -8,10 +8,12 @@ this monitor about each violation, and continues the run if the baseline accepts
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from model_check.findings.base import BaseOfRun
 from model_check.findings.conditions import AFTER, RunConditions, of_step
 from model_check.findings.cost import CLIENT_ANSWERS
-from model_check.findings.crashes import failure_key
+from model_check.findings.crashes import FATAL, failure_key
 from model_check.findings.promises import LibraryPromise, is_promise
 from model_check.findings.signature import Baseline, Signature, covering, without_numbers
 from model_check.findings.stall import PROGRESS, Stall
@@ -84,7 +86,8 @@ class BaselineMonitor:
         """Return the signature of the last step, at which a server has crashed or hung. ``label``
         is ``Totality:`` with the first words of the failure."""
         words = label.removeprefix(f"{TOTALITY}: ")
-        return self.of_last_step(TOTALITY, failure_key(words), words or "no message")
+        signature = self.of_last_step(TOTALITY, failure_key(words), words or "no message")
+        return replace(signature, ends_process=words.endswith(FATAL))
 
     def of_stall(self, stall: Stall) -> Signature:
         """Return the signature of a run that has ended without making progress."""

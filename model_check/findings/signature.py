@@ -28,6 +28,7 @@ from model_check.findings.conditions import (
     without_background,
     without_variations,
 )
+from model_check.findings.crashes import EXIT_KEY
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
@@ -64,15 +65,21 @@ class Signature:
     library that runs on its own threads."""
     detail: str = field(default="", compare=False)
     """The meaning of the key in words, for readers. It is never compared."""
+    ends_process: bool = field(default=False, compare=False)
+    """Whether it is a panic that has ended the process, which an entry for an exit fits, too."""
 
     def covers(self, other: Signature) -> bool:
         """Return whether ``other`` has this rule and key, and all of these conditions."""
         return (
             self.violates == other.violates
-            and (self.key in ("", other.key) or self.key in other._stall_keys)
+            and (self.key in ("", other.key) or self.key in other._wider_keys)
             and self.needs <= other.needs
             and all(set() < other.values(name) <= self.values(name) for name, _ in self.step)
         )
+
+    @property
+    def _wider_keys(self) -> list[str]:
+        return [EXIT_KEY] if self.ends_process else self._stall_keys
 
     @property
     def _stall_keys(self) -> list[str]:

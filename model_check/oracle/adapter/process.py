@@ -13,8 +13,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import IO
 
-from model_check.findings.crashes import EXITED, KILLED, NO_ANSWER, OUTPUT_CLOSED, SECONDS
+from model_check.findings.crashes import EXITED, FATAL, KILLED, NO_ANSWER, OUTPUT_CLOSED, SECONDS
 from model_check.kernel.node import ExternalFailure
+from model_check.oracle.adapter.go_panics import PANIC_EXIT_CODE, uncaught_panic
 from model_check.oracle.adapter.replies import AdapterReply, AnyReply, looks_like_reply
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
 from model_check.oracle.wire.decoding import AdapterProtocolError
@@ -37,6 +38,8 @@ STDOUT_IS_FOR_REPLIES = (
 )
 
 
+_KEPT_STDERR_LINES = 1000
+"""Enough for the message of a panic, which comes before its stack."""
 _CHUNK = 1 << 16
 _BRIEF_POLL = 20
 """Milliseconds."""
@@ -116,7 +119,7 @@ class AdapterProcess:
         """Takes the lines that are no replies, while such lines are allowed."""
         self._unwritten = bytearray()
         self._unread = bytearray()
-        self._stderr_tail: deque[bytes] = deque([b""], maxlen=STDERR_LINES)
+        self._stderr_tail: deque[bytes] = deque([b""], maxlen=_KEPT_STDERR_LINES)
         self._pipes = select.poll()
         self._only_output = [(self._stdout, select.POLLIN)]
         for pipe in (self._stdout, self._stderr):
@@ -240,6 +243,9 @@ class AdapterProcess:
         self._drain_stderr()
         if code < 0:
             return f"{KILLED} {signal.Signals(-code).name}"
+        stderr = b"\n".join(self._stderr_tail).decode(errors="replace")
+        if code == PANIC_EXIT_CODE and (panic := uncaught_panic(stderr)):
+            return panic + FATAL
         return f"{EXITED} {code}"
 
     def _drain_stderr(self) -> None:
@@ -247,7 +253,8 @@ class AdapterProcess:
             self._serve_pipe(self._stderr)
 
     def _last_lines(self) -> tuple[str, ...]:
-        return tuple(line.decode(errors="replace") for line in self._stderr_tail if line)
+        lines = [*self._stderr_tail][-STDERR_LINES:]
+        return tuple(line.decode(errors="replace") for line in lines if line)
 
     def _unanswered(self, position: int, request: bytes, how: str) -> Unanswered:
         return Unanswered(position, _shown(request), how, self._last_lines())

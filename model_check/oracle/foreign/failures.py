@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 
 from model_check.drive.failures import HANG_COST, RESTART_COST
+from model_check.findings.crashes import FATAL
 from model_check.kernel.monitor import TOTALITY
 from model_check.oracle.adapter.cluster import StepFailed
 from model_check.oracle.foreign.step import kind_of_failure
@@ -21,8 +22,9 @@ _DIRECTORY = re.compile(r"(?<!\S)\S*/(?=[\w-]+\.\w+)")
 
 def failure_label(description: str) -> str:
     """The first words of a failure, without directories and words that have digits."""
-    words = re.findall(r"\b[^\W\d]+\b", _DIRECTORY.sub("", kind_of_failure(description)))
-    return f"{TOTALITY}: {' '.join(words[:WORDS])}"
+    kind = kind_of_failure(description)
+    words = re.findall(r"\b[^\W\d]+\b", _DIRECTORY.sub("", kind.removesuffix(FATAL)))
+    return f"{TOTALITY}: {' '.join(words[:WORDS])}{FATAL if kind.endswith(FATAL) else ''}"
 
 
 def waste_of(failed: StepFailed) -> int:
