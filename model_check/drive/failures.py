@@ -18,7 +18,10 @@ from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 
 MOST_KINDS = 8
-"""The maximum number of kinds of failure to report. Their texts may differ only by data."""
+"""The maximum number of failures to report whose texts differ in one word, which may be data."""
+MOST_FAILURES = 64
+"""The maximum number of all kinds of failure to report. It ends a search whose texts are mostly
+data, and is so high that a library's known crashes hide no new one."""
 RESTART_COST = 50
 """The time lost to a process that has exited, as an equivalent number of steps."""
 HANG_COST = 4_000
@@ -41,10 +44,14 @@ def is_stall(label: str) -> bool:
 
 def is_known(label: str, known: Collection[str]) -> bool:
     """Whether to leave a finding unreported: its label is among the ``known`` labels, or it is a
-    failure and `MOST_KINDS` failures are known. `PROGRESS` alone stands for all stalls."""
+    failure beyond the limits on their number. `PROGRESS` alone stands for all stalls."""
     if is_stall(label) and PROGRESS in known:
         return True
-    return label in known or (is_failure(label) and sum(map(is_failure, known)) >= MOST_KINDS)
+    if label in known or not is_failure(label):
+        return label in known
+    words, failures = {*label.split()}, [{*other.split()} for other in known if is_failure(other)]
+    alike = sum(len(words - other) <= 1 and len(other - words) <= 1 for other in failures)
+    return alike >= MOST_KINDS or len(failures) >= MOST_FAILURES
 
 
 def has_hung(label: str) -> bool:

@@ -15,7 +15,7 @@ from model_check.drive.consequences.causes import (
     rules_to_blame,
     single_causes,
 )
-from model_check.drive.failures import TOO_MANY, is_known
+from model_check.drive.failures import MOST_FAILURES, TOO_MANY, is_known
 from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.guided.earlier_violations import EarlierViolations
 from model_check.drive.run import Run, RunMove
@@ -204,6 +204,12 @@ def test_only_some_kinds_of_failures_are_new():
     assert is_known("Totality: i", known)
     assert not is_known("Totality: i", known - {"Totality: a"})
     assert not is_known("VOTE-ONCE", known)
+
+
+def test_other_crashes_hide_a_new_one_only_if_there_is_no_end_to_them():
+    known = [f"Totality: panic {'a' * size} {'b' * size}" for size in range(1, MOST_FAILURES + 1)]
+    assert not is_known("Totality: panic no progress", known[1:])
+    assert is_known("Totality: panic no progress", known)
 
 
 # --- causes --------------------------------------------------------------------------------------
