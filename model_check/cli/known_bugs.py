@@ -13,11 +13,12 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
+from typing import TypeAlias
 
 import click
 
 from model_check.cli.options.library import library_command
-from model_check.findings.cost import CASCADING_VIOLATIONS
+from model_check.findings.cost import CASCADING_VIOLATIONS, Cost
 from model_check.findings.known import KnownMatch, unknown_first
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
@@ -36,6 +37,8 @@ from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.guided.against import comparison_with
+
+_Cause: TypeAlias = tuple[Cost, list[RungFinding[Finding]]]
 
 
 class BugNames:
@@ -80,6 +83,11 @@ class BugNames:
             signatures = without_consequences(self._bugs, finding.signatures, settings)
         return [(signature, settings) for signature in signatures]
 
+    def are_of_release(self, findings: Sequence[RungFinding[Finding]]) -> bool:
+        """Whether a tested release is checked, and its known bugs explain all ``findings``."""
+        signatures = [each for finding in findings for each in self.to_explain(finding)]
+        return self._is_tested and bool(self.of_cause(signatures, lambda _: True))
+
     def _confirms(
         self, bug: KnownBug, is_shown_by: Callable[[tuple[str, ...]], bool]
     ) -> bool | None:
@@ -105,14 +113,19 @@ class BugNames:
         return self._commands[version]
 
 
+def names_for(subject: ForeignSubject, deadline: Deadline) -> BugNames | None:
+    """Return the names for causes in ``subject``; None unless it is a library without a base."""
+    checked = choice_of(subject.setup.adapter)
+    return None if checked is None or subject.base is not None else BugNames(checked, deadline)
+
+
 def with_names(
     result: PlanResult[Finding], subject: ForeignSubject, deadline: Deadline
 ) -> PlanResult[Finding]:
     """Return ``result`` with the known causes named, and numbered after the unknown ones."""
-    checked = choice_of(subject.setup.adapter)
-    if checked is None or subject.base is not None:
+    if (names := names_for(subject, deadline)) is None:
         return result
-    names, causes = BugNames(checked, deadline), []
+    causes = []
     for cost in result.costs:
         findings = [finding for finding in result.costed if finding.cost == cost]
         signatures = [each for finding in findings for each in names.to_explain(finding)]
@@ -124,6 +137,7 @@ def with_names(
         if harms and all(match.kind == "harmless deviation" for match in known):
             known = ()  # a signature does not tell a leader that nobody saw from a real one
         causes.append((replace(cost, known=known), findings))
+    causes = _one_for_each_bug(causes)
     causes.sort(key=lambda cause: (not cause[0].fails, unknown_first(cause[0].known)))
     costed = (
         replace(finding, cost=replace(cost, cause=number))
@@ -131,6 +145,22 @@ def with_names(
         for finding in findings
     )
     return replace(result, costed=tuple(costed))
+
+
+def _one_for_each_bug(causes: Sequence[_Cause]) -> list[_Cause]:
+    """Merge the ``causes`` that have the same confirmed names, and keep the worst run first."""
+    merged: list[_Cause] = []
+    for cost, findings in sorted(causes, key=lambda cause: (cause[0].order, len(cause[0].lesser))):
+        is_confirmed = cost.known and all(match.is_confirmed for match in cost.known)
+        for position, (worse, earlier) in enumerate(merged if is_confirmed else ()):
+            both = worse.including(cost)
+            # One cause's rule and another's unseen leader must not add up to a harm.
+            if {*worse.known} == {*cost.known} and both.order == worse.order:
+                merged[position] = both, earlier + findings
+                break
+        else:
+            merged.append((cost, findings))
+    return merged
 
 
 def _are_shown_by(

@@ -9,7 +9,7 @@ decides with ``--fail-on`` whether the command fails.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias, get_args
 
 from model_check.findings.known import KnownMatch
@@ -165,6 +165,21 @@ class Cost:
     def consequence(self) -> str:
         """The worst consequence in words."""
         return self._words(self.violated[0]) if self.violated else self._search()
+
+    def including(self, milder: Cost) -> Cost:
+        """Return this cost together with that of a ``milder`` cause, which is the same bug."""
+        failing = self if TOTALITY in self.violated else milder
+        return replace(
+            self,
+            rules=tuple(dict.fromkeys((*self.rules, *milder.rules))),
+            violated=tuple(sorted({*self.violated, *milder.violated}, key=rank)),
+            steps=self.steps + milder.steps,
+            stopped_by=self.stopped_by or milder.stopped_by,
+            needs=tuple(need for need in self.needs if need in milder.needs),
+            hangs=failing.hangs,
+            survives=failing.survives,
+            lesser=(*self.lesser, *(it for it in milder.lesser if it[0] not in self.violated)),
+        )
 
     def __str__(self) -> str:
         """All consequences, and how far a worse one was looked for."""

@@ -19,10 +19,10 @@ run, so no search can avoid them. Idle workers run the coming searches ahead of 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
-from typing import Any, Generic
+from typing import Any, Generic, TypeAlias
 
 from model_check.drive.consequences.cause_names import violated_by
 from model_check.drive.consequences.causes import (
@@ -64,6 +64,12 @@ LOST_COMMIT, DIVERGENCE = "LeaderCompleteness", "StateMachineSafety"
 DIVERGENCE_DIVISOR = 5
 """The divisor of the steps for which a search goes on after two leaders of one term have committed
 different entries. That happens soon, and a lost commit would be the worse finding."""
+KNOWN_DIVISOR = 5
+"""The divisor of a search's steps at the depth ``quick``, if its cause is a known bug."""
+CUT_SHORT = "--depth quick cuts it short for a known bug"
+
+KnownBugTest: TypeAlias = Callable[[Sequence[RungFinding[CounterexampleT]]], bool]
+"""Tells whether some findings are all due to bugs whose consequences are documented."""
 
 
 def with_costs(
@@ -74,15 +80,18 @@ def with_costs(
     on_search: Callable[[str], None] = lambda _: None,
     withheld: frozenset[str] = frozenset(),
     workers: Workers | None = None,
+    are_known: KnownBugTest[CounterexampleT] | None = None,
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with `PlanResult.costed` filled in, as far as the deadline allows.
 
     ``on_search`` gets the names of each cause before its search. The recorded runs of the
-    ``withheld`` catalogued bugs guide no search. ``workers`` only make it faster.
+    ``withheld`` catalogued bugs guide no search. ``workers`` only make it faster. At the depth
+    ``quick``, findings that ``are_known`` get a brief search, unless the exit code depends on it.
     """
     if not result.rung_findings:
         return result
-    analysis = _ConsequenceAnalysis(result, deadline, workers, withheld)
+    are_known = are_known if (result.depth, fail_on) == ("quick", "any") else None
+    analysis = _ConsequenceAnalysis(result, deadline, workers, withheld, are_known)
     try:
         with enforced(deadline), deadline.phase("looking for consequences"):
             analysis.search_all(on_search)
@@ -106,7 +115,9 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         deadline: Deadline,
         workers: Workers | None,
         withheld: frozenset[str],
+        are_known: KnownBugTest[CounterexampleT] | None,
     ) -> None:
+        self._are_known: KnownBugTest[CounterexampleT] = are_known or (lambda _: False)
         self._subject: Subject[CounterexampleT] = result.subject
         self._most_steps = STEPS[result.depth]
         self._deadline, self._withheld = deadline, withheld
@@ -116,6 +127,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         """For each search, the names of its cause and the number of steps that it took."""
         self._done: set[str] = set()
         """The names of the causes whose own search has ended."""
+        self._cut_short: set[str] = set()
+        """Those of them whose search was the brief one for a known bug."""
         self._failed: dict[str, str] = {}
         """By the name of a cause, the adapter failure that ended its search."""
         self.stopped_by: str | None = None
@@ -124,12 +137,20 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
 
     def _is_searched(self, cause: PresumedCause[CounterexampleT]) -> bool:
         """Whether every part of ``cause`` has had its search. A new finding may have merged a cause
-        that was searched with a cause that still waits."""
+        that was searched with a cause that still waits, or shown a known bug to do unknown harm."""
         names = {*cause.names}
+        if names & self._cut_short and not self._is_known(cause):
+            return False
         of_rungs = {
             name for name in names if self._groups.found_by_rungs.issuperset(violated_by([name]))
         }
         return self._done >= (of_rungs or names)
+
+    def _is_known(self, cause: PresumedCause[CounterexampleT]) -> bool:
+        return self._are_known([finding.reported for finding in cause.findings])
+
+    def _combined_cause(self) -> list[PresumedCause[CounterexampleT]]:
+        return [cause for cause in self._groups.combined_cause() if not self._is_known(cause)]
 
     def findings(self, fail_on: FailOn) -> tuple[RungFinding[CounterexampleT], ...]:
         """All findings with their costs: the worst cause first, and its worst finding first."""
@@ -186,6 +207,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
                 return self._failed[name]
         if self.stopped_by and not self._is_searched(cause):
             return self.stopped_by
+        if self._cut_short.intersection(cause.names):
+            return CUT_SHORT
         return "the adapter does not show what is committed" if self._hides_commits else None
 
     # --- searches ------------------------------------------------------------------------------
@@ -215,13 +238,15 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             if not self._is_searched(cause)
         ]:
             self._speculation.expect(
-                [*map(self._plan_search, [*unsearched[1:], *self._groups.combined_cause()])]
+                [*map(self._plan_search, [*unsearched[1:], *self._combined_cause()])]
             )
             on_search(", ".join(unsearched[0].violated))
             self._search(unsearched[0])
+            self._cut_short.difference_update(unsearched[0].names)
+            self._cut_short.update(unsearched[0].names if self._is_known(unsearched[0]) else ())
             self._done.update(unsearched[0].names)
         self._speculation.expect([])
-        for cause in self._groups.combined_cause():
+        for cause in self._combined_cause():
             on_search(", ".join(cause.violated))
             self._search(cause)
 
@@ -252,6 +277,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         worst = [finding for finding in findings if rank(finding.name) == worst_rank]
         is_weak = all(finding.is_unconvincing for finding in worst)
         must_convince = frozenset([worst[0].name] if is_weak else [])
+        steps = self._most_steps // (LIVENESS_DIVISOR if are_liveness_rules(bug_rules) else 1)
         return PlannedSearch(
             bug_rules=bug_rules,
             forbidden=frozenset(RULES_BY_ID.keys() & all_blamed - bug_rules - allowed),
@@ -265,7 +291,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
                 if signature.violates not in self._groups.routine
                 and not any(map(signature.covers, unavoidable))
             ),
-            steps=self._most_steps // (LIVENESS_DIVISOR if are_liveness_rules(bug_rules) else 1),
+            steps=steps // (KNOWN_DIVISOR if self._is_known(cause) else 1),
             withheld=self._withheld,
             guides=tuple(finding.guide for finding in findings),
             shape=shortest.guide.shape,

@@ -12,12 +12,14 @@ from pathlib import Path
 
 import pytest
 
+from model_check.cli.known_bugs import _one_for_each_bug
 from model_check.cli.main import run
 from model_check.drive.consequences.causes import earlier_liveness_rules, grouped, rules_to_blame
 from model_check.drive.consequences.guides import known_guides
 from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.core import CoreServers, Swarm
 from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, Cost
+from model_check.findings.known import KnownMatch
 from model_check.findings.promises import PROGRESS_PROMISE, SAFETY_PROMISE
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline, OutOfTime
@@ -270,6 +272,36 @@ def test_a_search_that_is_cut_short_does_not_say_that_there_is_no_consequence():
     (cost,) = result.costs
     assert (cost.kind, "stopped by the budget" in str(cost)) == ("unknown", True)
     assert replace(result, planned=(), results=()).why_worse_may_be_missed is not None
+
+
+def test_only_a_quick_check_that_fails_anyway_saves_steps_on_a_known_bug(steps):
+    steps(5)
+    found = first_finding("commit-by-half", 500)
+
+    def cost(depth="quick", fail_on="any", is_known=True):
+        given = replace(found, depth=depth), Deadline()
+        return with_costs(*given, fail_on=fail_on, are_known=lambda _: is_known).costs[0]
+
+    brief = cost()
+    assert (brief.kind, brief.stopped_by) == ("unknown", costs.CUT_SHORT)
+    for full in (cost("standard"), cost(fail_on="safety"), cost(is_known=False)):
+        assert (full.kind, full.steps > brief.steps) == ("none", True)
+
+
+def test_causes_with_one_confirmed_name_are_listed_once():
+    def merged(*causes, is_confirmed=True):
+        known = (KnownMatch("amnesia", "bug", is_confirmed),)
+        return _one_for_each_bug([(replace(each, known=known), [each]) for each in causes])
+
+    rule = Cost(rules=("VOTE-ONCE",), violated=(), needs=("restart",))
+    stall = Cost(rules=(), violated=("Progress",), lesser=(("Progress", "blocks a read"),))
+    hang = Cost(rules=(), violated=("Totality",), hangs=True, needs=("snapshot",))
+    ((cost, order),) = merged(rule, stall, hang)
+    assert (str(cost), cost.rules, cost.needs) == ("hangs a server; blocks a read", rule.rules, ())
+    assert order == [hang, stall, rule]
+    assert len(merged(rule, hang, is_confirmed=False)) == 2
+    unseen = Cost(rules=(), violated=("ElectionSafety",), lesser=(("ElectionSafety", "unseen"),))
+    assert [cost.kind for cost, _ in merged(rule, unseen)] == ["none", "none"]
 
 
 def first_finding(mutant, steps):
