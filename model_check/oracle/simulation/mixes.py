@@ -40,6 +40,7 @@ _ISOLATE, _COMMIT = _at_once("isolate"), _settled("propose")
 _REJOIN = _at_once("connect") + _begun("heartbeat_timeout", "leader")
 _REPLACE = _settled("elect", "other")
 _SNAPSHOT = _COMMIT + _settled("compact") + _REJOIN
+_CAUGHT_UP = _FOLLOWER + _ISOLATE + _SNAPSHOT + _settled("heartbeat_timeout")
 
 SCRIPTS: Mapping[SimulationScript, float] = {
     # Clients and operators
@@ -117,6 +118,11 @@ SCRIPTS: Mapping[SimulationScript, float] = {
         + _SNAPSHOT: 0.3
         for pause in ("pause_disk", "pause_apply")
         for request in ("propose", "change")
+    },
+    # The messages that have brought a follower up to date meet it again in a later state.
+    **{
+        _CAUGHT_UP + _begun("propose", "leader") + _at_once(event) + _at_once("rarest") * 2: weight
+        for event, weight in (("custom", 1), ("restart", 0.3))
     },
 }
 """The usual weight of each script."""

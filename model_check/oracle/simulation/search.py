@@ -8,7 +8,7 @@ Other runs wait, since more surprising runs may follow, and the steps for replay
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from math import ceil
+from math import ceil, inf
 from typing import NamedTuple
 
 from model_check.drive.guided.continuing import ContinuingSearch
@@ -32,7 +32,8 @@ MIXES = 12
 """The number of mixes in one request, which its runs take in turn."""
 SUSPECT = 1e9
 """The surprise above which a run is suspect."""
-MIN_SURPRISE = 20.0
+VERY_SURPRISING = 1e4
+MIN_SURPRISE = 100.0
 """The surprise below which no run is returned. Guided runs check the common kinds of steps."""
 TRIAL_STEPS = 100
 """The steps of the first request. All its runs are replayed, to test the adapter."""
@@ -45,6 +46,14 @@ def can_simulate(init: InitOk, space: Setup) -> bool:
     They need the main fields of a state, elections, and a network that can lose messages."""
     has_all = init.provided >= {"current_term", "role", "log", "commit_index", "election_timeout"}
     return bool(init.simulation_speed) and has_all and (space.loss or space.network != "fifo")
+
+
+def _share(surprise: float, progress: float) -> float:
+    """Return the share of the planned steps up to which a run with this ``surprise`` is replayed,
+    when this share of the simulation is done. Frequent old bugs must leave steps for a new bug."""
+    if surprise > SUSPECT:
+        return inf if surprise == TRACED else 5
+    return 2 if surprise > VERY_SURPRISING else progress**2
 
 
 class _WaitingRun(NamedTuple):
@@ -71,8 +80,8 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         return sum(run.returned.surprise > SUSPECT for run in self._waiting)
 
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[ForeignMessage]]:
-        """Yield the replayed runs, which have about this many ``steps``, or twice as many if that
-        many runs are suspect."""
+        """Yield the replayed runs, which have about this many ``steps``, or more if many runs are
+        suspect or very surprising."""
         count, waiting = ceil(self._simulated / REQUEST_STEPS), self._waiting
         self._request(self._servers, TRIAL_STEPS, min_surprise=0)
         while waiting:
@@ -80,8 +89,9 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         for done in range(1, count + 1):
             self._simulate()
             while waiting:
-                share = 2 if waiting[-1].returned.surprise > SUSPECT else done / count
-                if self.coverage.steps >= share * steps and waiting[-1].returned.surprise != TRACED:
+                if self.coverage.steps >= steps * _share(
+                    waiting[-1].returned.surprise, done / count
+                ):
                     break
                 yield self._replay(*waiting.pop())
 

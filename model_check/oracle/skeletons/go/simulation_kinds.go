@@ -6,6 +6,11 @@
 
 package main
 
+import (
+	"strconv"
+	"strings"
+)
+
 // simSuspect is the surprise of a crash, a broken promise or a contradiction that is new.
 const simSuspect = 1e12
 
@@ -31,7 +36,7 @@ func (c *simCounts) ofSuspect(symptom uint64) float64 {
 	case count == 1:
 		return simSuspect
 	case simIsReported(count):
-		return 1e4
+		return 3e3
 	}
 	return 0
 }
@@ -53,6 +58,12 @@ func simText(text string) (hash uint64) {
 		}
 	}
 	return hash
+}
+
+// simPanicSymptom returns a hash of "panic at FILE:LINE: TEXT". The line tells equal texts apart.
+func simPanicSymptom(failure string) uint64 {
+	line, _ := strconv.ParseUint(strings.Split(failure+":", ":")[1], 10, 64)
+	return simHash(simText(failure), line)
 }
 
 func simBits(flags ...bool) (bits uint64) {
@@ -93,12 +104,12 @@ func (r *simRun) situations(move *simMove, v *simView) [4]uint64 {
 	trigger, circumstances := v.trigger(move), v.circumstances(move.node)
 	lastCustom := r.histories[move.node].lastCustom
 	if move.event.Type == "custom" {
-		trigger, circumstances, lastCustom = simHash(trigger, simText(move.event.Name)), [3]uint64{simBits(v.inForce.voting().has(move.node), v.inForce.outgoing != 0)}, 0
+		trigger, circumstances, lastCustom = simHash(trigger, simText(move.event.Name)), [3]uint64{simBits(v.inForce.voting().has(move.node), v.inForce.outgoing != 0), simBits(v.commit < v.last.Index, v.hasNewSnapshot())}, 0
 	} else if move.message != nil && move.message.term < v.term {
 		circumstances, lastCustom = [3]uint64{}, 0 // it is probably ignored
 	}
 	return [...]uint64{simHash(trigger, 0, circumstances[0]), simHash(trigger, 1, circumstances[1]),
-		simHash(trigger, 2, circumstances[2], simBits(move.isRepeated)), simHash(trigger, 3, lastCustom)}
+		simHash(trigger, 2, circumstances[2], simBits(move.isRepeated)), simHash(trigger, 3, lastCustom, simBits(move.isRepeated, v.commit < v.last.Index))}
 }
 
 // frequency returns how often the rarest situation of a move has occurred.
@@ -192,7 +203,7 @@ func (v *simView) circumstances(id uint64) [3]uint64 {
 	return [...]uint64{
 		simBits(members.voting().has(id), members.outgoing != 0, members.voting().size() == 1, v.latest != v.committed, members != v.committed, v.transferee != 0),
 		simBits(v.durable.term != v.term, !v.durable.holds(v.last), !v.holds(v.durable.last), v.durable.snapshot != v.snapshot, v.backlog > 0, len(v.due) > 0, members.voting().size() == 1),
-		simBits(v.commit < v.last.Index, v.positionAt(v.commit).Term == v.term, v.last == v.snapshot, len(v.reads) > 0, members.voting().size() == 1),
+		simBits(v.commit < v.last.Index, v.positionAt(v.commit).Term == v.term, v.hasNewSnapshot(), len(v.reads) > 0, members.voting().size() == 1),
 	}
 }
 

@@ -227,7 +227,7 @@ func (r *simRun) take(move *simMove) {
 	r.moves = append(r.moves, move)
 	step := simStep{simMove: move, before: r.views[move.node]}
 	if failure := r.attempt(&step); failure != nil {
-		r.suspect("crash", simText(fmt.Sprint(failure)), &step)
+		r.suspect("crash", simPanicSymptom(fmt.Sprint(failure)), &step)
 		r.hasEnded = true
 	}
 	if r.hasEnded || move.isLoss {

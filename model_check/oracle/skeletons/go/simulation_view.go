@@ -150,6 +150,9 @@ func (s *simulator) view(id uint64) *simView {
 	return v
 }
 
+// hasNewSnapshot returns whether the server has committed nothing since its snapshot.
+func (v *simView) hasNewSnapshot() bool { return v.commit > 0 && v.commit == v.snapshot.Index }
+
 func (v *simView) hasRead(number uint64) bool {
 	for _, pending := range v.reads {
 		if pending == number {

@@ -58,7 +58,7 @@ impl Counts {
     pub fn of_suspect(&mut self, symptom: u64) -> f64 {
         match self.add(symptom) {
             1 => SUSPECT,
-            count if is_reported(count) => 1e4,
+            count if is_reported(count) => 3e3,
             _ => 0.0,
         }
     }
@@ -158,6 +158,11 @@ impl View {
         hash([order(end.index, self.last.index), order(end.term, self.last.term), overlap])
     }
 
+    /// Returns whether the server has committed nothing since its snapshot.
+    fn has_new_snapshot(&self) -> bool {
+        self.commit > 0 && self.commit == self.snapshot.index
+    }
+
     /// Returns hashes of the server's membership, of its pending work, and of its log.
     pub fn circumstances(&self, id: Id) -> [u64; 3] {
         let (members, durable) = (self.in_force, self.durable());
@@ -183,7 +188,7 @@ impl View {
             bits([
                 self.commit < self.last.index,
                 self.is_settled(),
-                self.last == self.snapshot,
+                self.has_new_snapshot(),
                 !self.reads.pending.is_empty(),
                 is_alone,
             ]),
@@ -194,11 +199,12 @@ impl View {
 impl Run<'_> {
     /// Returns the narrow contexts of a move: its trigger, with each kind of circumstance.
     fn situations(&self, node: Id, input: &Input, view: &View) -> [u64; 4] {
-        let mut trigger = view.trigger(input);
+        let (mut trigger, has_tail) = (view.trigger(input), view.commit < view.last.index);
         let (circumstances, last_custom) = match input {
             Input::Event(Event::Custom { name, .. }) => {
                 trigger = hash([trigger, text(name)]);
-                ([bits([view.in_force.voting().has(node), view.in_force.is_joint()]), 0, 0], 0)
+                let members = bits([view.in_force.voting().has(node), view.in_force.is_joint()]);
+                ([members, bits([has_tail, view.has_new_snapshot()]), 0], 0)
             }
             // It is probably ignored.
             Input::Deliver { message, .. } if message.term < view.term => ([0; 3], 0),
@@ -209,7 +215,7 @@ impl Run<'_> {
             hash([trigger, 0, circumstances[0]]),
             hash([trigger, 1, circumstances[1]]),
             hash([trigger, 2, circumstances[2], is_repeated.into()]),
-            hash([trigger, 3, last_custom]),
+            hash([trigger, 3, last_custom, bits([is_repeated, has_tail])]),
         ]
     }
 
