@@ -166,6 +166,8 @@ class SimulateRequest(AdapterRequest, frozen=True, kw_only=True, tag="simulate")
     trace: bool = False
     """Whether each move is printed before it is taken."""
     min_surprise: float
+    weights: dict[str, float] = {}
+    """The factor on the surprise in each family of contexts; 0 for a family that is missing."""
     snapshot: AgePart | UnsetType = UNSET
     network: NetworkName
     max_in_flight: Natural

@@ -109,6 +109,7 @@ SCRIPTS: Mapping[SimulationScript, float] = {
     },
     # A follower needs a snapshot (§7), perhaps while its earlier work is pending.
     _FOLLOWER + _ISOLATE + _COMMIT + _SNAPSHOT: 1.5,
+    _FOLLOWER + _ISOLATE + _SNAPSHOT + _settled("restart", "chosen"): 0.5,
     **{
         _FOLLOWER
         + _at_once(pause)

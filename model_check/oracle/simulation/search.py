@@ -33,6 +33,16 @@ MIXES = 12
 SUSPECT = 1e9
 """The surprise above which a run is suspect."""
 VERY_SURPRISING = 1e4
+"""The surprise above which a run does not wait."""
+WEIGHTS = {
+    **dict.fromkeys(("effect", "answer", "log"), 1.0),
+    **dict.fromkeys(("term", "durability", "receiver"), 5.0),
+    **dict.fromkeys(("content", "campaign", "change", "apply", "members"), 100.0),
+    **dict.fromkeys(("election", "commit", "transfer"), 300.0),
+    **dict.fromkeys(("read", "truncation", "restart", "restore"), 3000.0),
+}
+"""The factor on the surprise in each family of contexts. The first families have thousands of
+kinds, and keep finding more in a correct Raft. The last have so few that all can be replayed."""
 MIN_SURPRISE = 100.0
 """The surprise below which no run is returned. Guided runs check the common kinds of steps."""
 TRIAL_STEPS = 100
@@ -116,6 +126,7 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
             seed=chance.getrandbits(48),
             steps=steps,
             min_surprise=min_surprise,
+            weights=WEIGHTS,
             snapshot=age_part(servers.setup.age),
             network=servers.setup.network,
             max_in_flight=servers.setup.max_in_flight,

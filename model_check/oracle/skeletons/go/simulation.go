@@ -17,6 +17,7 @@ type simRequest struct {
 	Forget      bool
 	Trace       bool
 	MinSurprise float64 `json:"min_surprise"`
+	Weights     map[string]float64
 	Snapshot    Position
 	Network     string
 	MaxInFlight int `json:"max_in_flight"`

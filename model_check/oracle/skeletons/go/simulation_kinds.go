@@ -7,6 +7,7 @@
 package main
 
 import (
+	"math"
 	"strconv"
 	"strings"
 )
@@ -139,25 +140,11 @@ func (r *simRun) observe(step *simStep, reason string, context, outcome uint64) 
 		counted.outcomes++
 	}
 	if simIsReported(count) {
-		r.offer(reason, simWeight(reason)*counted.steps/counted.outcomes/float64(count*count*count))
+		r.offer(reason, r.Weights[reason]*counted.steps/counted.outcomes/math.Pow(float64(count), 5))
 	}
 	if reason != "effect" && reason != "answer" && (step.count == 0 || count < step.count) {
 		step.rarest, step.count = kind, count
 	}
-}
-
-// simWeight returns the factor on the surprise in a family of contexts. A family with thousands of
-// kinds keeps finding new ones, also in a correct Raft.
-func simWeight(reason string) float64 {
-	switch reason {
-	case "state":
-		return 0 // it only guides the search
-	case "effect", "answer", "log":
-		return 1
-	case "term", "durability", "receiver":
-		return 5
-	}
-	return 100
 }
 
 // suspect counts a step that seems wrong.

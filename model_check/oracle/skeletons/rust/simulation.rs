@@ -50,6 +50,7 @@ pub struct Request {
     #[serde(default)]
     trace: bool,
     min_surprise: f64,
+    weights: std::collections::HashMap<String, f64>,
     #[serde(default)]
     snapshot: Position,
     network: Network,

@@ -70,17 +70,6 @@ fn is_reported(count: u64) -> bool {
     matches!(count, 1 | 4 | 16 | 64)
 }
 
-/// Returns the factor on the surprise in a family of contexts. A family with thousands of kinds
-/// keeps finding new ones, also in a correct Raft.
-fn weight(reason: &str) -> f64 {
-    match reason {
-        "state" => 0.0, // it only guides the search
-        "effect" | "answer" | "log" => 1.0,
-        "term" | "durability" | "receiver" => 5.0,
-        _ => 100.0,
-    }
-}
-
 /// Mixes numbers into one.
 pub fn hash<const N: usize>(numbers: [u64; N]) -> u64 {
     numbers.iter().fold(1, |hash: u64, &number| {
@@ -241,8 +230,8 @@ impl Run<'_> {
             counted.outcomes += 1.0;
         }
         if is_reported(count) {
-            let surprise = counted.steps / counted.outcomes / count.pow(3) as f64;
-            self.offer(reason, weight(reason) * surprise);
+            let surprise = counted.steps / counted.outcomes / count.pow(5) as f64;
+            self.offer(reason, self.sim.request.weights.get(reason).unwrap_or(&0.0) * surprise);
         }
         if count < step.rarest.get().1 && !matches!(reason, "effect" | "answer") {
             step.rarest.set((kind, count));
