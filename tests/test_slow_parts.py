@@ -166,6 +166,7 @@ def test_a_change_of_a_script_touches_the_parts_that_run_it():
         "hashicorp",
         "history",
         "libraries",
+        "ray",
     }
 
 
