@@ -12,15 +12,18 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from tests.support.libraries import adapter_command
 
+LEASES = {"etcd-raft": "ReadOnlyLeaseBased", "raft-rs": "LeaseBased"}
 
-@pytest.mark.parametrize("leases", ["false", "true"])
+
+@pytest.mark.parametrize("leases", [False, True])
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
-@pytest.mark.parametrize("library", ["etcd-raft", "raft-rs"])
+@pytest.mark.parametrize("library", LEASES)
 def test_runs_are_legal_and_repeat(library, network, leases, monkeypatch):
     # The libraries' known bugs would excuse impossible events.
     monkeypatch.setattr("model_check.oracle.simulation.replay._has_violation", lambda _: False)
     monkeypatch.setattr("model_check.oracle.simulation.search.REQUEST_STEPS", 1000)
-    command, options = adapter_command(library), (("lease_reads", leases),)
+    command = adapter_command(library)
+    options = (("read_only_option", LEASES[library]),) if leases else ()
     adapter = Adapter(command=command, servers=4, voters=3, options=options, step_timeout=60)
     space = Setup(bounds=Bounds(servers=4, voters=3), rules=True, network=network)
     with closing(AdapterServers(ForeignSetup(adapter=adapter, space=space))) as servers:
