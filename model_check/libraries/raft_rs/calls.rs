@@ -36,8 +36,6 @@ pub struct Before {
     pub persisted: u64,
     pub applied: u64,
     pub pending_change: u64,
-    /// The value of `Store::delays`.
-    pub delays: u64,
     pub transferee: Option<Id>,
     pub requested_snapshot: u64,
     pub pending_reads: usize,
@@ -130,7 +128,6 @@ impl Peer {
             persisted: raft.raft_log.persisted,
             applied: raft.raft_log.applied,
             pending_change: raft.pending_conf_index,
-            delays: raft.store().delays.get(),
             transferee: raft.lead_transferee,
             requested_snapshot: raft.pending_request_snapshot,
             pending_reads: raft.pending_read_count(),
@@ -148,7 +145,7 @@ impl Peer {
         self.check_requests(&done);
         self.check_persisted(&done);
         self.check_replication(&done, waiting);
-        self.check_messages(&done, waiting);
+        self.check_messages(&done);
         if self.leads() && done.before.role != StateRole::Leader {
             self.settings.later.configure_leader(&mut self.node.raft);
         }

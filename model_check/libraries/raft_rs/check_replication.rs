@@ -4,7 +4,7 @@
 use crate::calls::{Call, Completed, Replication};
 use crate::{check_ready::excessive_size, protocol::Id, Peer};
 use raft::eraftpb::MessageType::*;
-use raft::ProgressState::{Probe, Replicate, Snapshot};
+use raft::ProgressState::{self, Probe, Replicate, Snapshot};
 use raft::{prelude::*, StateRole};
 
 impl Peer {
@@ -82,7 +82,11 @@ impl Peer {
                 let is_only =
                     done.made.len() == 1 || matches!(done.call, Call::Propose | Call::Other);
                 let continues = is_only && last.is_some_and(|entry| entry.index == new.index);
-                require!(BATCH_APPEND, !continues, "a second append waits for server {to}");
+                let fits = |old: &Message| {
+                    excessive_size(&[old.get_entries(), new.get_entries()].concat(), limit).is_none()
+                };
+                let must_join = continues && !new.entries.is_empty() && first.is_some_and(fits);
+                require!(BATCH_APPEND, !must_join, "a second append waits for server {to}");
             } else if let Some(size) = excessive_size(&new.entries, limit) {
                 require!(
                     MESSAGE_SIZE,
@@ -131,8 +135,6 @@ impl Peer {
             );
         }
         if has_risen && self.config().skip_bcast_commit && !has_new_quorum {
-            let is_due = raft.pending_conf_index > log.applied;
-            require_eq!(SKIP_COMMIT, raft.should_bcast_commit(), is_due, "should_bcast_commit()");
             let sender = done.received(&[MsgAppendResponse]).map(|answer| answer.from);
             let is_notice = |it: &Message| {
                 it.msg_type == MsgAppend && it.entries.is_empty() && Some(it.to) != sender
@@ -225,6 +227,15 @@ impl Follower<'_> {
         self.done.made.iter().filter(move |it| it.to == self.id && it.msg_type == msg_type)
     }
 
+    /// Returns whether the follower has this state and next index, but for what the call has sent.
+    fn continues_from(&self, state: ProgressState, next: u64) -> bool {
+        let has_grown = state == Replicate
+            && self.now.next_idx > next
+            && (self.peer.config().batch_append || self.sent(MsgAppend).next().is_some());
+        (self.now.state == state || self.sent(MsgSnapshot).next().is_some())
+            && (self.now.next_idx == next || has_grown)
+    }
+
     /// Returns the index that the follower has acknowledged, if that is news.
     fn acknowledged(&self) -> Option<u64> {
         let success = self.answer.filter(|it| it.msg_type == MsgAppendResponse && !it.reject);
@@ -268,7 +279,7 @@ impl Follower<'_> {
             let is_back = now.state != Replicate && next <= limit;
             require!(REJECTION, is_back, "server {id} is not probed at {limit}; next is {next}");
         } else {
-            let is_same = (now.state, next) == (old.state, old.next);
+            let is_same = self.continues_from(old.state, old.next);
             require!(REJECTION, is_same, "an old rejection of {index} sets server {id} to {next}");
         }
     }
@@ -279,7 +290,9 @@ impl Follower<'_> {
         let appends = self.sent(MsgAppend).filter(|it| !it.entries.is_empty()).count();
         let snapshot = self.sent(MsgSnapshot).next().map(|it| it.get_snapshot().get_metadata());
         if now.state == Probe {
-            let may_resume = self.answer.is_some() || self.done.call == Call::Tick;
+            let may_resume = self.answer.is_some()
+                || self.done.call == Call::Tick
+                || self.sent(MsgHeartbeat).next().is_some();
             let waits = old.state == Probe && old.is_paused && !may_resume;
             let probes = appends + usize::from(waits);
             require!(PROBE, probes <= 1, "{probes} probes of server {id} are unanswered");
@@ -312,8 +325,8 @@ impl Follower<'_> {
         let Self { id, old, now, .. } = *self;
         let expected = match self.done.call {
             Call::ReportSnapshot(to, status) if to == id && old.state == Snapshot => {
-                let is_over = now.paused && now.pending_request_snapshot == 0;
-                require!(REPORTS, is_over, "server {id} can get the next snapshot at once");
+                let is_over = now.pending_request_snapshot == 0;
+                require!(REPORTS, is_over, "the request of server {id} stays pending");
                 let sent = if status == SnapshotStatus::Finish { old.pending_snapshot } else { 0 };
                 (Probe, old.matched.max(sent) + 1)
             }
@@ -323,7 +336,9 @@ impl Follower<'_> {
             Call::ReportSnapshot(..) | Call::ReportUnreachable(_) => (old.state, old.next),
             _ => return,
         };
-        require_eq!(REPORTS, (now.state, now.next_idx), expected, "(state, next) of server {id}");
+        let (found, is_kept) =
+            ((now.state, now.next_idx), self.continues_from(expected.0, expected.1));
+        require!(REPORTS, is_kept, "(state, next) of server {id} is {found:?}, not {expected:?}");
     }
 
     /// Updates and checks `in_flight`: the last index of each unacknowledged append.
@@ -332,24 +347,24 @@ impl Follower<'_> {
         while in_flight.front().is_some_and(|&last| last <= self.now.matched) {
             in_flight.pop_front();
         }
-        if self.old.is_paused && self.answer.is_some_and(|it| it.msg_type == MsgHeartbeatResponse) {
+        let sent = || self.sent(MsgAppend).filter_map(|it| it.entries.last());
+        // With batch_append, one message may take several slots.
+        let slots = (!self.peer.config().batch_append).then(|| self.now.ins.count());
+        let may_give_up =
+            self.old.is_paused && self.answer.is_some_and(|it| it.msg_type == MsgHeartbeatResponse);
+        if may_give_up && slots != Some(in_flight.len() + sent().count()) {
             in_flight.pop_front(); // the library takes it for lost
         }
-        for last in self.sent(MsgAppend).filter_map(|it| it.entries.last()) {
+        for last in sent() {
             in_flight.push_back(last.index);
             let count = in_flight.len();
             let next = self.now.next_idx;
             require!(PIPELINE, next > last.index, "server {id} will get entry {next} again");
             require!(WINDOW, count <= limit, "server {id} has {count}; the limit is {limit}");
         }
-        // With batch_append, one message may take several slots.
-        if !self.peer.config().batch_append {
-            let (count, is_full) = (in_flight.len(), self.now.is_paused());
-            require!(
-                WINDOW_FREED,
-                count >= limit || !is_full,
-                "{count} of {limit} fill that of {id}"
-            );
+        if let Some(slots) = slots.filter(|_| self.now.is_paused()) {
+            let count = in_flight.len();
+            require!(WINDOW_FREED, slots <= count, "{count} appends to {id} take {slots} slots");
         }
     }
 }

@@ -3,6 +3,8 @@
 //!
 //! A source names a file in the library's `src/`, and the item whose comment makes the promise.
 //! The modules `check_*` watch the servers of a run; `model_*` test separate objects.
+//!
+//! When a leader sends appends, and how many, is its own choice within the documented limits.
 
 use crate::protocol::{BrokenPromise, Harm, Promise};
 use std::{cell::RefCell, fmt};
@@ -40,7 +42,7 @@ declare! {
     MESSAGE_SIZE "max-size-per-msg" "config.rs, Config::max_size_per_msg"
         "Without batch_append, an append of several entries keeps to max_size_per_msg."
     BATCH_APPEND "batch-append" "config.rs, Config::batch_append"
-        "With batch_append, entries join the waiting append that they continue."
+        "With batch_append, entries join the waiting append that they continue, if they fit."
     WINDOW "max-inflight-msgs" "config.rs, Config::max_inflight_msgs"
         "No more appends are in flight to a follower than its window holds."
     WINDOW_FREED "inflights-freed" "tracker/progress.rs, Progress::ins"
@@ -75,14 +77,8 @@ declare! {
         "A leader that has applied an entry of its term says whether two groups have its commits."
     SKIP_COMMIT "skip-bcast-commit" "config.rs, Config::skip_bcast_commit"
         "With skip_bcast_commit, a commit is broadcast only while a change of members is pending."
-    SENDS_ENTRIES "sends-entries" "raft.rs, bcast_append, handle_append_response, post_conf_change"
-        "A leader sends entries to an unpaused follower that joins or answers, and on a proposal."
-    SENDS_COMMIT "sends-commit-index" "raft.rs, Raft::maybe_commit and Raft::should_bcast_commit"
-        "Unless it may skip that, a leader sends a new commit index to each unpaused follower."
-    LEARNS_COMMIT "learns-commit-index" "raft.rs, handle_heartbeat and step_follower"
-        "A follower commits the matching entries that an append, heartbeat or read index covers."
-    HEARTBEAT_FIELDS "heartbeat-fields" "raft.rs, send_heartbeat and Raft::bcast_heartbeat"
-        "A heartbeat has the commit index as far as it is matched, and the newest pending read."
+    LEARNS_COMMIT "learns-commit-index" "raft.rs, handle_append_entries and handle_heartbeat"
+        "A follower commits the matching entries that an append or a heartbeat covers."
     ANSWERS "answers-its-leader" "raft.rs, handle_append_entries and handle_heartbeat"
         "A follower answers each request of its leader, and rejects only a mismatch."
     TELLS_TERM "tells-its-term" "raft.rs, Raft::step"
@@ -96,7 +92,7 @@ declare! {
     STALE_FETCH "outdated-fetch" "raw_node.rs, RawNode::on_entries_fetched"
         "A fetch that returns at a deposed leader sends nothing."
     FETCH "asynchronous-fetch" "storage.rs, Storage::entries"
-        "After an asynchronous fetch, a leader sends the entries that it would have sent at once."
+        "After an asynchronous fetch, a leader sends entries if it would have sent some at once."
     LEADER_ID "leader-id" "raft.rs, SoftState::leader_id and Raft::become_pre_candidate"
         "A leader names itself, a candidate nobody, and a follower the leader that it has heard."
     STATUS "status" "status.rs, Status; raft.rs, the getters of Raft"

@@ -8,7 +8,7 @@
 use crate::faults::Faults;
 use crate::protocol::{self, Log, Members, Position, Stored};
 use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError};
-use std::cell::{Cell, Ref, RefCell};
+use std::cell::{Ref, RefCell};
 use std::rc::Rc;
 
 /// A log in raft-ref's form. It is updated with each write, since converting a long log is slow.
@@ -141,8 +141,6 @@ pub struct Store {
     pub entries: SharedEntries,
     auto_leave: bool,
     pub faults: RefCell<Faults>,
-    /// How often entries or a snapshot were temporarily unavailable.
-    pub delays: Cell<u64>,
 }
 
 impl Store {
@@ -156,8 +154,8 @@ impl Store {
         }
         memory.wl().append(&entries.read())?;
         memory.wl().set_hardstate(hard_state);
-        let (faults, delays) = Default::default();
-        let mut store = Self { memory, applied, log_view, entries, auto_leave, faults, delays };
+        let faults = RefCell::default();
+        let mut store = Self { memory, applied, log_view, entries, auto_leave, faults };
         store.read_back(base.index + 1)?;
         Ok(store)
     }
@@ -239,9 +237,6 @@ impl Storage for Store {
             return Err(StorageError::Compacted.into());
         }
         let context = self.faults.borrow_mut().before_fetch(low, self.applied, context);
-        if let Err(raft::Error::Store(StorageError::LogTemporarilyUnavailable)) = context {
-            self.delays.set(self.delays.get() + 1);
-        }
         self.memory.entries(low, high, max_size, context?)
     }
 
@@ -272,7 +267,6 @@ impl Storage for Store {
             return Ok(snapshot(*base, base_members.conf_state(self.auto_leave)));
         }
         if index < needed || self.faults.borrow_mut().delays_snapshot(to) {
-            self.delays.set(self.delays.get() + 1);
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }
         Ok(snapshot(Position { index, term: self.term(index)? }, self.conf_state()))

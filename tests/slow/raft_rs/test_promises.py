@@ -17,7 +17,7 @@ NAME = "raft-rs"
 MUTANTS = read_edits(NAME, "mutants.toml")
 RUNS = [
     LIBRARIES / "raft_rs" / name
-    for name in ("every-call.txt", "slow-storage.txt", "change-and-transfer.txt")
+    for name in ("every-call.txt", "slow-storage.txt", "change-and-transfer.txt", "batch.txt")
 ]
 
 

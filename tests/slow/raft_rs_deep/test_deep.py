@@ -5,9 +5,18 @@ import pytest
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import run_on
 
+TIMINGS = read_edits("raft-rs", "timings.toml")
+
 
 @pytest.mark.parametrize("seed", range(3))
 def test_the_fixed_library_conforms(seed, tmp_path):
     source = edited_release("raft-rs", tmp_path, read_edits("raft-rs").values())
     done = run_on("raft-rs", "conform", "--source", source, "--depth=deep", f"--seed={seed}")
+    assert done.returncode == 0, done.stdout
+
+
+@pytest.mark.parametrize("timing", TIMINGS)
+def test_it_conforms_with_another_timing(timing, tmp_path):
+    source = edited_release("raft-rs", tmp_path, [*read_edits("raft-rs").values(), TIMINGS[timing]])
+    done = run_on("raft-rs", "conform", "--source", source, "--depth=quick")
     assert done.returncode == 0, done.stdout
