@@ -83,7 +83,8 @@ impl Peer {
                     done.made.len() == 1 || matches!(done.call, Call::Propose | Call::Other);
                 let continues = is_only && last.is_some_and(|entry| entry.index == new.index);
                 let fits = |old: &Message| {
-                    excessive_size(&[old.get_entries(), new.get_entries()].concat(), limit).is_none()
+                    excessive_size(&[old.get_entries(), new.get_entries()].concat(), limit)
+                        .is_none()
                 };
                 let must_join = continues && !new.entries.is_empty() && first.is_some_and(fits);
                 require!(BATCH_APPEND, !must_join, "a second append waits for server {to}");
