@@ -38,7 +38,7 @@ POLL = 0.2
 """Seconds to wait for a worker before checking the deadline and the compiler again."""
 RUNGS_AFTER_HARMLESS = 3
 """With ``stop_at_first``, the number of random searches to complete, counted from a finding that
-risks no data. A worse bug may first show in such a harmless way."""
+risks no data. A worse bug may first show in such a harmless way. One simulation is enough."""
 CONSEQUENCE_SHARE = 0.3
 """The last share of the time budget, which is reserved for finding the consequences of findings if
 the remaining rungs would not fit."""
@@ -108,7 +108,10 @@ def run_plan(
 def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
     """Whether a finding may risk data, or enough rungs have followed a harmless finding."""
     since = itertools.dropwhile(lambda result: not result.findings, so_far.results)
-    is_searched = sum(bool(result.rung.steps) for result in since) >= RUNGS_AFTER_HARMLESS
+    rungs = [result.rung for result in since if result.rung.steps]
+    is_searched = len(rungs) >= RUNGS_AFTER_HARMLESS or any(
+        rung.simulation_seconds for rung in rungs
+    )
     return is_searched or not all(finding.is_safe for finding in so_far.rung_findings)
 
 

@@ -22,7 +22,7 @@ from model_check.ladder.explorations import (
 )
 from model_check.ladder.large import large
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, Stage, SubjectKind
-from model_check.ladder.runs import AGED, GUIDED_BESIDE_SIMULATIONS, PLAYS, guided, simulations
+from model_check.ladder.runs import AGED, PLAYS, guided, is_replaced_by_simulations, simulations
 
 
 def _with_depths(depths: Mapping[Depth, str], rungs: Iterable[Rung]) -> list[Rung]:
@@ -83,9 +83,8 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
 }
 """All rungs of both plans, in the order in which they are run."""
 
-_REPLACED = {rung.name for rung in guided("adapter")} - GUIDED_BESIDE_SIMULATIONS
 WITH_SIMULATIONS = _ordered(
-    *simulations(), *(rung for rung in RUNGS["adapter"] if rung.name not in _REPLACED)
+    *simulations(), *(rung for rung in RUNGS["adapter"] if not is_replaced_by_simulations(rung))
 )
 """The plan for an adapter that takes random runs by itself."""
 

@@ -130,17 +130,22 @@ def guided(kind: SubjectKind) -> Iterator[Rung]:
 
 _SIMULATED_SHAPES = (3, None), (5, 3), (3, 2), (4, 3), (5, None), (2, None), (3, None), (4, None)
 _SIMULATIONS: Mapping[Depth, tuple[int, float, int]] = {
-    "quick": (3, 8, 10_000),
-    "standard": (5, 15, 15_000),
+    "quick": (3, 9, 7_000),
+    "standard": (5, 16, 14_000),
     "deep": (16, 100, 60_000),
 }
 """For each ``--depth``: the number of searches that it adds, and the seconds of simulation and the
 replayed steps of each. They are few and long, since each learns anew which steps are common."""
-GUIDED_BESIDE_SIMULATIONS = frozenset(
-    f"random-{number}" for number in (1, 2, 3, 5, 7, 8, 9, 10, 12, 16, 17, 18, 20)
-)
-"""The guided searches that simulations do not replace. These check every step, have bursts, and
-keep each size of a cluster in the plan."""
+_GUIDED_BESIDE_SIMULATIONS = 1, 3, 5, 7, 8, 9, 10, 12, 16, 17, 18, 20
+"""The numbers of the guided searches that simulations do not replace. These check every step, have
+bursts, and keep each size of a cluster in the plan."""
+
+
+def is_replaced_by_simulations(rung: Rung) -> bool:
+    """Return whether ``rung`` only adds random steps, which a simulating adapter takes faster."""
+    series, _, number = rung.name.rpartition("-")
+    is_guided = series == "random" and int(number) not in _GUIDED_BESIDE_SIMULATIONS
+    return is_guided or series == "more-walks"
 
 
 def simulations() -> Iterator[Rung]:
