@@ -14,25 +14,25 @@ from typing import TypeAlias
 
 from model_check.drive.choosers.custom import SUBSET_SIZES
 from model_check.findings.stall import HealingWorkload
-from model_check.oracle.adapter.simulation import ActionPart, ActionTarget, MixPart
+from model_check.oracle.adapter.simulation import ActionTarget, MixPart, ScriptAction
 from model_check.raft.custom_events import EventDeclaration
 
-SimulationScript: TypeAlias = tuple[ActionPart, ...]
+SimulationScript: TypeAlias = tuple[ScriptAction, ...]
 
 
 def _at_once(do: str, at: ActionTarget = "chosen") -> SimulationScript:
     """Return an action whose messages are still in flight at the next action."""
-    return (ActionPart(do, at, "none"),)
+    return (ScriptAction(do, at, "none"),)
 
 
 def _begun(do: str, at: ActionTarget = "chosen") -> SimulationScript:
     """Return an action of whose messages a random number arrive."""
-    return (ActionPart(do, at, "some"),)
+    return (ScriptAction(do, at, "some"),)
 
 
 def _settled(do: str, at: ActionTarget = "leader") -> SimulationScript:
     """Return an action after which the cluster becomes quiet."""
-    return (ActionPart(do, at, "all"),)
+    return (ScriptAction(do, at, "all"),)
 
 
 _LEADER, _FOLLOWER = _at_once("choose", "leader"), _at_once("choose", "follower")
