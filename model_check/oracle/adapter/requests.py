@@ -19,7 +19,7 @@ from model_check.oracle.adapter.replies import (
     ImpossibleReply,
     SimulateOk,
 )
-from model_check.oracle.adapter.simulation import MixPart, ScriptAction
+from model_check.oracle.adapter.simulation import MixPart, SimulatedAction
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.events import (
@@ -171,7 +171,7 @@ class SimulateRequest(AdapterRequest, frozen=True, kw_only=True, tag="simulate")
     snapshot: AgePart | UnsetType = UNSET
     network: NetworkName
     max_in_flight: Natural
-    scripts: tuple[tuple[ScriptAction, ...], ...]
+    scripts: tuple[tuple[SimulatedAction, ...], ...]
     mixes: list[MixPart]
 
     def unmet_by(self, reply: SimulateOk) -> str | None:

@@ -15,7 +15,7 @@ ActionTarget: TypeAlias = Literal["chosen", "other", "leader", "any_leader", "fo
 ActionSequel: TypeAlias = Literal["none", "some", "all"]
 
 
-class ScriptAction(ProtocolPart, frozen=True):
+class SimulatedAction(ProtocolPart, frozen=True):
     """One line of a script."""
 
     do: str

@@ -14,25 +14,25 @@ from typing import TypeAlias
 
 from model_check.drive.choosers.custom import SUBSET_SIZES
 from model_check.findings.stall import HealingWorkload
-from model_check.oracle.adapter.simulation import ActionTarget, MixPart, ScriptAction
+from model_check.oracle.adapter.simulation import ActionTarget, MixPart, SimulatedAction
 from model_check.raft.custom_events import EventDeclaration
 
-SimulationScript: TypeAlias = tuple[ScriptAction, ...]
+SimulationScript: TypeAlias = tuple[SimulatedAction, ...]
 
 
 def _at_once(do: str, at: ActionTarget = "chosen") -> SimulationScript:
     """Return an action whose messages are still in flight at the next action."""
-    return (ScriptAction(do, at, "none"),)
+    return (SimulatedAction(do, at, "none"),)
 
 
 def _begun(do: str, at: ActionTarget = "chosen") -> SimulationScript:
     """Return an action of whose messages a random number arrive."""
-    return (ScriptAction(do, at, "some"),)
+    return (SimulatedAction(do, at, "some"),)
 
 
 def _settled(do: str, at: ActionTarget = "leader") -> SimulationScript:
     """Return an action after which the cluster becomes quiet."""
-    return (ScriptAction(do, at, "all"),)
+    return (SimulatedAction(do, at, "all"),)
 
 
 _LEADER, _FOLLOWER = _at_once("choose", "leader"), _at_once("choose", "follower")
@@ -138,7 +138,7 @@ _THEMES: Sequence[set[str]] = (
     {"elect", "election_timeout", "restart"},
     {"propose", "custom"},
 )
-"""The groups of actions on which a run may concentrate, since most bugs need several of one kind."""
+"""The groups of actions on which a run may concentrate, since most bugs need several of a kind."""
 THEME_FACTOR = 6
 FRESH_MOVES, EXTENDING_MOVES = 45, 30
 """The number of moves for each server in a new run, and in the extension of a run."""
