@@ -160,7 +160,9 @@ class AdapterSearches:
                 search = SimulationSearch(servers, runs.seed, runs.before_each, simulated)
                 result = runs.result_of(search, goes_on=goes_on)
                 if search.unreplayed_suspects and result.has_gone_on and not result.incomplete:
-                    remark = "; ".join(filter(None, (remark, "too many suspect runs to replay")))
+                    why = "too many suspect runs to replay"
+                    remark = "; ".join(filter(None, (remark, why)))
+                    result = replace(result, inconclusive_reason=why)
             else:
                 result = runs.result(goes_on=goes_on)
         result = replace(

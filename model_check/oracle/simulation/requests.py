@@ -109,7 +109,9 @@ class SimulationRequests:
     def _last_run(self, unanswered: Unanswered, process: SharedProcess) -> SimulateOk:
         if not self._moves:
             raise _failed(unanswered, "before the first move of a simulated run")
-        process.waste += HANG_COST if unanswered.how.startswith(NO_ANSWER) else RESTART_COST
+        has_hung = unanswered.how.startswith(NO_ANSWER)
+        process.waste += HANG_COST if has_hung else RESTART_COST
+        self._traces = has_hung  # a trace halves the speed, but saves a timeout at the next hang
         moves = Raw(b"[%s]" % b",".join(self._moves))
         run = ReturnedRun(moves=moves, reason=unanswered.how, surprise=TRACED)
         return SimulateOk(in_reply_to=0, steps=len(self._moves), runs=1, returned=[run])

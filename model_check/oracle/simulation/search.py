@@ -96,8 +96,11 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         self._request(self._servers, TRIAL_STEPS, min_surprise=0)
         while waiting:
             yield self._replay(*waiting.pop())
-        for done in range(1, count + 1):
+        done = 0
+        while done < count:
             self._simulate()
+            # A process that has ended has lost its other runs. The base class limits such waste.
+            done += not waiting or waiting[-1].returned.surprise != TRACED
             while waiting:
                 if self.coverage.steps >= steps * _share(
                     waiting[-1].returned.surprise, done / count

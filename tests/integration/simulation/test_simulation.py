@@ -193,6 +193,12 @@ def test_the_run_to_a_hang_is_recovered_even_without_steps_for_replays(faulty):
     assert [*map(has_hung, search.witnesses)] == [True]
 
 
+def test_suspect_runs_that_were_not_replayed_prevent_a_pass(conform, monkeypatch):
+    monkeypatch.setattr("model_check.oracle.simulation.search.SUSPECT", 0)
+    code, _, report = conform(plan=[replace(RUNG, steps=1)])
+    assert (code, "too many suspect runs" in report["reason"]) == (4, True)
+
+
 def test_suspect_runs_are_not_dropped_in_silence(conform):
     _, out, _ = conform("--option=fault=crash", plan=[replace(RUNG, steps=1)])
     assert "too many suspect runs to replay" in " ".join(out.split())
