@@ -2,14 +2,15 @@
 
 One acknowledgement may commit a joint configuration, after which the leader appends the new one,
 commits that, and steps down. Each of these is judged by the members in force at its moment. A
-leader that shuts down in a step, as after a failed write, also acts as leader until then.
+leader that shuts down in a step, as after a failed write, also acts as leader until then. So does
+one that sends heartbeats and then fails its quorum check.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
 
-from raft_ref.events import ClientRequest, HeartbeatTimeout, Output, Send
+from raft_ref.events import ClientRequest, HeartbeatTimeout, Output, QuorumCheck, Send
 from raft_ref.messages import AppendEntries, TimeoutNow
 from raft_ref.types import Index, Leader, Log, NodeState
 from spec.observation.observed_step import ObservedStep, ShutDown, observe
@@ -21,10 +22,12 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     if not isinstance(before.role, Leader):
         return ()
     has_committed = after.commit_index > before.commit_index
-    if step.steps_down and not step.is_restart and _leaves(step):
+    fails_check = isinstance(step.event, QuorumCheck)
+    if step.steps_down and not step.is_restart and (fails_check or _leaves(step)):
         has_acted = has_committed or any(step.applied) or any(step.sent(AppendEntries))
-        if isinstance(step.event, HeartbeatTimeout):
-            step = replace(step, event=ClientRequest(""))  # or the first part breaks REMOVED-LEADER
+        if isinstance(step.event, HeartbeatTimeout | QuorumCheck):
+            # Otherwise the first part breaks REMOVED-LEADER or QUORUM-CHECK.
+            step = replace(step, event=ClientRequest(""))
         return _split(step, replace(after, role=before.role), step.outputs) if has_acted else ()
     new = step.new_configurations
     if not step.leads or not (new or step.before.members != step.after.members):

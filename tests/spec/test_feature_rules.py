@@ -188,6 +188,10 @@ LEGAL: dict[str, History] = {
     "passes its first check": (LED, QuorumCheck()),
     "counts any message as an answer": (LED, QuorumCheck(), vote(), QuorumCheck()),
     "steps down although it has a quorum": (LED, success(1), QuorumCheck(), RESIGNED),
+    "sends a heartbeat before it fails its check": (
+        *(LED, QuorumCheck(), QuorumCheck(), RESIGNED),
+        [append(source=1)],
+    ),
     "steps down as it hands over": (LED, success(1), TransferRequest(2), RESIGNED, [ORDER]),
     "appends while the target catches up": (LED, TransferRequest(2), ClientRequest("b"), LONGER),
     "appends after the timeout": (*HANDED_OVER, TransferTimeout(), ClientRequest("b"), LONGER),
