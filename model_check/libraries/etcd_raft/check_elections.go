@@ -33,8 +33,8 @@ var (
 		"A leader steps down only for a later term, an inactive quorum or its removal.")
 	stepDownOnRemoval = promise("step-down-on-removal", "raft.go, Config.StepDownOnRemoval",
 		"With StepDownOnRemoval, a leader steps down when it loses its vote.")
-	heartbeats = promise("heartbeats", "raft.go, Config.HeartbeatTick and sendHeartbeat",
-		"A leader sends each member a heartbeat every HeartbeatTick ticks, with the commit index up to its Match.")
+	heartbeats = promise("heartbeats", "raft.go, Config.HeartbeatTick",
+		"A leader sends each member a heartbeat every HeartbeatTick ticks. It may send more for other reasons.")
 )
 
 func (o *observation) isFromLeader() bool {
@@ -98,9 +98,12 @@ func (s *server) checkTimer(o *observation) {
 }
 
 func (s *server) checkAnswer(o *observation) {
-	kind, commit := pb.MsgAppResp, uint64(0)
+	kind, commit := choose(o.kind == pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgAppResp), uint64(0)
+	if m := s.pending(o, kind, o.from); m != nil && o.lastSent(kind, o.from) == nil {
+		o.sent = append(o.sent, pass(m))
+	}
 	if o.kind == pb.MsgHeartbeat {
-		kind, commit = pb.MsgHeartbeatResp, o.commit
+		commit = o.commit
 	} else if o.kind == pb.MsgApp && o.grants(kind) && o.index >= o.before.commit {
 		commit = min(o.commit, o.index+o.count)
 	}
@@ -109,7 +112,7 @@ func (s *server) checkAnswer(o *observation) {
 	matches := o.kind == pb.MsgApp && (o.index <= o.before.commit || o.logTerm > 0 && s.termAt(o.index) == o.logTerm)
 	s.require(answersLeader, !matches || o.grants(kind), "an append after the matching entry %d is rejected", o.index)
 	if o.kind == pb.MsgApp && o.grants(kind) {
-		index, lowest := get(o.lastSent(kind, o.from).Index), choose(o.index < o.before.commit, o.before.commit, o.index+o.count)
+		index, lowest := get(o.lastSent(kind, o.from).Index), choose(o.index < o.before.commit, min(o.before.commit, o.index+o.count), o.index+o.count)
 		s.require(answersLeader, index >= lowest, "entry %d is acknowledged, not %d", index, lowest)
 	} else if o.kind == pb.MsgSnap {
 		s.checkSnapshot(o)
@@ -133,9 +136,7 @@ func (s *server) checkLeader(o *observation) {
 		s.require(stepDownOnRemoval, !s.stepsDown || o.after.isVoter(id), "the leader stays without a vote")
 		for _, other := range s.nodes {
 			if o.after.member(other).exists && other != id && o.kind == pb.MsgBeat {
-				m, commit := o.lastSent(pb.MsgHeartbeat, other), min(o.after.commit, o.after.member(other).Match)
-				s.require(heartbeats, m != nil, "server %d gets no heartbeat", other)
-				s.require(heartbeats, m == nil || get(m.Commit) >= commit, "server %d is not told the commit index %d", other, commit)
+				s.require(heartbeats, s.pending(o, pb.MsgHeartbeat, other) != nil, "server %d gets no heartbeat", other)
 			}
 		}
 	} else if o.term <= o.before.term && o.after.isVoter(id) {

@@ -18,31 +18,33 @@ var (
 	maxInflightBytes = promise("max-inflight-bytes", "raft.go, Config.MaxInflightBytes; tracker/inflights.go, NewInflights",
 		"In StateReplicate, no entries are sent while MaxInflightBytes are unacknowledged.")
 	oneProbe = promise("one-probe", "design.md, Progress",
-		"In StateProbe, entries are sent again only after a reply of the follower.")
+		"In StateProbe, entries are sent again only after a heartbeat interval, a reply of the follower, or a report on it.")
 	snapshotPauses = promise("snapshot-pauses", "tracker/progress.go, Progress.State",
 		"In StateSnapshot, a follower gets no entries and no further snapshot.")
 	snapshotNeeded = promise("snapshot-needed", "tracker/state.go, StateSnapshot; raft.go, maybeSendSnapshot",
 		"A snapshot goes only to a recently active follower that may need compacted entries.")
-	resumesReplication = promise("resumes-replication", "doc.go, MsgHeartbeatResp; tracker/state.go, StateProbe",
-		"A follower that answers a heartbeat gets an append if it lags or is being probed.")
-	sendsEntries = promise("sends-entries", "doc.go, MsgProp; design.md, Progress; raft.go, switchToConfig",
-		"Within the limits of flow control, a follower that lacks entries gets some after an election, its addition, a proposal or a new acknowledgement.")
+	resumesReplication = promise("resumes-replication", "tracker/progress.go, Progress.MsgAppFlowPaused; tracker/state.go, StateProbe",
+		"The answer to a heartbeat ends a pause in the appends, and a follower that keeps answering in StateProbe gets one.")
+	sendsEntries = promise("sends-entries", "doc.go, MsgProp and MsgVoteResp; tracker/state.go, StateReplicate",
+		"Entries leave after an election; in StateReplicate also after a proposal or a new acknowledgement, unless some are in flight.")
 	progressIndexes = promise("progress-indexes", "tracker/progress.go, Progress.Match and Next",
 		"Match is the highest index that the follower has acknowledged to this leader, and Next is above it.")
 	progressStates = promise("progress-states", "design.md, Progress; tracker/progress.go, Progress.PendingSnapshot",
 		"A Progress changes its State and Next as described for each reply and report.")
 	recentActive = promise("recent-active", "tracker/progress.go, Progress.RecentActive",
 		"RecentActive holds for the leader, and for the members that were added or have replied since the last quorum check.")
-	skipsTerms = promise("skips-terms", "log.go, findConflictByTerm",
-		"A rejection's hint, and the next probe, skip exactly the entries whose terms are too high to match.")
+	rejectionHint = promise("rejection-hint", "raftpb/raft.proto, Message.logTerm",
+		"If a rejection has a LogTerm, the follower's entry at RejectHint has that term.")
 	commitsOnQuorum = promise("commits-on-quorum", "tracker/tracker.go, Committed; raft.go, switchToConfig",
-		"A leader commits an entry of its term once the Match of a quorum has reached it.")
+		"A leader commits an entry of its term by the first heartbeat after the Match of a quorum has reached it.")
 )
 
 // A flow has the appends with entries that a follower has not answered, since its State last changed.
 type flow struct {
 	appends []sentAppend
 	bytes   uint64
+	// isDue is whether the follower must get entries before the node is idle.
+	isDue bool
 }
 
 type sentAppend struct{ last, bytes uint64 }
@@ -102,11 +104,36 @@ func (s *server) checkReplication(o *observation) {
 		if o.from == id && (o.term == 0 || o.term == o.after.term) {
 			step.input = o.kind
 		}
+		s.noteMergedEntries(step)
 		s.checkProgress(step)
-		s.monitor.flows[id] = s.checkFlow(step, s.monitor.flows[id])
-		s.checkSending(step, s.monitor.flows[id])
+		open := s.checkFlow(step, s.monitor.flows[id])
+		open.isDue = s.owesEntries(step, open)
+		s.monitor.flows[id] = open
 	}
 	s.checkCommit(o)
+}
+
+// noteMergedEntries counts as sent the entries that a call has added to an append that waits for a Ready.
+func (s *server) noteMergedEntries(f followerStep) {
+	previous := f.old.Next - 1
+	isOwnAppend := func(m pbMessage) bool { return carriesEntries(m, f.id) && get(m.Index) == previous }
+	if f.old.State != tracker.StateReplicate || f.new.Next <= f.old.Next || f.new.Match > previous || slices.ContainsFunc(f.sent, isOwnAppend) {
+		return
+	}
+	for i, m := range slices.Backward(s.unsent()) {
+		if f.new.State == tracker.StateReplicate && carriesEntries(m, f.id) && get(m.Index) <= previous && previous < lastIndex(m.Entries) {
+			earlier, added := split(m.Entries, previous)
+			f.sent = slices.Insert(f.sent, 0, pass(&pb.Message{Type: m.Type, To: m.To, Index: set(previous), Entries: added}))
+			if i < len(s.annotations) && !slices.ContainsFunc(earlier, isChange) {
+				s.annotations[i] = s.annotationOf(f.sent[0], 0)
+			}
+			return
+		}
+	}
+}
+
+func carriesEntries(m pbMessage, to uint64) bool {
+	return get(m.To) == to && get(m.Type) == pb.MsgApp && len(m.Entries) > 0
 }
 
 func (s *server) checkProgress(f followerStep) {
@@ -134,17 +161,13 @@ func (s *server) checkProgress(f followerStep) {
 		return
 	}
 	for _, m := range f.sent {
-		if state == tracker.StateReplicate && get(m.To) == f.id && get(m.Type) == pb.MsgApp && len(m.Entries) > 0 {
+		if state == tracker.StateReplicate && carriesEntries(m, f.id) {
 			lowest, highest = lastIndex(m.Entries)+1, lastIndex(m.Entries)+1
 		}
 	}
 	s.require(progressStates, f.new.State == state, "server %d was in %v, and is in %v, not %v", f.id, f.old.State, f.new.State, state)
 	s.require(progressStates, state == tracker.StateSnapshot || lowest <= f.new.Next && f.new.Next <= highest,
 		"server %d has Next %d, not %d", f.id, f.new.Next, highest)
-	if f.rejectsProbe() && f.logTerm > 0 && f.new.Next > max(f.new.Match+1, f.after.first) {
-		s.require(skipsTerms, s.termAt(f.new.Next-1) <= f.logTerm && (f.new.Next >= highest || s.termAt(f.new.Next) > f.logTerm),
-			"server %d is probed at entry %d after a hint of entry %d with term %d", f.id, f.new.Next-1, f.hint, f.logTerm)
-	}
 }
 
 func (f followerStep) rejectsProbe() bool {
@@ -180,9 +203,7 @@ func (f followerStep) transition() (state tracker.StateType, lowest, highest uin
 func (s *server) checkFlow(f followerStep, open flow) flow {
 	state, window := f.new.State, s.config.MaxInflightMsgs
 	switch {
-	case f.input == pb.MsgSnapStatus && state != f.old.State: // the snapshot was the probe
-		open = flow{appends: []sentAppend{{}}}
-	case state != f.old.State, state == tracker.StateProbe && f.isReply():
+	case state != f.old.State, state == tracker.StateProbe && (f.isReply() || f.kind == pb.MsgBeat || f.input == pb.MsgUnreachable):
 		open = flow{}
 	case f.isAck():
 		open.freeUpTo(f.index)
@@ -190,12 +211,9 @@ func (s *server) checkFlow(f followerStep, open flow) flow {
 		open.freeUpTo(open.appends[0].last)
 	}
 	for _, m := range f.sent {
-		if get(m.To) != f.id || get(m.Type) != pb.MsgApp || len(m.Entries) == 0 {
+		if !carriesEntries(m, f.id) {
 			continue
 		}
-		size := encodedSize(m.Entries)
-		s.require(maxSizePerMsg, len(m.Entries) == 1 || size <= s.config.MaxSizePerMsg,
-			"%d entries have %d bytes, and the limit is %d", len(m.Entries), size, s.config.MaxSizePerMsg)
 		switch state {
 		case tracker.StateSnapshot:
 			s.require(snapshotPauses, f.lastSent(pb.MsgSnap, f.id) != nil, "server %d gets entries", f.id)
@@ -208,33 +226,54 @@ func (s *server) checkFlow(f followerStep, open flow) flow {
 			s.require(maxInflightBytes, s.maxInflightBytes == 0 || open.bytes < s.maxInflightBytes,
 				"%d bytes were in flight to server %d, and the limit is %d", open.bytes, f.id, s.maxInflightBytes)
 			bytes := dataSize(m.Entries)
-			open = flow{append(open.appends, sentAppend{lastIndex(m.Entries), bytes}), open.bytes + bytes}
+			open = flow{appends: append(open.appends, sentAppend{lastIndex(m.Entries), bytes}), bytes: open.bytes + bytes}
 		}
 	}
 	if state == tracker.StateReplicate {
 		count := s.tracker().Progress[f.id].Inflights.Count()
-		s.require(maxInflightMsgs, count == len(open.appends),
+		// An append that was merged from several may count once for each of its entries.
+		s.require(maxInflightMsgs, len(open.appends) <= count && f.new.Match+uint64(count) < max(f.new.Next, f.new.Match+1),
 			"Inflights counts %d appends to server %d, but %d are unacknowledged", count, f.id, len(open.appends))
 	}
-	lags := f.new.Match < f.after.last || state == tracker.StateProbe && !isBefore36
-	if f.input == pb.MsgHeartbeatResp && lags && state != tracker.StateSnapshot && f.new.Next >= f.after.first {
-		s.require(resumesReplication, f.lastSent(pb.MsgApp, f.id) != nil,
-			"server %d in %v with Match %d gets no append", f.id, state, f.new.Match)
+	if f.input == pb.MsgHeartbeatResp && state != tracker.StateSnapshot && !isBefore36 && f.new.IsPaused() {
+		s.require(resumesReplication, s.pending(f.observation, pb.MsgApp, f.id) != nil, "server %d stays paused in %v", f.id, state)
 	}
 	return open
 }
 
-// checkSending checks that entries do not wait for a heartbeat. How many are sent is the library's choice.
-func (s *server) checkSending(f followerStep, open flow) {
-	if f.new.Next < f.after.first || f.new.Next > f.after.last || !f.after.isVoter(s.config.ID) {
-		return
+// owesEntries reports whether a follower must get entries without waiting for a reply or a heartbeat.
+func (s *server) owesEntries(f followerStep, open flow) bool {
+	if len(open.appends) > 0 || f.new.Next < f.after.first || f.new.Next > f.after.last || !f.after.isVoter(s.config.ID) {
+		return false
 	}
-	isNew := !f.keepsLeading() || !f.before.member(f.id).exists
-	hasRoom := f.new.State == tracker.StateReplicate && len(open.appends) < s.config.MaxInflightMsgs &&
-		(s.maxInflightBytes == 0 || open.bytes < s.maxInflightBytes)
-	if isNew && !isBefore36 || hasRoom && (f.new.Match > f.old.Match || f.kind == pb.MsgProp && f.after.last > f.before.last) {
-		hasEntries := func(m pbMessage) bool { return get(m.To) == f.id && get(m.Type) == pb.MsgApp && len(m.Entries) > 0 }
-		s.require(sendsEntries, slices.ContainsFunc(f.sent, hasEntries), "server %d in %v does not get entry %d", f.id, f.new.State, f.new.Next)
+	hasNews := f.new.Match > f.old.Match || f.kind == pb.MsgProp && f.after.last > f.before.last
+	return open.isDue || !f.keepsLeading() && !isBefore36 || f.new.State == tracker.StateReplicate && hasNews
+}
+
+// checkAppends checks the messages of a Ready. Those after the first `queued` were made by Ready itself.
+func (s *server) checkAppends(before view, messages []pbMessage, queued int) {
+	isForFollower := func(m pbMessage) bool { return get(m.Type) == pb.MsgApp || get(m.Type) == pb.MsgSnap }
+	if sent := from(messages, queued); slices.ContainsFunc(sent, isForFollower) {
+		s.checkReplication(&observation{call: call{kind: callReady}, before: before, after: s.current, sent: sent})
+	}
+	for _, m := range messages {
+		if get(m.Type) == pb.MsgApp && len(m.Entries) > 1 {
+			size := encodedSize(m.Entries)
+			s.require(maxSizePerMsg, size <= s.config.MaxSizePerMsg,
+				"%d entries have %d bytes, and the limit is %d", len(m.Entries), size, s.config.MaxSizePerMsg)
+		}
+	}
+}
+
+// checkNothingIsDue checks a node that offers no Ready.
+func (s *server) checkNothingIsDue() {
+	for _, id := range s.nodes {
+		if s.monitor.flows[id].isDue {
+			first, _ := s.logBounds()
+			progress := s.current.member(id)
+			s.require(sendsEntries, progress.Next < first, "server %d in %v does not get entry %d", id, progress.State, progress.Next)
+			s.monitor.flows[id] = flow{}
+		}
 	}
 }
 
@@ -244,15 +283,12 @@ func (s *server) checkHint(o *observation) {
 	if o.kind != pb.MsgApp || m == nil || !get(m.Reject) || get(m.RejectHint) < o.after.first {
 		return
 	}
-	hint, highest := get(m.RejectHint), min(o.index, o.after.last)
-	isExact := hint == highest || hint < highest && s.termAt(hint+1) > o.logTerm
-	s.require(skipsTerms, isExact && get(m.LogTerm) == s.termAt(hint) && s.termAt(hint) <= o.logTerm,
-		"entry %d with term %d gets a hint of entry %d with term %d", o.index, o.logTerm, hint, get(m.LogTerm))
+	hint, term := get(m.RejectHint), get(m.LogTerm)
+	s.require(rejectionHint, term == 0 || term == s.termAt(hint), "the hint gives entry %d the term %d, not %d", hint, term, s.termAt(hint))
 }
 
 func (s *server) checkCommit(o *observation) {
-	if o.after.commit == o.after.last || !o.after.isVoter(s.config.ID) ||
-		!slices.Contains([]pb.MessageType{pb.MsgAppResp, callAcknowledge, callApplyChange}, o.kind) {
+	if o.kind != pb.MsgBeat || o.after.commit == o.after.last || !o.after.isVoter(s.config.ID) {
 		return
 	}
 	index := s.members().quorumIndex(func(id uint64) uint64 { return o.after.member(id).Match })

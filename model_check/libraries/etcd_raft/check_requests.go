@@ -32,7 +32,7 @@ var (
 	autoLeave = promise("auto-leave", "raftpb/raft.proto, ConfChangeTransition; tracker/tracker.go, Config.AutoLeave",
 		"AutoLeave is set for the transitions that ask for it, and the leader then appends one entry to leave; it adds no others unasked.")
 	transfers = promise("transfers", "raft.go, raft.leadTransferee; node.go, Node.TransferLeadership",
-		"A transfer to the voter that was last asked for runs until a timeout, and sends MsgTimeoutNow once that voter has the whole log.")
+		"A transfer to the voter that was last asked for runs until a timeout.")
 	statusIsCurrent = promise("status", "status.go, Status and getStatus",
 		"Status is a copy of the node's current state, with Progress only at a leader.")
 	statusAutoLeave = promise("status-auto-leave", "tracker/tracker.go, Config.AutoLeave and Config.Clone",
@@ -113,14 +113,8 @@ func (s *server) checkTransfer(o *observation) {
 		target = raft.None
 	}
 	s.require(transfers, actual == target, "LeadTransferee is %d, not %d", actual, target)
-	if target == raft.None {
-		return
-	}
-	isNew, match := target != o.before.transferee, o.after.member(target).Match
+	isNew := target != raft.None && target != o.before.transferee
 	s.require(transfers, !isNew || o.resetsTimer, "the transfer gets less than an election timeout")
-	if match == o.after.last && (isNew || match > o.before.member(target).Match) {
-		s.require(transfers, o.lastSent(pb.MsgTimeoutNow, target) != nil, "server %d gets no MsgTimeoutNow", target)
-	}
 }
 
 // checkStatus compares Status with the node's fields, and then overwrites the result.

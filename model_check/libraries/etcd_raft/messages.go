@@ -28,27 +28,35 @@ type annotation struct {
 // is the round of the message that was just delivered, or 0.
 func (s *server) annotateNewMessages(received uint64) {
 	s.reads.trackLeader(s.current.term, s.current.Lead)
-	for _, m := range s.unsent()[len(s.annotations):] {
-		var noted annotation
-		switch get(m.Type) {
-		case pb.MsgHeartbeat:
-			noted.round = s.reads.roundOf(m)
-		case pb.MsgHeartbeatResp:
-			noted.round = received
-		case pb.MsgReadIndex:
-			noted.term = s.reads.term
-		case pb.MsgApp:
-			if slices.ContainsFunc(m.Entries, isChange) {
-				source := s.inMemory()
-				if get(m.Index) < source.base.Index {
-					source = s.beforeRace
-				}
-				noted.members = source.membersAt(get(m.Index))
-			}
-		}
-		s.annotations = append(s.annotations, noted)
+	s.annotate(s.unsent(), received)
+}
+
+// annotate adds the annotations that the last of these messages lack.
+func (s *server) annotate(messages []pbMessage, received uint64) {
+	for _, m := range from(messages, len(s.annotations)) {
+		s.annotations = append(s.annotations, s.annotationOf(m, received))
 	}
 	s.beforeRace = storedState{}
+}
+
+func (s *server) annotationOf(m pbMessage, received uint64) (noted annotation) {
+	switch get(m.Type) {
+	case pb.MsgHeartbeat:
+		noted.round = s.reads.roundOf(m)
+	case pb.MsgHeartbeatResp:
+		noted.round = received
+	case pb.MsgReadIndex:
+		noted.term = s.reads.term
+	case pb.MsgApp:
+		if slices.ContainsFunc(m.Entries, isChange) {
+			source := s.inMemory()
+			if get(m.Index) < source.base.Index {
+				source = s.beforeRace
+			}
+			noted.members = source.membersAt(get(m.Index))
+		}
+	}
+	return noted
 }
 
 // encodeAll converts the messages for other servers to raft-ref's form, without duplicates.

@@ -78,6 +78,7 @@ const (
 	callAcknowledge pb.MessageType = -1 - iota // Advance, or a response of a storage thread
 	callApplyChange
 	callForget
+	callReady
 )
 
 // A call is the input of a call of the library, with the fields of the message that it stands for.
@@ -143,7 +144,21 @@ func (o *observation) keepsLeading() bool {
 
 // lastSent returns the last new message of a kind for a server, or nil.
 func (o *observation) lastSent(kind pb.MessageType, to uint64) *pb.Message {
-	for _, m := range slices.Backward(o.sent) {
+	return lastOf(o.sent, kind, to)
+}
+
+// pending is lastSent, or else such a message of this term that waits for a Ready and may stand for a new one.
+func (s *server) pending(o *observation, kind pb.MessageType, to uint64) *pb.Message {
+	for _, messages := range [][]pbMessage{o.sent, s.unsentResponses(), s.unsent()} {
+		if m := lastOf(messages, kind, to); m != nil && get(m.Term) == o.after.term {
+			return m
+		}
+	}
+	return nil
+}
+
+func lastOf(messages []pbMessage, kind pb.MessageType, to uint64) *pb.Message {
+	for _, m := range slices.Backward(messages) {
 		if get(m.Type) == kind && get(m.To) == to {
 			return pointer(m)
 		}

@@ -48,13 +48,15 @@ func (s *server) settle() {
 		case s.isBusy():
 			return
 		default:
-			hadResponses := len(s.unsentResponses()) > 0
+			before, queued, hadResponses := s.current, len(s.unsent()), len(s.unsentResponses()) > 0
 			ready, exists := s.node.nextReady()
 			if !exists {
 				s.checkIdle()
+				s.checkNothingIsDue()
 				return
 			}
 			s.checkReady(ready, hadResponses)
+			s.checkAppends(before, ready.Messages, queued)
 			s.queue(ready)
 			if idle++; len(ready.CommittedEntries) > 0 && lastIndex(ready.CommittedEntries) > handedOut {
 				idle, handedOut = 0, lastIndex(ready.CommittedEntries)
@@ -79,6 +81,7 @@ func (s *server) pause() {
 // queue passes the work of a Ready on.
 func (s *server) queue(ready raft.Ready) {
 	defer func() { s.annotations = nil }()
+	s.annotate(ready.Messages, 0)
 	s.noteReadIndexes(ready.ReadStates)
 	if s.isAsync {
 		s.routeAsync(ready.Messages)

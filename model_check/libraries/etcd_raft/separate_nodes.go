@@ -18,8 +18,8 @@ var (
 		"A node stops on calls in a forbidden order, an invalid change, or a sign that its log was lost.")
 	bootstrap = promise("bootstrap", "bootstrap.go, RawNode.Bootstrap; node.go, StartNode",
 		"Bootstrap needs peers and an empty Storage, and commits a ConfChangeAddNode for each peer.")
-	electionTick = promise("election-tick", "raft.go, Config.ElectionTick and pastElectionTimeout",
-		"An election timeout is random, from ElectionTick to below twice that; a leader's timeout, and a follower's contact, last ElectionTick.")
+	electionTick = promise("election-tick", "raft.go, Config.ElectionTick",
+		"An election timeout is random, and at least ElectionTick; a leader's timeout, and a follower's contact, last ElectionTick.")
 	tickQuiesced = promise("tick-quiesced", "rawnode.go, RawNode.TickQuiesced",
 		"TickQuiesced advances the clock, and does nothing else.")
 	boundedMemory = promise("bounded-memory", "read_only.go, readOnly; log_unstable.go, unstable; tracker/inflights.go, Inflights",
@@ -79,7 +79,7 @@ func (n separateNode) elect() {
 
 // ticksUntil returns the number of ticks until a condition holds, or a number that is too high.
 func (n separateNode) ticksUntil(holds func() bool) (ticks int) {
-	for ; ticks < 3*shortElection && !holds(); ticks++ {
+	for ; ticks < patience*shortElection && !holds(); ticks++ {
 		n.Tick()
 	}
 	return ticks
@@ -91,6 +91,7 @@ func (s *server) checkSeparateNodes() {
 	s.checkStorageErrors()
 	s.checkBootstrap()
 	s.checkTicks()
+	s.checkProbing()
 	s.checkContact()
 	s.checkSnapshotContent()
 	s.checkWithoutValidation()
@@ -198,25 +199,39 @@ func (s *server) checkTicks() {
 		ticks := n.ticksUntil(func() bool { return get(n.BasicStatus().Term) > term })
 		shortest, longest = min(shortest, ticks), max(longest, ticks)
 	}
-	s.require(electionTick, shortElection <= shortest && shortest < longest && longest < 2*shortElection,
+	s.require(electionTick, shortElection <= shortest && shortest < longest && longest < patience*shortElection,
 		"the election timeouts are constant, too short or too long")
 
 	n = newSeparate(separateConfig(1, 1, 2))
 	if quiesced, exists := any(n).(interface{ TickQuiesced() }); exists { // it is deprecated
-		repeat(2*shortElection, quiesced.TickQuiesced)
+		repeat(patience*shortElection, quiesced.TickQuiesced)
 		s.require(tickQuiesced, n.ticksUntil(n.HasReady) == 1, "the next Tick is not the one that starts an election")
 	}
 	n.elect()
-	for range shortElection + 1 { // one of the heartbeats falls on a quorum check
-		ticks := n.ticksUntil(n.HasReady)
-		s.require(heartbeats, ticks == shortHeartbeat, "heartbeats follow after %d ticks, not %d", ticks, shortHeartbeat)
+	longest = 0
+	for range 2 * shortElection { // one of the heartbeats falls on a quorum check
+		longest = max(longest, n.ticksUntil(func() bool { return lastOf(n.drain().Messages, pb.MsgHeartbeat, 2) != nil }))
 		n.receive(pb.MsgHeartbeatResp, 0)
 	}
+	s.require(heartbeats, longest == shortHeartbeat, "heartbeats follow after up to %d ticks, not %d", longest, shortHeartbeat)
 	n.TransferLeader(2)
 	ticks := n.ticksUntil(func() bool { return n.BasicStatus().LeadTransferee == raft.None })
 	s.require(electionTick, ticks == shortElection, "a transfer ends after %d ticks, not %d", ticks, shortElection)
 	ticks = n.ticksUntil(func() bool { return n.BasicStatus().RaftState != raft.StateLeader })
 	s.require(electionTick, ticks <= shortElection, "a leader without replies stays for two election timeouts")
+}
+
+// checkProbing checks a follower that has all entries, so that no stall would show a missing probe.
+func (s *server) checkProbing() {
+	if isBefore36 {
+		return
+	}
+	n := newSeparate(separateConfig(1, 1, 2))
+	n.elect()
+	n.receive(pb.MsgAppResp, 2)
+	n.ReportUnreachable(2)
+	ticks := n.ticksUntil(func() bool { return lastOf(n.receive(pb.MsgHeartbeatResp, 0).Messages, pb.MsgApp, 2) != nil })
+	s.require(resumesReplication, ticks < patience*shortElection, "a follower in StateProbe gets no append in %d election timeouts", patience)
 }
 
 // checkContact counts the ticks for which a learner, which never campaigns, stays with its leader.
@@ -242,7 +257,7 @@ func (s *server) checkSnapshotContent() {
 	first.MaxSizePerMsg, second.ID = math.MaxUint64, 2
 	nodes := [2]separateNode{newSeparate(first), newSeparate(second)}
 	check(nodes[0].Campaign())
-	for turn := range 30 {
+	for turn := range 4 * patience * shortElection {
 		work := nodes[turn%2].drain()
 		if !raft.IsEmptySnap(work.Snapshot) {
 			s.require(restoresSnapshot, encoding(work.Snapshot) == expected, "the follower's snapshot differs from the leader's")
@@ -319,6 +334,10 @@ func (s *server) checkMemory() {
 			number++
 			_ = nodes[number%2].Propose([]byte{number})
 			nodes[number%2].ReadIndex([]byte{number})
+			exchange()
+		}
+		for range 4 * shortElection * shortHeartbeat { // work may wait for heartbeats; both timers end as they began
+			nodes[0].Tick()
 			exchange()
 		}
 		return len(encoding(nodes[0].RawNode)) + len(encoding(nodes[1].RawNode))

@@ -56,6 +56,9 @@ func (s *server) start(peers []raft.Peer) {
 	case s.usesNode && peers != nil:
 		s.adopt(raft.StartNode(&config, peers))
 	case s.usesNode:
+		// The Node makes its first Ready on its own goroutine, where a panic would end the process.
+		trial := config
+		rawNode{must(raft.NewRawNode(&trial))}.nextReady()
 		s.adopt(raft.RestartNode(&config))
 	default:
 		s.raw = must(raft.NewRawNode(&config))

@@ -12,8 +12,12 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// electionTicks is the minimum election timeout. The randomized one is less than twice that.
+// electionTicks is the minimum election timeout.
 const electionTicks = 10
+
+// patience is the number of minimum election timeouts that the library gets where its documentation
+// sets no limit, as for the randomized timeout.
+const patience = 10
 
 // electionTimeout fires the election timer.
 func (s *server) electionTimeout() {
@@ -21,7 +25,7 @@ func (s *server) electionTimeout() {
 		return
 	}
 	elapsed := s.electionElapsed()
-	*elapsed = 2 * electionTicks
+	*elapsed = patience * electionTicks
 	s.tick(pb.MsgHup)
 	*elapsed = min(*elapsed, electionTicks)
 }

@@ -17,12 +17,13 @@ NAME = "etcd-raft"
 LIBRARY = choose(NAME).library
 KNOWN = {bug.name: bug for bug in known_bugs_of(LIBRARY)}
 FIXES = read_edits(NAME)
-ALL_FIXES = FIXES | read_edits(NAME, "fixes-3.6.0.toml")
+OLDER_FIXES = read_edits(NAME, "fixes-3.6.0.toml")
+ALL_FIXES = FIXES | OLDER_FIXES
+NEWEST = [(name, bug.versions[0]) for name, bug in KNOWN.items() if bug.kind == "bug"]
 
 
-@pytest.mark.parametrize("name", [name for name, bug in KNOWN.items() if bug.kind == "bug"])
-def test_a_fix_removes_only_its_own_finding(name, tmp_path):
-    version = KNOWN[name].versions[0]
+@pytest.mark.parametrize(("name", "version"), [*NEWEST, ("repeated-read", "3.5.37")])
+def test_a_fix_removes_only_its_own_finding(name, version, tmp_path):
     source = edited_release(f"{NAME}@{version}", tmp_path, [ALL_FIXES[name]])
     for schedule in (name, *KNOWN[name].more_schedules):
         assert played_on(f"{NAME}@{version}", schedule).replay.findings, schedule
@@ -32,13 +33,15 @@ def test_a_fix_removes_only_its_own_finding(name, tmp_path):
             assert played_on(NAME, other, source).replay.findings, other
 
 
-def test_the_fixes_change_only_the_listed_tests_of_the_library(tmp_path):
-    source = edited_release(NAME, tmp_path, FIXES.values())
-    with temporary_project(choose(NAME)) as tools:
+@pytest.mark.parametrize(("library", "fixes"), [(NAME, FIXES), (f"{NAME}@3.6.0", OLDER_FIXES)])
+def test_the_fixes_change_only_the_listed_tests_of_the_library(library, fixes, tmp_path):
+    source = edited_release(library, tmp_path, fixes.values())
+    with temporary_project(choose(library)) as tools:
         command = [tools.find_tool("go"), "test", "-vet=off", ".", "./tracker", "./confchange"]
         _, output = run_tool(command, source, tools.environment())
+    assert "\nok " in f"\n{output}", output
     assert "panic:" not in output, output  # it would skip the later tests
-    listed = {test for edits in FIXES.values() for edit in edits for test in edit.failing_tests}
+    listed = {test for edits in fixes.values() for edit in edits for test in edit.failing_tests}
     parents = {test.partition("/")[0] for test in listed}
     assert {*re.findall(r"--- FAIL: (\S+)", output)} == listed | parents
 

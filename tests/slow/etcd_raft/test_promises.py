@@ -1,4 +1,5 @@
-"""Each promise that the adapter of etcd raft checks is reported when the library breaks it."""
+"""Each promise that the adapter of etcd raft checks is reported when the library breaks it, and
+none when it only changes its timing or batching."""
 
 from __future__ import annotations
 
@@ -8,13 +9,21 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from model_check.cli.options.library import first_profile
+from model_check.libraries.catalogue import choose
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.foreign.promises import promise_findings
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.simulation.search import SimulationSearch
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import LIBRARIES, adapter_command, played_on
 
 NAME = "etcd-raft"
 MUTANTS = read_edits(NAME, "mutants.toml")
+TIMING = read_edits(NAME, "timing.toml")
 BROKEN_IN_THE_RELEASE = {"status-auto-leave", "conf-state-not-nil"}
 EVERY_CALL = LIBRARIES / "etcd_raft/every-call.txt"
 LATE_READY = LIBRARIES / "etcd_raft/late-ready.txt"
@@ -31,18 +40,42 @@ OPTIONS = {
 }
 
 
+def with_switches(directory: Path, changes, switch: str, always=()) -> Path:
+    """The release with all ``changes``, of which the variable PLANTED turns one on."""
+    edits = [
+        replace(edit, new=edit.new.replace(switch, f'(planted == "{name}")'))
+        for name, change in changes.items()
+        for edit in change
+    ]
+    root = edited_release(NAME, directory, [*always, edits])
+    for folder in {Path(edit.file).parent for edit in edits}:
+        text = f'package {folder.name or "raft"}\nimport "os"\nvar planted = os.Getenv("PLANTED")'
+        (root / folder / "planted.go").write_text(text)
+    return root
+
+
 @pytest.fixture(scope="module")
 def source(tmp_path_factory) -> Path:
-    """The release with all mutants, of which the variable PLANTED turns one on."""
-    edits = [
-        replace(edit, new=edit.new.replace("BUG", f'(planted == "{name}")'))
-        for name, (edit,) in MUTANTS.items()
-    ]
-    root = edited_release(NAME, tmp_path_factory.mktemp("planted"), [edits])
-    for folder in {Path(edit.file).parent for edit in edits}:
-        switch = f'package {folder.name or "raft"}\nimport "os"\nvar planted = os.Getenv("PLANTED")'
-        (root / folder / "planted.go").write_text(switch)
-    return root
+    return with_switches(tmp_path_factory.mktemp("planted"), MUTANTS, "BUG")
+
+
+@pytest.fixture(scope="module")
+def retimed(tmp_path_factory) -> tuple[str, ...]:
+    directory, fixes = tmp_path_factory.mktemp("retimed"), read_edits(NAME).values()
+    return adapter_command(NAME, with_switches(directory, TIMING, "ON", fixes))
+
+
+@pytest.mark.parametrize("change", TIMING)
+def test_a_change_of_timing_is_not_reported(change, retimed, monkeypatch):
+    monkeypatch.setenv("PLANTED", change)
+    setup = ForeignSetup(
+        adapter=Adapter(command=retimed, servers=4, voters=3, step_timeout=60),
+        space=Setup(bounds=Bounds(servers=4, voters=3), rules=True),
+        profile=first_profile(None, choose(NAME)),
+    )
+    with closing(AdapterServers(setup)) as servers:
+        search = SimulationSearch(servers, "0", lambda: None, simulated=60_000)
+        assert not next(filter(None, search.discoveries(500)), None)
 
 
 def test_each_promise_has_a_mutant():
