@@ -14,7 +14,11 @@ KNOWN = {bug.name: bug for bug in known_bugs_of(choose(NAME).library)}
 FIXES = read_edits(NAME)
 ALSO_PREVENTS = {
     "requested-snapshot-never-comes": ["old-snapshot-meets-a-request"],
-    "leads-in-memory": ["leads-a-term-twice", "sole-voter-with-unwritten-entry"],
+    "leads-in-memory": [
+        "leads-a-term-twice",
+        "sole-voter-with-unwritten-entry",
+        "sole-voter-with-unwritten-snapshot",
+    ],
 }
 """The fixes that also remove the step with which other bugs begin."""
 

@@ -61,3 +61,14 @@ def test_one_refusal_of_a_server_that_cannot_win_is_named(schedule):
 
 def test_a_majority_that_needs_a_member_in_a_later_term_has_the_same_symptom():
     assert names_of("promoted-member-in-a-later-term") == ["member-in-a-later-term"]
+
+
+@pytest.mark.parametrize(
+    ("schedule", "name"),
+    [
+        ("read-outlasts-a-demoted-leader", "reads-at-a-removed-leader"),
+        ("snapshot-request-outlasts-a-restart", "requested-snapshot-never-comes"),
+    ],
+)
+def test_a_symptom_after_a_change_of_role_or_a_restart_is_named(schedule, name):
+    assert names_of(schedule) == [name]
