@@ -15,9 +15,14 @@ impl Peer {
     pub fn digest(&self) -> u64 {
         let (raft, log) = (&self.node.raft, &self.node.raft.raft_log);
         let hasher = &mut DefaultHasher::new();
-        for (id, progress) in BTreeMap::from_iter(raft.prs().iter().filter(|_| self.leads())) {
+        for (id, progress) in BTreeMap::from_iter(raft.prs().iter()) {
             id.hash(hasher);
-            hash_progress(progress, hasher);
+            if self.leads() {
+                hash_progress(progress, hasher);
+            } else if *id != raft.id {
+                // The next election resets the other fields, but not these.
+                [progress.committed_index, progress.commit_group_id].hash(hasher);
+            }
         }
         BTreeMap::from_iter(raft.prs().votes()).hash(hasher);
         self.hash_reads(hasher);
