@@ -28,7 +28,7 @@ import java.util.Map;
 final class Codec {
   private static final String PACKAGE = "io.microraft.model.impl.message.";
   private static final Gson GSON = new GsonBuilder()
-      .registerTypeAdapter(RaftEndpoint.class, as(Endpoint.class))
+      .registerTypeAdapter(RaftEndpoint.class, new Gson().getAdapter(Endpoint.class))
       .registerTypeAdapter(SnapshotChunk.class, as(DefaultSnapshotChunkOrBuilder.class))
       .registerTypeAdapter(
           RaftGroupMembersView.class, as(DefaultRaftGroupMembersViewOrBuilder.class))
@@ -38,6 +38,7 @@ final class Codec {
   /** A cache by payload. Runs deliver the same messages often, and messages are immutable. */
   private static final Map<String, RaftMessage> DECODED = new HashMap<>();
   private static final int MAX_DECODED = 4096;
+  private static final Map<String, Class<?>> TYPES = new HashMap<>();
 
   private Codec() {}
 
@@ -77,8 +78,8 @@ final class Codec {
   private static RaftMessage parse(String payload) {
     String[] parts = payload.split(" ", 2);
     try {
-      var type = Class.forName(PACKAGE + parts[0]).asSubclass(RaftMessage.class);
-      return GSON.fromJson(parts[1], type);
+      if (!TYPES.containsKey(parts[0])) TYPES.put(parts[0], Class.forName(PACKAGE + parts[0]));
+      return (RaftMessage) GSON.fromJson(parts[1], TYPES.get(parts[0]));
     } catch (ClassNotFoundException | RuntimeException cause) {
       throw new Protocol.Failure(Protocol.Failure.MALFORMED, "cannot read the payload: " + cause);
     }

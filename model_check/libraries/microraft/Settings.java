@@ -102,6 +102,7 @@ final class Settings {
    * the optional events and fields that the adapter supports.
    */
   void declare(Protocol.Description adapter) {
+    adapter.simulationSpeed = 15_000;
     adapter.settings.addAll(declared);
     for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
     for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);

@@ -36,8 +36,9 @@ final class TaskFailures extends Handler {
     }
     if (first == null) return;
     if (first instanceof Protocol.Failure ofAdapter) throw ofAdapter;
-    first.printStackTrace();
-    throw new Protocol.Failure(Protocol.Failure.CRASH, describe(first));
+    var crash = new Protocol.Failure(Protocol.Failure.CRASH, describe(first));
+    crash.initCause(first);
+    throw crash;
   }
 
   /** Runs a task, and keeps its exception for the end of the step. */

@@ -36,8 +36,9 @@ SKELETONS = {
     ),
     "java": Skeleton(
         needs="Java 17 and Gson (Debian: default-jdk-headless libgoogle-gson-java)",
-        build=f"javac -cp {_GSON} Adapter.java Protocol.java",
-        run=f"java -cp {_GSON}:. Adapter",
+        build=f"javac -cp {_GSON} Adapter.java Protocol.java Simulation*.java",
+        # Otherwise, an exception that simulations have often thrown loses its message.
+        run=f"java -XX:-OmitStackTraceInFastThrow -cp {_GSON}:. Adapter",
     ),
     "javascript": Skeleton(needs="Node.js (Debian: nodejs)", run="node adapter.mjs"),
     "python": Skeleton(needs="Python 3.11", run="python3 adapter.py"),

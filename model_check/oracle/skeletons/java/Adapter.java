@@ -1,6 +1,6 @@
 // An adapter for raft-ref; `raft-ref adapter protocol` prints the protocol.
 //
-// This class is a small Raft. Replace it with calls of yours, and keep Protocol.java.
+// This class is a small Raft. Replace it with calls of yours, and keep the other files.
 
 import com.google.gson.Gson;
 import java.io.IOException;

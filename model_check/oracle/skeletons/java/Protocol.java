@@ -11,7 +11,9 @@ import com.google.gson.JsonParseException;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
 import java.io.FileOutputStream;
+import java.io.IOError;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -21,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 final class Protocol {
@@ -119,8 +122,10 @@ final class Protocol {
     final List<Setting> settings = new ArrayList<>();
     final List<CustomEvent> events = new ArrayList<>();
     final List<Promise> promises = new ArrayList<>();
+    /** About how many steps the servers simulate in a second. 0 turns simulated runs off. */
+    int simulationSpeed = 10_000;
+    final BiFunction<Integer, Position, Server> newServer;
     private final String name;
-    private final BiFunction<Integer, Position, Server> newServer;
 
     /**
      * The function returns the server of an id, whose disk has only a snapshot and its term. Both
@@ -252,7 +257,7 @@ final class Protocol {
     }
   }
 
-  /** An error reply with this text. */
+  /** An error reply with this text. The stack trace of its cause, if it has one, is printed. */
   static final class Failure extends RuntimeException {
     static final int NOT_SUPPORTED = 10, MALFORMED = 12, CRASH = 13;
     private static final long serialVersionUID = 1;
@@ -278,16 +283,22 @@ final class Protocol {
     var requests = new FileInputStream(FileDescriptor.in);
     var replies = new FileOutputStream(FileDescriptor.out);
     System.setOut(System.err); // for all other output
-    var protocol = new Protocol(start);
+    var protocol = new Protocol(start, replies);
     byte[] input = new byte[8192];
     for (int end = 0, count; (count = requests.read(input, end, input.length - end)) > 0;) {
       end += count;
       int used = protocol.answerLines(input, end);
-      replies.write(protocol.json.toString().getBytes(UTF_8));
-      protocol.json.setLength(0);
+      protocol.sendReplies();
       System.arraycopy(input, used, input, 0, end -= used);
       if (end == input.length) input = Arrays.copyOf(input, 2 * end);
     }
+  }
+
+  /** Answers the request "simulate". An adapter also works without Simulation.java. */
+  interface Simulator {
+    /** Returns the fields of the reply. Emit writes a line of JSON at once, ahead of the reply. */
+    Map<String, Object> answer(
+        String line, Description adapter, Set<String> provided, int size, Consumer<Object> emit);
   }
 
   private static final class Request extends Event {
@@ -310,10 +321,46 @@ final class Protocol {
   private final Set<String> provided = new HashSet<>();
   /** The unsent replies. They are written directly: Gson would take longer than the steps. */
   private final StringBuilder json = new StringBuilder();
+  /** The length of the complete lines in json. */
+  private int complete;
+  private final OutputStream replies;
+  private final Simulator simulator = findSimulator();
   private Description adapter;
 
-  private Protocol(Function<Cluster, Description> start) {
+  private Protocol(Function<Cluster, Description> start, OutputStream replies) {
     this.start = start;
+    this.replies = replies;
+  }
+
+  /** Returns the simulator, or null if the adapter was built without it. */
+  private static Simulator findSimulator() {
+    try {
+      return (Simulator) Class.forName("Simulation$Handler").getDeclaredConstructor().newInstance();
+    } catch (ClassNotFoundException absent) {
+      return null;
+    } catch (ReflectiveOperationException cause) {
+      throw new IllegalStateException("Simulation.java does not fit Protocol.java", cause);
+    }
+  }
+
+  private boolean simulates() {
+    return simulator != null && adapter != null && adapter.simulationSpeed > 0;
+  }
+
+  private void sendReplies() throws IOException {
+    if (complete == 0) return;
+    replies.write(json.substring(0, complete).getBytes(UTF_8));
+    json.delete(0, complete);
+    complete = 0;
+  }
+
+  private void emit(Object value) {
+    try {
+      sendReplies();
+      replies.write((GSON.toJson(value) + "\n").getBytes(UTF_8));
+    } catch (IOException cause) {
+      throw new IOError(cause); // an exception would count as a failure of the server
+    }
   }
 
   /** Returns the start of the first incomplete line. */
@@ -329,34 +376,39 @@ final class Protocol {
 
   private void answer(String line) {
     long id = 0;
-    int begin = json.append('{').length();
+    json.append('{');
     try {
-      Request request = parse(line);
+      Request request = parse(line, Request.class);
+      if (request == null || request.type == null) throw unreadable("it has no type");
       put("type", request.type + "_ok");
       put("in_reply_to", id = request.msgId);
       if (request.type.equals("init")) init(request);
+      else if (request.type.equals("simulate") && simulates()) simulate(line);
       else step(request);
     } catch (Failure failure) {
-      replaceByError(begin, id, failure.code, failure.getMessage());
+      if (failure.getCause() != null) failure.getCause().printStackTrace();
+      replaceByError(id, failure.code, failure.getMessage());
     } catch (RuntimeException | AssertionError | StackOverflowError thrown) {
       thrown.printStackTrace();
-      replaceByError(begin, id, Failure.CRASH, thrown.toString());
+      replaceByError(id, Failure.CRASH, thrown.toString());
     }
-    json.append("}\n");
+    complete = json.append("}\n").length();
   }
 
-  private static Request parse(String line) {
+  static <T> T parse(String line, Class<T> type) {
     try {
-      Request request = GSON.fromJson(line, Request.class);
-      if (request == null || request.type == null) throw new JsonParseException("it has no type");
-      return request;
+      return GSON.fromJson(line, type);
     } catch (JsonParseException cause) {
-      throw new Failure(Failure.MALFORMED, "cannot read the request: " + cause.getMessage());
+      throw unreadable(cause.getMessage());
     }
   }
 
-  private void replaceByError(int begin, long id, int code, String text) {
-    json.setLength(begin);
+  private static Failure unreadable(String reason) {
+    return new Failure(Failure.MALFORMED, "cannot read the request: " + reason);
+  }
+
+  private void replaceByError(long id, int code, String text) {
+    json.setLength(complete + 1); // after the opening brace
     fields("type", "error", "in_reply_to", id, "code", code, "text", text).forEach(this::put);
   }
 
@@ -377,6 +429,7 @@ final class Protocol {
     provided.removeAll(adapter.unsupported);
     if (provided.contains("disk")) provided.add("persist");
     if (!adapter.events.isEmpty()) provided.add("custom");
+    if (simulates()) put("simulation_speed", adapter.simulationSpeed);
     putIfAny("events", adapter.events);
     putIfAny("promises", adapter.promises);
     fields("name", adapter.name, "unobservable", adapter.unobservable,
@@ -394,6 +447,10 @@ final class Protocol {
       json.append('}');
     }
     json.append(']');
+  }
+
+  private void simulate(String line) {
+    simulator.answer(line, adapter, provided, servers.size(), this::emit).forEach(this::put);
   }
 
   private void step(Request request) {

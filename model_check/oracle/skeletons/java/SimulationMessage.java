@@ -1,0 +1,58 @@
+import java.util.ArrayList;
+import java.util.List;
+
+/** A message in a simulation, with the fields of all kinds under common names. */
+final class SimulationMessage extends SimulationHashes {
+  final int from, to;
+  final String name, payload;
+  /** A hash of the name, of whether it says yes, and of whether it has entries. */
+  final long kind;
+  /** The entry that it names. */
+  final Protocol.Position entry;
+  final List<Protocol.Entry> entries = new ArrayList<>();
+  long term, commit, round;
+  /** Among the messages that its run has put in flight. */
+  int number;
+  /** The vector clock of its sender: see SimulationHistory. */
+  int[] past;
+
+  SimulationMessage(Protocol.Message message) {
+    from = message.from();
+    to = message.to();
+    name = message.kind();
+    payload = message.payload();
+    long entryIndex = 0, entryTerm = 0; // sums do not depend on the order of the map
+    boolean isYes = false;
+    for (var field : message.fields().entrySet()) {
+      long value = field.getValue() instanceof Number given ? given.longValue() : 0;
+      switch (field.getKey()) {
+        case "term" -> term = value;
+        case "leader_commit" -> commit = value;
+        case "round" -> round = value;
+        case "prev_log_index", "last_log_index", "last_included_index", "match_index", "index" ->
+            entryIndex += value;
+        case "prev_log_term", "last_log_term", "last_included_term" -> entryTerm += value;
+        case "success", "vote_granted", "by_transfer" ->
+            isYes |= Boolean.TRUE.equals(field.getValue());
+        case "entries" -> addEntries(field.getValue());
+        default -> {}
+      }
+    }
+    entry = new Protocol.Position(entryIndex, entryTerm);
+    kind = hash(text(name), bits(isYes, !entries.isEmpty()));
+  }
+
+  private void addEntries(Object value) {
+    if (!(value instanceof Iterable<?> items)) return;
+    for (Object item : items) {
+      if (item instanceof Protocol.Entry each) entries.add(each);
+    }
+  }
+
+  /** Returns the last entry that it carries or names. */
+  Protocol.Position end() {
+    int count = entries.size();
+    if (count == 0) return entry;
+    return new Protocol.Position(entry.index() + count, entries.get(count - 1).term());
+  }
+}
