@@ -102,7 +102,7 @@ final class Settings {
    * the optional events and fields that the adapter supports.
    */
   void declare(Protocol.Description adapter) {
-    adapter.simulationSpeed = 15_000;
+    adapter.simulationSpeed = 18_000; // half the real speed: its many findings need the rest
     adapter.settings.addAll(declared);
     for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
     for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);

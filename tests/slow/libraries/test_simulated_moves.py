@@ -1,6 +1,7 @@
 """The simulations of real libraries keep to each network, to leases and to unique ids."""
 
 from contextlib import closing
+from itertools import product
 
 import pytest
 
@@ -13,11 +14,11 @@ from model_check.raft.check import Setup
 from tests.support.libraries import adapter_command
 
 LEASES = {"etcd-raft": "ReadOnlyLeaseBased", "raft-rs": "LeaseBased"}
+SUBJECTS = [*product(LEASES, [False, True]), ("microraft", False)]
 
 
-@pytest.mark.parametrize("leases", [False, True])
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
-@pytest.mark.parametrize("library", LEASES)
+@pytest.mark.parametrize(("library", "leases"), SUBJECTS)
 def test_runs_are_legal_and_repeat(library, network, leases, monkeypatch):
     # The libraries' known bugs would excuse impossible events.
     monkeypatch.setattr("model_check.oracle.simulation.replay._has_violation", lambda _: False)
