@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import ChainMap
 
 import pytest
 
@@ -17,8 +18,10 @@ NAME = "etcd-raft"
 LIBRARY = choose(NAME).library
 KNOWN = {bug.name: bug for bug in known_bugs_of(LIBRARY)}
 FIXES = read_edits(NAME)
-OLDER_FIXES = read_edits(NAME, "fixes-3.6.0.toml")
-ALL_FIXES = FIXES | OLDER_FIXES
+OLDER_FIXES = {
+    f"{NAME}@{old}": read_edits(NAME, f"fixes-{old}.toml") for old in ("3.6.0", "3.5.37")
+}
+ALL_FIXES = ChainMap(FIXES, *OLDER_FIXES.values())
 NEWEST = [(name, bug.versions[0]) for name, bug in KNOWN.items() if bug.kind == "bug"]
 
 
@@ -33,7 +36,7 @@ def test_a_fix_removes_only_its_own_finding(name, version, tmp_path):
             assert played_on(NAME, other, source).replay.findings, other
 
 
-@pytest.mark.parametrize(("library", "fixes"), [(NAME, FIXES), (f"{NAME}@3.6.0", OLDER_FIXES)])
+@pytest.mark.parametrize(("library", "fixes"), [(NAME, FIXES), *OLDER_FIXES.items()])
 def test_the_fixes_change_only_the_listed_tests_of_the_library(library, fixes, tmp_path):
     source = edited_release(library, tmp_path, fixes.values())
     with temporary_project(choose(library)) as tools:
