@@ -26,13 +26,16 @@ def located(text: VerdictText, base: tuple[str, ...] | None = None) -> VerdictTe
     locator = FindingLocator(choice.library, replace(text.setup, base=None, baseline=()), base)
     try:
         with live_status("locating the findings in the library's source"):
-            folder = package_folder(choice)
-            for cause, index in enumerate(worst_findings(text), start=1):
-                run = text.findings[index].run
-                breach = explained_finding(text, *text.costed[index]).breach
-                if run.moments:
-                    location = locator.locate(cause, run, breach).below(folder)
-                    text = replace(text, located={**text.located, index: location})
+            folder, worst = package_folder(choice), worst_findings(text)
+            costed = (text.costed[index] for index in worst)
+            causes = {
+                cause: (finding.run, explained_finding(text, finding, cost).breach)
+                for cause, (finding, cost) in enumerate(costed, start=1)
+                if finding.run.moments
+            }
+            for location in locator.locate(causes):
+                index = worst[location.cause - 1]
+                text = replace(text, located={**text.located, index: location.below(folder)})
     except (LibraryError, AdapterFailed, OSError, KeyboardInterrupt) as error:
         note = Note(f"not all causes were located in the source: {str(error) or 'interrupted'}")
         return replace(text, remarks=(*text.remarks, note))

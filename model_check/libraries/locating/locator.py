@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
 
 from model_check.drive.configurations import voters_at_start
+from model_check.kernel.machine import cores
 from model_check.kernel.monitor import TOTALITY
 from model_check.libraries.build import TOOLCHAINS
 from model_check.libraries.catalogue import Library, LibraryError
 from model_check.libraries.locating.changes import changed_lines
 from model_check.libraries.locating.location import CauseLocation, CodePlace
 from model_check.libraries.locating.ranking import FunctionRanking, SuspectFunction, step_weights
-from model_check.libraries.locating.recording import passing_spectra, run_spectra
+from model_check.libraries.locating.recording import RunSpectra, passing_spectra, run_spectra
 from model_check.libraries.locating.stacks import library_stack
 from model_check.libraries.probes.table import ProbeTable, read_probe_table
 from model_check.libraries.source_code import SourceFunction
@@ -29,6 +31,8 @@ from model_check.raft.age import age_of
 from spec.monitor.run import RuleViolation
 
 MOST_FUNCTIONS = 5
+MOST_PROCESSES = 2
+"""The number of runs that are recorded at the same time."""
 
 
 def probe_table_of(library: Library, command: Sequence[str]) -> ProbeTable | None:
@@ -45,15 +49,32 @@ class FindingLocator:
     base: tuple[str, ...] | None = None
     """The command of the adapter for the library as it was before the user's change."""
 
-    def locate(self, cause: int, run: ForeignReplay, breach: RuleViolation | None) -> CauseLocation:
-        """Return the location of a finding, given the broken rule to blame in its run, if any.
+    def locate(
+        self, causes: Mapping[int, tuple[ForeignReplay, RuleViolation | None]]
+    ) -> Iterator[CauseLocation]:
+        """Yield the location of each numbered cause, given its run and the breach to blame, if any.
 
         Raises:
             LibraryError: if the build has no probes.
             AdapterFailed: if the adapter fails.
         """
+        # Each run needs a new process, whose start takes most of the time in a JVM.
+        pool = ThreadPoolExecutor(min(cores(), MOST_PROCESSES))
+        try:
+            recorded = {
+                cause: pool.submit(run_spectra, self._setup_of(run), self._table, run)
+                for cause, (run, _) in causes.items()
+            }
+            for cause, (run, breach) in causes.items():
+                yield self._location(cause, run, breach, recorded[cause].result())
+        finally:
+            pool.shutdown(cancel_futures=True)
+
+    def _location(
+        self, cause: int, run: ForeignReplay, breach: RuleViolation | None, spectra: RunSpectra
+    ) -> CauseLocation:
         table, setup = self._table, self._setup_of(run)
-        steps, printed = run_spectra(setup, table, run)
+        steps, printed = spectra
         assert run.violation is not None
         violated, explanation = run.violation.property, run.violation.explanation
         crash = f"{printed}\n{explanation}" if violated == TOTALITY else ""
