@@ -17,7 +17,7 @@ from model_check.cli.conform_shared import (
 )
 from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.known_bugs import names_for, with_names
+from model_check.cli.known_bugs import hurry_over_known_bugs, with_names
 from model_check.cli.ladder import (
     LADDER_OPTIONS,
     LadderOptions,
@@ -149,14 +149,9 @@ def _ladder(
         with ExitStack() as stack:
             with live_status("testing the adapter"):
                 subject = stack.enter_context(foreign_subject(setup, deadline, plan.seed))
-            names = names_for(subject, deadline)
+            hurry_over_known_bugs(subject, options.ladder)
             result = run_ladder(
-                options.ladder,
-                subject,
-                deadline,
-                where=plan,
-                profile=options.limit,
-                are_known=names.are_of_release if names else None,
+                options.ladder, subject, deadline, where=plan, profile=options.limit
             )
         return result, subject
 

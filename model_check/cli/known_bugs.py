@@ -12,11 +12,12 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from typing import TypeAlias
 
 import click
 
+from model_check.cli.ladder import LadderOptions
 from model_check.cli.options.library import library_command
 from model_check.findings.cost import CASCADING_VIOLATIONS, Cost
 from model_check.findings.known import KnownMatch, unknown_first
@@ -83,11 +84,6 @@ class BugNames:
             signatures = without_consequences(self._bugs, finding.signatures, settings)
         return [(signature, settings) for signature in signatures]
 
-    def are_of_release(self, findings: Sequence[RungFinding[Finding]]) -> bool:
-        """Whether a tested release is checked, and its known bugs explain all ``findings``."""
-        signatures = [each for finding in findings for each in self.to_explain(finding)]
-        return self._is_tested and bool(self.of_cause(signatures, lambda _: True))
-
     def _confirms(
         self, bug: KnownBug, is_shown_by: Callable[[tuple[str, ...]], bool]
     ) -> bool | None:
@@ -113,19 +109,36 @@ class BugNames:
         return self._commands[version]
 
 
-def names_for(subject: ForeignSubject, deadline: Deadline) -> BugNames | None:
-    """Return the names for causes in ``subject``; None unless it is a library without a base."""
+def hurry_over_known_bugs(subject: ForeignSubject, options: LadderOptions) -> None:
+    """Set `Subject.are_known` in a quick check of a tested release, unless the exit code depends
+    on the consequences that are found."""
     checked = choice_of(subject.setup.adapter)
-    return None if checked is None or subject.base is not None else BugNames(checked, deadline)
+    if checked is None or subject.base is not None:
+        return
+    is_tested = checked.version in checked.library.versions
+    if is_tested and (options.depth, options.fail_on) == ("quick", "any"):
+        subject.are_known = partial(_are_known_in, checked)
+
+
+@cache
+def _names_in(release: LibraryChoice) -> BugNames:
+    return BugNames(release, Deadline())
+
+
+def _are_known_in(release: LibraryChoice, findings: Sequence[RungFinding[Finding]]) -> bool:
+    names = _names_in(release)
+    signatures = [each for finding in findings for each in names.to_explain(finding)]
+    return bool(names.of_cause(signatures, lambda _: True))
 
 
 def with_names(
     result: PlanResult[Finding], subject: ForeignSubject, deadline: Deadline
 ) -> PlanResult[Finding]:
     """Return ``result`` with the known causes named, and numbered after the unknown ones."""
-    if (names := names_for(subject, deadline)) is None:
+    checked = choice_of(subject.setup.adapter)
+    if checked is None or subject.base is not None:
         return result
-    causes = []
+    names, causes = BugNames(checked, deadline), []
     for cost in result.costs:
         findings = [finding for finding in result.costed if finding.cost == cost]
         signatures = [each for finding in findings for each in names.to_explain(finding)]

@@ -30,7 +30,7 @@ from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.machine import cores
 from model_check.kernel.means import Means
 from model_check.kernel.worker_processes import collect_garbage_rarely, workers
-from model_check.ladder.costs import KnownBugTest, with_costs
+from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS, MatrixCell
 from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.features import ALL_FEATURES
@@ -116,12 +116,10 @@ def run_ladder(
     *,
     where: Means | Plan,
     profile: Profile | None,
-    are_known: KnownBugTest[CounterexampleT] | None = None,
 ) -> PlanResult[CounterexampleT]:
     """Run the ladder and find the costs of its findings, with progress on standard error.
 
     ``where`` has the engine and the workers, and ``profile`` is that of ``--profile``.
-    For ``are_known``, see `with_costs`.
     """
     subject.fallbacks = fallbacks_for(profile)
     run = partial(
@@ -146,7 +144,6 @@ def run_ladder(
             result if options.stop_at_first else with_further_causes(result, deadline),
             deadline,
             fail_on=options.fail_on,
-            are_known=are_known,
             on_search=lambda names: say(f"looking for consequences of {names}"),
             workers=None if options.stop_at_first else pool,  # they may still be busy with rungs
         )

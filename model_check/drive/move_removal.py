@@ -16,13 +16,14 @@ is not replayed, but run anew.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Generic, TypeAlias
 
 from model_check.drive.bursts import Burst, bursts_in
-from model_check.drive.healing.phase import heal
+from model_check.drive.healing.phase import Healing, heal
 from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import MessageT, Servers
+from model_check.findings.stall import Stall
 from model_check.raft.custom_events import as_custom
 from raft_ref import NodeId, NodeState, ReadRequest, Receive
 
@@ -32,6 +33,8 @@ SPREAD_CHECKPOINTS = 50
 """The approximate number of checkpoints that are spread evenly over a long run."""
 LONG_BURST = 100
 """The length above which a *burst*, a block of repeated moves, is too costly to replay in vain."""
+MOST_MISSED = 4
+"""The number of moves that may lose their effect before a *hasty* attempt is given up."""
 
 _Sent: TypeAlias = Mapping[int, Sequence[SentMessage[MessageT]]]
 """The messages that each move has sent in the new run, by the move's position in the old run."""
@@ -40,6 +43,21 @@ _Sent: TypeAlias = Mapping[int, Sequence[SentMessage[MessageT]]]
 def moves_before_healing(run: Run[MessageT]) -> list[RunMove[MessageT]]:
     """The moves of ``run`` without those of a healing phase that has failed."""
     return run.moves if run.stall is None else run.moves[: run.stall.begins]
+
+
+def heal_again(
+    run: Run[MessageT], stall: Stall, before_each: Callable[[], None], *, is_brief: bool
+) -> Healing[MessageT]:
+    """Give ``run`` a healing phase like that of ``stall``. If it ``is_brief``, it ends once the
+    reported states recur or a stall is likely, so a whole phase must confirm the final result."""
+    return heal(
+        run,
+        stall.down,
+        workload=stall.workload,
+        is_reported=(lambda _: True) if is_brief else None,
+        trusts_fingerprints=is_brief,
+        before_each=before_each,
+    )
 
 
 @dataclass
@@ -69,8 +87,8 @@ class MoveRemoval(Generic[MessageT]):
     """Replays variants of the shortest run so far. An attempt returns the new run if it has the
     same violation, and otherwise None.
 
-    ``before_each`` is called before each move. ``trusts_fingerprints`` lets a healing phase take
-    servers that report equal states to be in equal states.
+    ``before_each`` is called before each move. ``trusts_fingerprints`` makes healing phases
+    brief; see `heal_again`.
     """
 
     def __init__(self, before_each: Callable[[], None], *, trusts_fingerprints: bool) -> None:
@@ -79,6 +97,8 @@ class MoveRemoval(Generic[MessageT]):
         """The steps of all attempts."""
         self._last: _ReplayRecord[MessageT] = _ReplayRecord()
         """The run that was returned last."""
+        self._failed: set[tuple[frozenset[int], bool, bool]] = set()
+        """The arguments of `without` that have failed on that run."""
         self._bursts: tuple[Run[MessageT] | None, list[Burst]] = None, []
 
     def bursts(self, run: Run[MessageT]) -> list[Burst]:
@@ -93,10 +113,19 @@ class MoveRemoval(Generic[MessageT]):
         return self._replay(run, servers, (), is_literal=True)
 
     def without(
-        self, run: Run[MessageT], positions: Collection[int], *, is_literal: bool = False
+        self,
+        run: Run[MessageT],
+        positions: Collection[int],
+        *,
+        is_literal: bool = False,
+        is_hasty: bool = False,
     ) -> Run[MessageT] | None:
-        """``run`` without the moves at ``positions``."""
-        return self._replay(run, run.servers, positions, is_literal=is_literal)
+        """``run`` without the moves at ``positions``. An attempt that ``is_hasty`` is given up
+        once several moves have lost their effect, which suits a run that needs nearly all."""
+        if (attempt := (frozenset(positions), is_literal, is_hasty)) in self._failed:
+            return None
+        self._failed.add(attempt)  # until it succeeds
+        return self._replay(run, run.servers, positions, is_literal=is_literal, is_hasty=is_hasty)
 
     def with_a_feature_less(self, run: Run[MessageT]) -> Run[MessageT] | None:
         """``run`` with one feature turned off: the first that the violation does not need."""
@@ -153,6 +182,7 @@ class MoveRemoval(Generic[MessageT]):
         revived: NodeId | None = None,
         *,
         is_literal: bool = False,
+        is_hasty: bool = False,
     ) -> Run[MessageT] | None:
         """Replay ``old`` on ``servers``, ``without`` some moves, from the nearest checkpoint.
 
@@ -168,7 +198,7 @@ class MoveRemoval(Generic[MessageT]):
         run = (
             self._last.checkpoints[shared] if shared else Run(servers, only=old.violated)
         ).resume()
-        sent = dict(enumerate(record.sent))
+        sent, missed = dict(enumerate(record.sent)), 0
         max_length = len(moves) - 1 if without else len(moves)
         long_burst_starts = {
             burst.start for burst in self.bursts(old) if len(burst.positions) > LONG_BURST
@@ -182,6 +212,7 @@ class MoveRemoval(Generic[MessageT]):
             ):
                 return None  # say, 500 commands for a server that no longer leads
             adapted = _literal_moves if is_literal or position < first_change else adapted_moves
+            before = (*run.states,)
             for move in adapted(run, moves[position], sent):
                 record.add(run, has_checkpoint=_has_checkpoint(position, len(moves)))
                 run.take(move)
@@ -191,19 +222,24 @@ class MoveRemoval(Generic[MessageT]):
                 if run.violated is not None:
                     is_longer = len(run.moves) > max_length
                     return None if is_longer else self._accept_if_same_violation(old, run, record)
+            missed += is_hasty and self._has_lost_effect(position, before, run)
+            if missed > MOST_MISSED:
+                return None
         if old.stall is None or len(run.moves) > max_length:
             return None
-        down, trusts = old.stall.down - {revived}, self._trusts_fingerprints
-        healing = heal(
-            run,
-            down,
-            workload=old.stall.workload,
-            trusts_fingerprints=trusts,
-            before_each=self._before_each,
-        )
+        stall = replace(old.stall, down=old.stall.down - {revived})
+        healing = heal_again(run, stall, self._before_each, is_brief=self._trusts_fingerprints)
         self.steps += healing.steps
         record.add(run, has_checkpoint=True)
         return self._accept_if_same_violation(old, healing.run, record)
+
+    def _has_lost_effect(
+        self, position: int, before: tuple[NodeState, ...], run: Run[MessageT]
+    ) -> bool:
+        """Whether ``run`` still has the states from ``before`` the move at ``position``, which did
+        change them in the run that was returned last."""
+        old = self._last.states[position : position + 2]
+        return before == (*run.states,) and old[:1] != old[1:]
 
     def _has_other_role(self, run: Run[MessageT], node: NodeId, position: int) -> bool:
         """Whether ``node`` has another role in ``run`` than at ``position`` in the run that was
@@ -218,7 +254,7 @@ class MoveRemoval(Generic[MessageT]):
         user has listed as known."""
         if not run.can_replace(old):
             return None
-        self._last = record
+        self._last, self._failed = record, set()
         return run
 
 

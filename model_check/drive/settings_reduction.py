@@ -16,8 +16,7 @@ from dataclasses import replace
 from itertools import islice, takewhile
 from typing import Generic
 
-from model_check.drive.healing.phase import heal
-from model_check.drive.move_removal import adapted_moves, moves_before_healing
+from model_check.drive.move_removal import adapted_moves, heal_again, moves_before_healing
 from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import MessageT, Servers
 from model_check.drive.stabilize import stabilizing, take_moves
@@ -32,9 +31,16 @@ MOST_ADDED = 12
 
 class SettingsReduction(Generic[MessageT]):
     """Replays a run with simpler settings. ``before_each`` is called before each move, and may
-    raise an exception."""
+    raise an exception. If it ``trusts_fingerprints``, a stall must be confirmed afterwards."""
 
-    def __init__(self, run: Run[MessageT], before_each: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        run: Run[MessageT],
+        before_each: Callable[[], None],
+        *,
+        trusts_fingerprints: bool = False,
+    ) -> None:
+        self._trusts_fingerprints = trusts_fingerprints
         self.run: Run[MessageT] = run
         """The run with the simplest settings so far."""
         self._before_each, self._steps = before_each, 0
@@ -79,30 +85,35 @@ class SettingsReduction(Generic[MessageT]):
         # Another option may overrule a setting.
         if (servers := old.with_settings(wanted)) is None or servers.settings != wanted:
             return False
-        run = self._replayed(servers, adds_moves=False)
+        run, states = self._replayed(servers, adds_moves=False)
         if (found := self._if_same_violation(run)) is None:
-            extended = self._replayed(servers, adds_moves=True)
+            extended, states = self._replayed(servers, adds_moves=True)
             if len(extended.moves) != len(run.moves) or extended.states != run.states:
                 found = self._if_same_violation(extended)
         if found is not None:
-            self.run, self._states = found, []
+            self.run, self._states = found, states
         return found is not None
 
-    def _replayed(self, servers: Servers[MessageT], *, adds_moves: bool) -> Run[MessageT]:
-        """Return the adapted moves of `run` on ``servers``, without a final fault-free phase."""
+    def _replayed(
+        self, servers: Servers[MessageT], *, adds_moves: bool
+    ) -> tuple[Run[MessageT], list[NodeState]]:
+        """Return the adapted moves of `run` on ``servers``, without a final fault-free phase; and
+        the state of the acting server after each."""
         old = self.run
         if adds_moves and not self._states:
             self._states = [*self._states_after_moves()]
         run, waste = Run(servers, only=old.violated).resume(), servers.waste
+        states = []
 
         def take(move: RunMove[MessageT]) -> None:
             self._before_each()
             run.take(move)
+            states.append(run.states[move.node - 1])
 
         moves = _moves_like(old, run, self._states if adds_moves else ())
         take_moves(run, moves, limit=3 * len(old.moves) + MOST_ADDED, take=take)
         self._steps += len(run.moves) + servers.waste - waste
-        return run
+        return run, states[:-1] if run.failure else states
 
     def _states_after_moves(self) -> Iterator[NodeState]:
         moves = moves_before_healing(self.run)
@@ -119,8 +130,9 @@ class SettingsReduction(Generic[MessageT]):
     def _if_same_violation(self, run: Run[MessageT]) -> Run[MessageT] | None:
         old = self.run
         if old.stall is not None and run.violated is None:
-            down, workload = old.stall.down, old.stall.workload
-            healing = heal(run, down, workload=workload, before_each=self._before_each)
+            healing = heal_again(
+                run, old.stall, self._before_each, is_brief=self._trusts_fingerprints
+            )
             run = healing.run
             self._steps += healing.steps
         return run if run.can_replace(old) else None

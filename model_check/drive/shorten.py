@@ -18,14 +18,14 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator
 from itertools import takewhile
 from math import inf
-from typing import Generic
+from typing import Any, Generic, TypeAlias
 
 from model_check.drive.age_reduction import AgeReduction
 from model_check.drive.bursts import Burst, units
 from model_check.drive.failures import HANG_COST
 from model_check.drive.move_removal import MoveRemoval, moves_before_healing
 from model_check.drive.run import Run
-from model_check.drive.servers import MessageT
+from model_check.drive.servers import MessageT, Servers
 from model_check.drive.settings_reduction import SettingsReduction
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import ExternalFailure
@@ -45,6 +45,9 @@ LARGE_RUN_MOVES = 150
 LARGE_RUN_BUDGET = 10_000
 """The number of replayed moves after which shortening is given up if the run is still large."""
 
+_Order: TypeAlias = Callable[["_Shortener[Any]"], None]
+"""A method that tries removals in some order."""
+
 
 def shortened(run: Run[MessageT], deadline: Deadline | None = None) -> Run[MessageT]:
     """``run`` with as few moves and features, and as low a starting term and index, as possible.
@@ -53,46 +56,75 @@ def shortened(run: Run[MessageT], deadline: Deadline | None = None) -> Run[Messa
     lack of progress in a final fault-free phase, only moves before that phase are left out, and the
     phase is run again for each attempt.
     """
-    return _with_same_settings(run, deadline or Deadline())[0]
+    return _with_same_settings(run, deadline or Deadline(), _Shortener.coarse_to_fine)[0]
 
 
-def shortened_within(run: Run[MessageT], deadline: Deadline) -> tuple[Run[MessageT], bool]:
-    """`shortened` with the simplest settings, too, and whether that was completed."""
-    run, is_minimal = _with_same_settings(run, deadline)
+def shortened_within(
+    run: Run[MessageT], deadline: Deadline, *, is_hasty: bool = False
+) -> tuple[Run[MessageT], bool]:
+    """`shortened` with the simplest settings, too, and whether that was completed. If it
+    ``is_hasty``, it omits the attempts that seldom succeed, so the run may stay a little longer."""
+    order: _Order = _Shortener.hastily if is_hasty else _Shortener.coarse_to_fine
+    run, is_minimal = _with_same_settings(run, deadline, order)
     while not deadline.ended:
-        reduction = SettingsReduction(run, deadline.check)
-        try:
-            reduction.reduce()
-        except KeyboardInterrupt as interrupt:
-            deadline.interrupted(interrupt)
-            return reduction.run, False
-        if reduction.run is run or not is_minimal:
-            return reduction.run, is_minimal
-        run, is_minimal = _with_same_settings(reduction.run, deadline)
-        if _length(run) == _length(reduction.run):
+        simpler = _with_simplest_settings(run, deadline)
+        if simpler is run or not is_minimal or deadline.ended:
+            return simpler, is_minimal and not deadline.ended
+        run, is_minimal = _with_same_settings(simpler, deadline, order)
+        if is_hasty or _length(run) == _length(simpler):
             break
     return run, is_minimal
 
 
-def _with_same_settings(run: Run[MessageT], deadline: Deadline) -> tuple[Run[MessageT], bool]:
-    """`shortened`, and whether it was completed."""
+def _with_simplest_settings(
+    run: Run[MessageT], deadline: Deadline, *, trusts_fingerprints: bool = True
+) -> Run[MessageT]:
+    """``run`` with the simplest settings that are found before the deadline."""
+    reduction = SettingsReduction(run, deadline.check, trusts_fingerprints=trusts_fingerprints)
+    try:
+        reduction.reduce()
+    except KeyboardInterrupt as interrupt:
+        deadline.interrupted(interrupt)
+    if reduction.run is run or run.stall is None or not trusts_fingerprints:
+        return reduction.run
+    confirmed = _repeated(reduction.run.servers, reduction.run, deadline)
+    return confirmed or _with_simplest_settings(run, deadline, trusts_fingerprints=False)
+
+
+def _repeated(
+    servers: Servers[MessageT], run: Run[MessageT], deadline: Deadline
+) -> Run[MessageT] | None:
+    """``run`` on ``servers``, with no trust in fingerprints, and even if the time is up."""
+    removal = MoveRemoval[MessageT](lambda: None, trusts_fingerprints=False)
+    with deadline.finishing():
+        return removal.replayed_on(servers, run)
+
+
+def _with_same_settings(
+    run: Run[MessageT], deadline: Deadline, order: _Order
+) -> tuple[Run[MessageT], bool]:
+    """``run`` at its lowest age after the removals of ``order``, and whether all were tried."""
     younger = AgeReduction[MessageT](deadline.check)
     try:
-        run, is_minimal = _with_fewest_moves(younger.in_new_cluster(run) or run, deadline)
+        run, is_complete = _with_fewest_moves(younger.in_new_cluster(run) or run, deadline, order)
         while not deadline.ended and (other := younger.at_lowest_age(run)):
-            run, is_minimal = _with_fewest_moves(other, deadline) if is_minimal else (other, False)
+            run, is_complete = (
+                _with_fewest_moves(other, deadline, order) if is_complete else (other, False)
+            )
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)
         return run, False
-    return run, is_minimal
+    return run, is_complete
 
 
-def _with_fewest_moves(run: Run[MessageT], deadline: Deadline) -> tuple[Run[MessageT], bool]:
-    """The shortest run at the same age, and whether it is minimal. Cached steps are tried first."""
-    if (cached := _shortened_with_cache(run, deadline)) is None:
-        return _Shortener(run, deadline).result(_Shortener.coarse_to_fine)
-    shortest, is_minimal = cached
-    if not is_minimal:
+def _with_fewest_moves(
+    run: Run[MessageT], deadline: Deadline, order: _Order
+) -> tuple[Run[MessageT], bool]:
+    """As `_with_same_settings`, at the same age. Cached steps are tried first."""
+    if (cached := _shortened_with_cache(run, deadline, order)) is None:
+        return _Shortener(run, deadline).result(order)
+    shortest, is_complete = cached
+    if not is_complete or order is _Shortener.hastily:
         return cached
     # The cache confuses states that differ only in what a server does not report, so it may have
     # rejected a removal that is possible.
@@ -100,7 +132,7 @@ def _with_fewest_moves(run: Run[MessageT], deadline: Deadline) -> tuple[Run[Mess
 
 
 def _shortened_with_cache(
-    run: Run[MessageT], deadline: Deadline
+    run: Run[MessageT], deadline: Deadline, order: _Order
 ) -> tuple[Run[MessageT], bool] | None:
     """Shorten ``run`` on servers that cache steps by the fingerprint of a state. None if there is
     no such cache, or if the real servers do not reproduce the result."""
@@ -110,7 +142,7 @@ def _shortened_with_cache(
         start = run.copy()
         start.servers = memoized
         shortener = _Shortener(start, deadline, trusts_fingerprints=True)
-        shortest, is_minimal = shortener.result(_Shortener.coarse_to_fine)
+        shortest, is_minimal = shortener.result(order)
     except ExternalFailure:  # a lasting failure recurs, and is reported, without the cache
         return None
     except KeyboardInterrupt as interrupt:
@@ -118,10 +150,7 @@ def _shortened_with_cache(
         return None
     if shortest is start:
         return None
-    with deadline.finishing():  # the result is confirmed even if the time is up
-        repeated = MoveRemoval[MessageT](lambda: None, trusts_fingerprints=False).replayed_on(
-            run.servers, shortest
-        )
+    repeated = _repeated(run.servers, shortest, deadline)
     return None if repeated is None else (repeated, is_minimal)
 
 
@@ -144,7 +173,7 @@ class _Shortener(Generic[MessageT]):
             self._before_move, trusts_fingerprints=trusts_fingerprints
         )
 
-    def result(self, order: Callable[[_Shortener[MessageT]], None]) -> tuple[Run[MessageT], bool]:
+    def result(self, order: _Order) -> tuple[Run[MessageT], bool]:
         """The run after the removals of ``order``, and whether all were tried."""
 
         def begin(shortening: Shortening[Run[MessageT]]) -> None:
@@ -158,6 +187,24 @@ class _Shortener(Generic[MessageT]):
         except _TooCostly:
             return self._run, False
         return shortest, deadline.ended is None
+
+    def hastily(self) -> None:
+        """Remove pieces in one pass, then elections and small pieces until nothing works."""
+        if self._bursts:
+            self.coarse_to_fine()
+            return
+        self._remove_irrelevant_moves()
+        self._remove_growing_pieces()
+        while (
+            self._remove_servers()
+            | self._remove_elections()
+            | self._remove_pieces(2, is_hasty=True)
+            | self._remove_pieces(1, is_hasty=True)
+            or self._shortening.accept(self._removal.with_a_server_revived(self._run))
+            or self._shortening.accept(self._removal.with_a_simpler_event(self._run))
+            or self._remove_pieces(1, is_literal=True)
+        ):
+            self._remove_irrelevant_moves()
 
     def coarse_to_fine(self) -> None:
         """Remove whole elections, then ever smaller pieces, then anything until nothing works."""
@@ -222,10 +269,10 @@ class _Shortener(Generic[MessageT]):
         if is_spent or self._first.servers.waste >= self._most_waste:
             raise _TooCostly
 
-    def _leave_out(self, positions: Collection[int], *, is_literal: bool = False) -> bool:
+    def _leave_out(self, positions: Collection[int], **how: bool) -> bool:
         """Try the run without the moves at ``positions``. Returns whether the result was kept."""
         return bool(positions) and self._shortening.accept(
-            self._removal.without(self._run, positions, is_literal=is_literal)
+            self._removal.without(self._run, positions, **how)
         )
 
     def _remove_irrelevant_moves(self) -> bool:
@@ -246,19 +293,28 @@ class _Shortener(Generic[MessageT]):
             if not any(self._leave_out(piece) for piece in pieces if removal.steps < until):
                 return self._shortening.length < before
 
-    def _remove_pieces(self, size: int, *, is_literal: bool = False) -> bool:
+    def _remove_pieces(self, size: int, **how: bool) -> bool:
         """Try to remove each piece of ``size`` consecutive units, from the end of the run
-        backwards."""
+        backwards. For ``how``, see `MoveRemoval.without`."""
         before, parts = self._shortening.length, self._units
         start = len(parts) - 1 - size
         while start > -size:
             piece = parts[max(start, 0) : start + size]
-            if self._leave_out(
-                range(piece[0].start, piece[-1].positions.stop), is_literal=is_literal
-            ):
+            if self._leave_out(range(piece[0].start, piece[-1].positions.stop), **how):
                 parts = self._units
             start = min(start, len(parts) - 1) - (size if size > 2 else 1)
         return self._shortening.length < before
+
+    def _remove_growing_pieces(self) -> None:
+        """Go backwards through the run once, and double the piece while removals succeed. All that
+        follows a piece is then needed, so an attempt replays little, and soon shows its failure."""
+        end, successes = self._shortening.length - 1, 0
+        while end > 0:
+            start = max(0, end - 2 ** max(0, successes - 1))
+            is_removed = self._leave_out(range(start, end), is_hasty=True)
+            if is_removed or start == end - 1:
+                end = min(start, self._shortening.length - 1)
+            successes = successes + 1 if is_removed else 0
 
     def _remove_repetitions(self) -> bool:
         """Bisect the number of repetitions of each burst, the last burst first.

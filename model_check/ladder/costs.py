@@ -19,10 +19,10 @@ run, so no search can avoid them. Idle workers run the coming searches ahead of 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from contextlib import closing
 from dataclasses import replace
-from typing import Any, Generic, TypeAlias
+from typing import Any, Generic
 
 from model_check.drive.consequences.cause_names import violated_by
 from model_check.drive.consequences.causes import (
@@ -65,11 +65,8 @@ DIVERGENCE_DIVISOR = 5
 """The divisor of the steps for which a search goes on after two leaders of one term have committed
 different entries. That happens soon, and a lost commit would be the worse finding."""
 KNOWN_DIVISOR = 5
-"""The divisor of a search's steps at the depth ``quick``, if its cause is a known bug."""
+"""The divisor of a search's steps if its cause's findings `Subject.are_known`."""
 CUT_SHORT = "--depth quick cuts it short for a known bug"
-
-KnownBugTest: TypeAlias = Callable[[Sequence[RungFinding[CounterexampleT]]], bool]
-"""Tells whether some findings are all due to bugs whose consequences are documented."""
 
 
 def with_costs(
@@ -80,18 +77,15 @@ def with_costs(
     on_search: Callable[[str], None] = lambda _: None,
     withheld: frozenset[str] = frozenset(),
     workers: Workers | None = None,
-    are_known: KnownBugTest[CounterexampleT] | None = None,
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with `PlanResult.costed` filled in, as far as the deadline allows.
 
     ``on_search`` gets the names of each cause before its search. The recorded runs of the
-    ``withheld`` catalogued bugs guide no search. ``workers`` only make it faster. At the depth
-    ``quick``, findings that ``are_known`` get a brief search, unless the exit code depends on it.
+    ``withheld`` catalogued bugs guide no search. ``workers`` only make it faster.
     """
     if not result.rung_findings:
         return result
-    are_known = are_known if (result.depth, fail_on) == ("quick", "any") else None
-    analysis = _ConsequenceAnalysis(result, deadline, workers, withheld, are_known)
+    analysis = _ConsequenceAnalysis(result, deadline, workers, withheld)
     try:
         with enforced(deadline), deadline.phase("looking for consequences"):
             analysis.search_all(on_search)
@@ -115,9 +109,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         deadline: Deadline,
         workers: Workers | None,
         withheld: frozenset[str],
-        are_known: KnownBugTest[CounterexampleT] | None,
     ) -> None:
-        self._are_known: KnownBugTest[CounterexampleT] = are_known or (lambda _: False)
         self._subject: Subject[CounterexampleT] = result.subject
         self._most_steps = STEPS[result.depth]
         self._deadline, self._withheld = deadline, withheld
@@ -147,7 +139,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         return self._done >= (of_rungs or names)
 
     def _is_known(self, cause: PresumedCause[CounterexampleT]) -> bool:
-        return self._are_known([finding.reported for finding in cause.findings])
+        are_known = self._subject.are_known
+        return are_known is not None and are_known([found.reported for found in cause.findings])
 
     def _combined_cause(self) -> list[PresumedCause[CounterexampleT]]:
         return [cause for cause in self._groups.combined_cause() if not self._is_known(cause)]

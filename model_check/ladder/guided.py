@@ -154,7 +154,14 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         if (base := self._subject.base) and shortens and run.label in base.new_runs:
             shortest, is_minimal = base.new_runs[run.label]  # the run that was shown to be new
         elif shortens:
+            if are_known := self._subject.are_known:
+                found = self._finished(*shortened_within(run, self._deadline, is_hasty=True))
+                if self._deadline.ended or are_known([self._subject.with_signatures(found)]):
+                    return found
             shortest, is_minimal = shortened_within(run, self._deadline)
+        return self._finished(shortest, is_minimal)
+
+    def _finished(self, shortest: Run[MessageT], is_minimal: bool) -> RungFinding[CounterexampleT]:
         with self._deadline.finishing():
             return replace(self._confirmed(shortest), is_shortened=is_minimal)
 

@@ -17,7 +17,7 @@ from __future__ import annotations
 import time
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Self, TypeVar
@@ -165,6 +165,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     baseline: Baseline = ()
     base: BaseComparison | None = None
     """The comparison with the build from before a change, whose violations do not count."""
+    are_known: Callable[[Sequence[RungFinding[CounterexampleT]]], bool] | None = None
+    """Tells the findings of documented bugs, if less time is to be spent on those."""
     claims: FindingClaims | None = None
     """The violations that parallel rungs are about to report; set only in a worker's copy."""
     tolerated: tuple[RungFinding[CounterexampleT], ...] = ()

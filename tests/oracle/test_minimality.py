@@ -46,12 +46,13 @@ def needless(setup, finding):
 
 
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
-def test_a_guided_run(network, monkeypatch):
+@pytest.mark.parametrize("is_hasty", [False, True])
+def test_a_guided_run(network, is_hasty, monkeypatch):
     monkeypatch.setattr(shortening, "COSTLY_LENGTH", 5)
     setup = setup_of("toy bug=commits-alone", network=network)
     with closing(AdapterServers(setup)) as servers:
         run = GuidedSearch(servers, "0").violating_run(2000)
-        shortest, is_minimal = shortened_within(run, Deadline())
+        shortest, is_minimal = shortened_within(run, Deadline(), is_hasty=is_hasty)
     assert next(needless(setup, confirmed(setup, run)), None) is not None
     assert (is_minimal, shortest.label) == (True, run.label)
     assert [*needless(setup, confirmed(setup, shortest))] == []
@@ -103,7 +104,7 @@ def test_moves_without_influence_are_known_without_an_attempt(forgotten_vote):
 
 
 def test_the_servers_try_the_removals_that_the_memory_has_rejected(forgotten_vote, monkeypatch):
-    monkeypatch.setattr(shortening, "_shortened_with_cache", lambda run, _: (run, True))
+    monkeypatch.setattr(shortening, "_shortened_with_cache", lambda run, *_: (run, True))
     assert len(shortening.shortened(forgotten_vote).moves) == 2
 
 
