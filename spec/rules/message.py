@@ -7,9 +7,11 @@ from itertools import compress, count
 from operator import not_
 
 from raft_ref import wellformed
-from raft_ref.events import Send
+from raft_ref.events import Receive, Send
 from raft_ref.messages import (
     AppendEntries,
+    AppendEntriesReply,
+    InstallSnapshot,
     Message,
     PreVote,
     PreVoteReply,
@@ -58,6 +60,8 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
         )
         if is_refusal and message.term == 0:
             continue  # a server need not enter the term of a candidate that it refuses
+        if message.term == 0 and _refuses_snapshot_in_term_0(step, message):
+            message = replace(message, term=1)
         message = _without_term_0(message, step.after.state.log)
         if isinstance(message, AppendEntries) and _is_long_and_well_formed(message):
             continue
@@ -72,6 +76,18 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
                 key=f"field/{kind}.{error.field}",
             )
     return None
+
+
+def _refuses_snapshot_in_term_0(step: ObservedStep, message: Message) -> bool:
+    """Whether ``message`` refuses a snapshot that has left its receiver in term 0. If a snapshot
+    comes in chunks, a server need not enter its term before the last one."""
+    return (
+        isinstance(message, AppendEntriesReply)
+        and not message.success
+        and isinstance(step.event, Receive)
+        and isinstance(step.event.message, InstallSnapshot)
+        and step.after.state.current_term == 0
+    )
 
 
 def _is_long_and_well_formed(request: AppendEntries) -> bool:

@@ -22,7 +22,7 @@ from spec.proof.logic.evaluation import compiled
 from spec.proof.logic.formulas import And, Expr
 from spec.rules import RULES_BY_ID, SAFETY_RULES
 from tests.support.extended_steps import ALL, SERVERS, extended_steps, repeats_a_write
-from tests.support.guards import UNDEFINED
+from tests.support.guards import UNDEFINED, as_guarded
 
 MAX_INDEX = 9
 COUNTING_QUORUMS = (
@@ -67,7 +67,7 @@ def disagreement(rule: str, guard: ExtendedGuard, steps: Iterable[ObservedStep])
     for number, step in enumerate(steps):
         if rule == "VOTE-STORED-WITH-TERM" and repeats_a_write(step):
             continue
-        obeys = not breaks(rule, step)
+        obeys = not breaks(rule, as_guarded(RULES_BY_ID[rule], step))
         holds = finite(guard, number % len(UNDEFINED)).obeys(step)
         if obeys != holds and (obeys or not may_be_weaker(rule, step)):
             return step

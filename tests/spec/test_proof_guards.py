@@ -50,7 +50,7 @@ from spec.proof.vocabulary import APPEND_ENTRIES, kind, leader_commit
 from spec.properties import FIGURE_3
 from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID, SAFETY_RULES
-from tests.support.guards import GUARDED, UNDEFINED
+from tests.support.guards import GUARDED, UNDEFINED, as_guarded
 from tests.support.observed_steps import BREACHES, append, server
 from tests.support.random_steps import Way
 
@@ -244,7 +244,9 @@ def first_disagreement(
         for values in undefined
     ]
     for step in compared:
-        broken = {rule.id: rule for rule, _ in pairs if rule.predicate(step) is not None}
+        broken = {
+            rule.id: rule for rule, _ in pairs if rule.predicate(as_guarded(rule, step)) is not None
+        }
         if broken:
             aspects = aspects_of([step])
             assert all(rule.concerns & aspects for rule in broken.values()), step

@@ -9,7 +9,14 @@ from itertools import islice
 
 import pytest
 
-from raft_ref import Log, NodeState, PersistentState, Receive, RequestVote, TimeoutNow
+from raft_ref import (
+    Log,
+    NodeState,
+    PersistentState,
+    Receive,
+    RequestVote,
+    TimeoutNow,
+)
 from raft_ref.types import Members
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
@@ -20,7 +27,7 @@ from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import APPEND_ENTRIES, REQUEST_VOTE
 from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID
-from tests.support.guards import GUARDED, UNDEFINED, finite
+from tests.support.guards import GUARDED, UNDEFINED, as_guarded, finite
 from tests.support.random_steps import random_steps
 
 
@@ -33,7 +40,7 @@ def disagreement(rule: Rule, guard: Guard, steps: Iterable[ObservedStep]) -> Obs
     """A step that only one of a rule and a guard allows, if there is one."""
     for number, step in enumerate(steps):
         guard_on_step = finite(guard, step.after.members.voters, number // 2 % len(UNDEFINED))
-        if guard_on_step.obeys(step) is not (rule.predicate(step) is None):
+        if guard_on_step.obeys(step) is not (rule.predicate(as_guarded(rule, step)) is None):
             return step
     return None
 

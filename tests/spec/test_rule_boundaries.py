@@ -5,9 +5,11 @@ from __future__ import annotations
 import pytest
 
 from raft_ref import (
+    AppendEntriesReply,
     Apply,
     Compact,
     HeartbeatTimeout,
+    InstallSnapshot,
     Log,
     Members,
     NodeState,
@@ -107,6 +109,26 @@ def test_only_a_refused_pre_vote_may_be_of_term_0_and_none_of_a_lower_term(
     reply = PreVoteReply(source=1, destination=2, term=term, vote_granted=granted)
     broken = [rule.id for rule, _ in STRICT.verdicts(step(server(0), TICK, server(0), reply))]
     assert broken == ([] if is_allowed else ["MESSAGE-WELL-FORMED"])
+
+
+@pytest.mark.parametrize(
+    ("term", "is_snapshot", "success", "is_allowed"),
+    [
+        (0, True, False, True),
+        (1, True, False, False),
+        (0, False, False, False),
+        (0, True, True, False),
+    ],
+)
+def test_a_server_in_term_0_may_refuse_a_snapshot_in_that_term(
+    term: int, is_snapshot: bool, success: bool, is_allowed: bool
+) -> None:
+    chunk = InstallSnapshot(
+        source=2, destination=1, term=1, last_included_index=1, last_included_term=1
+    )
+    reply = AppendEntriesReply(source=1, destination=2, term=0, success=success, match_index=0)
+    seen = step(server(term), chunk if is_snapshot else append(), server(term), reply)
+    assert all(rule.id != "MESSAGE-WELL-FORMED" for rule, _ in STRICT.verdicts(seen)) == is_allowed
 
 
 @pytest.mark.parametrize(

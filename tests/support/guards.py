@@ -2,11 +2,22 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import cache
 
-from raft_ref import AppendEntries, AppendEntriesReply, Entry, RequestVote, RequestVoteReply
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    Entry,
+    Output,
+    RequestVote,
+    RequestVoteReply,
+    Send,
+)
+from spec.observation.observed_step import ObservedStep
 from spec.proof.guards import GUARDS, Guard
 from spec.proof.interpretation import FiniteGuard, Undefined
+from spec.rule_forms import Rule
 from spec.rules import SAFETY_RULES
 from tests.support.random_steps import MAX_INDEX
 
@@ -33,3 +44,17 @@ UNDEFINED = (
 def finite(guard: Guard, servers: frozenset[int], undefined: int) -> FiniteGuard:
     """A guard that can be evaluated on random steps. ``undefined`` is an index of `UNDEFINED`."""
     return FiniteGuard.of(guard, servers, MAX_INDEX, UNDEFINED[undefined])
+
+
+def as_guarded(rule: Rule, step: ObservedStep) -> ObservedStep:
+    """``step`` with term 1 in the refusals of term 0, all of which the guard on messages allows."""
+
+    def raised(output: Output) -> Output:
+        match output:
+            case Send(AppendEntriesReply(term=0, success=False) as refusal):
+                return Send(replace(refusal, term=1))
+        return output
+
+    if rule.id != "MESSAGE-WELL-FORMED":
+        return step
+    return replace(step, outputs=tuple(map(raised, step.outputs)))

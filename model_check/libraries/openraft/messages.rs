@@ -172,8 +172,6 @@ impl Host {
             {
                 (request.vote, ack(request.meta.last_log_id, snapshot_round(round)))
             }
-            // Only the last chunk changes the receiver's vote, and no message has the term 0.
-            (Request::Snapshot(chunk), _) if self.term() == 0 => (chunk.vote, refusal(0)),
             _ => (self.disk.cached.vote, refusal(0)), // a stale snapshot, or only a chunk
         }
     }

@@ -4,7 +4,8 @@ Each module and function has the name of its counterpart in `spec.rules`, so the
 side by side. Tests compare them (`tests/spec/test_proof_guards.py`, `test_proof_random.py`): on all
 steps within bounds, and on random ones, of servers that have a vote. The guards do not state that a
 server without a vote never stands for election nor leads: the proof does not need it. Nor do they
-allow messages about an initial entry of term 0: in the proof, all logs begin empty.
+allow messages about an initial entry of term 0: in the proof, all logs begin empty. They allow
+every refusal to have term 0, which is more than the rules do, and so proves more.
 A guard equals its rule only while the members are fixed: all servers count the same majorities.
 Those of reads equal their rules only where no `ReadIndexReply` has arrived.
 

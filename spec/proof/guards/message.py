@@ -37,12 +37,16 @@ from spec.proof.vocabulary import (
 def message_well_formed(step: SymbolicStep) -> Expr:
     message = step.output.message
     is_about_vote = Or(*(Equal(kind(message), it) for it in (PRE_VOTE_REPLY, REQUEST_VOTE_REPLY)))
+    is_refusal = Or(
+        And(is_about_vote, Not(vote_granted(message))),
+        And(Equal(kind(message), APPEND_ENTRIES_REPLY), Not(success(message))),
+    )
     is_routed = And(
         Equal(source(message), step.server),
         Distinct(destination(message), step.server),
         Or(
             expr_of(1) <= message_term(message),
-            And(is_about_vote, Not(vote_granted(message)), Equal(message_term(message), 0)),
+            And(is_refusal, Equal(message_term(message), 0)),
         ),
     )
     contents = (
