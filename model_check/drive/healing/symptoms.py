@@ -90,6 +90,9 @@ def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallS
         if reply is None:
             return StallSymptom("vote-ignored", f"S{voter} ignores the {vote} requests of S{node}")
         if not is_vote and reply.term > max(request.term for request in own):
+            if cluster.term(node) >= reply.term:
+                words = f"S{node} adopts the later term for which S{voter} refuses its pre-vote"
+                return StallSymptom("pre-vote-overtaken", f"{words}, and falls behind again")
             words = f"S{node} ignores the later term for which S{voter} refuses its pre-vote"
             return StallSymptom("pre-vote-outdated", words)
         words = f"S{voter} refuses its {vote} to S{node}, whose log is up-to-date"
