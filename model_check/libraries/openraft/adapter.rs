@@ -127,7 +127,7 @@ impl Server for Node {
         }
         self.observe();
         if was_idle && api::committed(&self.core) > committed {
-            self.check_snapshot_policy();
+            self.note_commit();
         }
         let effects = self.finish_event();
         if self.keeps_history && activity != Activity::None {
@@ -320,8 +320,7 @@ impl Node {
         if has_stepped_down
             || old.membership_state.effective() != self.core.membership_state.effective()
         {
-            // A postponed purge may now wait for the next one.
-            self.host.get().purges.least = 0;
+            self.host.get().compactions.excuse_purges();
             // The main task would put off its writes behind a closed task's read.
             if api::DESIGN.awaits_readers && self.host.get().faults.delayed_read.take().is_some() {
                 self.observe();
@@ -333,7 +332,7 @@ impl Node {
     fn finish_event(&mut self) -> Effects {
         if self.is_running {
             self.check_metrics();
-            self.check_purges();
+            self.check_purge_limit();
         }
         self.is_transfer_overdue &= self.leads() && self.knows_of_transfer();
         let core =
@@ -347,7 +346,7 @@ impl Node {
             api::DESIGN.has_deadlines && (self.leads() || !host.calls.waiting.is_empty());
         let messages = mem::take(&mut host.disk.released);
         let clients = (host.clients.digest, &host.reads.pending, host.reads.round);
-        let server = digest((core, host.disk.digest(), clients, &host.purges));
+        let server = digest((core, host.disk.digest(), clients, &host.compactions));
         self.visible = Visible { server, calls: host.calls.digest() };
         host.effects.read_ready.sort_by_key(|it| it.read); // tokio wakes watchers in random order
         Effects { messages, ..mem::take(&mut host.effects) }

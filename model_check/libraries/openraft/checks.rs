@@ -11,29 +11,41 @@ use crate::Node;
 use openraft::{LogIdOptionExt, SnapshotPolicy};
 use std::fmt::Debug;
 
-/// The range in which the first entry of the log must lie, by the purges that were called for.
-#[derive(Hash)]
-pub struct PurgeBounds {
-    pub least: u64,
-    most: u64,
+/// The compactions that were called for since the server's start. A purge is given by the first
+/// index that it keeps.
+#[derive(Default, Hash)]
+pub struct Compactions {
+    /// The furthest purge that is allowed.
+    allowed: u64,
+    /// The purge that the application has requested.
+    requested: u64,
+    /// Whether a new snapshot calls for the configured purge.
+    follows_snapshot: bool,
+    /// The end of the last snapshot that the snapshot policy has found too old.
+    outdated_snapshot: Option<u64>,
 }
 
-impl PurgeBounds {
+impl Compactions {
     pub fn at_start(stored: &Contents) -> Self {
         let recovered = stored.recovered().and_then(|meta| meta.last_log_id);
         let last = if recovered > stored.last_log_id() { recovered } else { stored.purged };
-        Self { least: 0, most: last.next_index() }
+        Self { allowed: last.next_index(), ..Self::default() }
     }
 
-    /// Notes that the entries up to `last` are to be purged.
-    pub fn request(&mut self, last: Option<LogId>) {
-        self.request_below(last.next_index());
+    pub fn allow_purge(&mut self, end: u64) {
+        self.allowed = self.allowed.max(end);
     }
 
-    pub fn request_below(&mut self, end: u64) {
-        if end > self.most {
-            (self.least, self.most) = (end, end);
+    /// Notes a call of `purge_log`, unless it adds nothing to the purges that may be scheduled.
+    pub fn request_purge(&mut self, end: u64) {
+        if end > self.allowed {
+            (self.requested, self.allowed) = (end, end);
         }
+    }
+
+    /// Lets the purges that a leader has postponed wait for the next one.
+    pub fn excuse_purges(&mut self) {
+        (self.requested, self.follows_snapshot) = (0, false);
     }
 }
 
@@ -54,13 +66,28 @@ impl Host {
         });
     }
 
-    /// Notes the purge that the `Config` calls for after a snapshot up to `last`.
-    pub fn note_built_snapshot(&mut self, last: Option<LogId>) {
-        let (config, stored) = (self.settings.config(self.id), &self.disk.cached);
+    /// Returns the purge that the `Config` calls for with a snapshot up to `last`, or 0.
+    fn configured_purge(&self, last: Option<LogId>) -> u64 {
+        let (config, first) = (self.settings.config(self.id), self.disk.cached.purged.next_index());
         let end = last.next_index().saturating_sub(config.max_in_snapshot_log_to_keep);
-        let is_batch = end >= stored.purged.next_index().saturating_add(config.purge_batch_size);
-        if is_batch && last > stored.snapshot_end() {
-            self.purges.request_below(end);
+        if end >= first.saturating_add(config.purge_batch_size) {
+            end
+        } else {
+            0
+        }
+    }
+
+    pub fn note_built_snapshot(&mut self, last: Option<LogId>) {
+        let end = self.configured_purge(last);
+        if end > self.compactions.allowed && last > self.disk.cached.snapshot_end() {
+            (self.compactions.allowed, self.compactions.follows_snapshot) = (end, true);
+        }
+    }
+
+    /// Notes that a purge begins. The configured one is allowed at any time.
+    pub fn note_purge(&mut self, last: LogId) {
+        if last.index < self.configured_purge(self.disk.cached.snapshot_end()) {
+            self.compactions.allow_purge(last.index + 1);
         }
     }
 
@@ -134,31 +161,44 @@ impl Node {
         );
     }
 
-    /// Checks how far the log is purged, and reports each breach once.
-    pub fn check_purges(&self) {
-        let is_unused = self.is_replicated();
+    /// Checks that the log is not purged too far, and reports each breach once.
+    pub fn check_purge_limit(&self) {
         let host = &mut *self.host.get();
-        let (first, PurgeBounds { least, most }) =
-            (host.disk.cached.purged.next_index(), &host.purges);
-        let (least, most) = (*least, *most);
-        host.expect(PURGE_LIMIT, first <= most, || format!("entry {most} is purged"));
-        host.purges.most = most.max(first);
-        if is_unused && host.calls.waiting.is_empty() && host.faults.delayed_read.is_none() {
-            host.expect(PURGE_HAPPENS, first >= least, || format!("entry {} stays", least - 1));
-            host.purges.least = 0;
+        let (first, allowed) = (host.disk.cached.purged.next_index(), host.compactions.allowed);
+        host.expect(PURGE_LIMIT, first <= allowed, || format!("entry {allowed} is purged"));
+        if first >= allowed {
+            host.compactions.allowed = first;
+            host.compactions.excuse_purges(); // all are done
         }
     }
 
-    /// Checks a step that has committed entries, and has found the state machine idle.
-    pub fn check_snapshot_policy(&self) {
+    /// Returns the last entry that is still to be purged, although no follower needs it.
+    pub fn unpurged_entry(&self) -> Option<u64> {
+        let (is_unused, host) = (self.is_replicated(), self.host.get());
+        let (stored, due) = (&host.disk.cached, &host.compactions);
+        let configured =
+            host.configured_purge(stored.snapshot_end().filter(|_| due.follows_snapshot));
+        let end = due.requested.max(configured);
+        (is_unused && end > stored.purged.next_index()).then(|| end - 1)
+    }
+
+    /// Notes whether a step that has committed entries, and has found the state machine idle,
+    /// leaves a snapshot to be built.
+    pub fn note_commit(&self) {
         let host = &mut *self.host.get();
         let SnapshotPolicy::LogsSinceLast(limit) = self.raft.config().snapshot_policy else {
             return;
         };
         let covered = host.disk.cached.snapshot_end().next_index();
         let since = api::committed(&self.core).next_index().saturating_sub(covered);
-        host.expect(SNAPSHOT_POLICY, since < limit || !host.machine.is_idle(), || {
-            format!("{since} entries are committed since the last one, the limit is {limit}")
-        });
+        if since >= limit && host.machine.is_idle() {
+            host.compactions.outdated_snapshot = Some(covered);
+        }
+    }
+
+    /// Returns whether the snapshot that the policy has called for is still missing.
+    pub fn lacks_snapshot(&self) -> bool {
+        let host = self.host.get();
+        host.compactions.outdated_snapshot == Some(host.disk.cached.snapshot_end().next_index())
     }
 }

@@ -127,7 +127,7 @@ impl Node {
     /// and that it is not sending.
     pub fn purge(&mut self, index: u64) {
         let covered = self.host.get().disk.cached.snapshot_end().next_index();
-        self.host.get().purges.request_below(covered.min(index + 1));
+        self.host.get().compactions.request_purge(covered.min(index + 1));
         self.attempt(|raft| async move { raft.trigger().purge_log(index).await.is_ok() });
     }
 
@@ -184,7 +184,9 @@ impl Node {
                 return;
             };
             let lag = (reply.log_id.index + 1).saturating_sub(matched.next_index());
-            let is_exempt = id == metrics.id || metrics.vote.leader_id != reply.log_id.leader_id;
+            let is_exempt = id == metrics.id
+                || metrics.vote.leader_id != reply.log_id.leader_id
+                || metrics.running_state.is_err();
             let is_near = lag <= raft.config().replication_lag_threshold;
             host.get().expect(LEARNER_UP_TO_DATE, is_near || is_exempt, || {
                 format!("S{id} lacks {lag} entries")

@@ -3,7 +3,7 @@
 //! drives openraft one event at a time.
 
 use crate::api::Vote;
-use crate::checks::PurgeBounds;
+use crate::checks::Compactions;
 use crate::clients::Clients;
 use crate::disk::{Contents, Disk, Write};
 use crate::log_store::StorageFaults;
@@ -26,7 +26,7 @@ pub struct Host {
     pub reads: Reads,
     pub clients: Clients,
     pub faults: StorageFaults,
-    pub purges: PurgeBounds,
+    pub compactions: Compactions,
     /// The last leader that is known to have begun a transfer.
     pub transfer_from: Option<Vote>,
     /// The outputs of the current event.
@@ -49,7 +49,7 @@ impl Host {
             stored.snapshot = None;
         }
         self.machine = Machine::restored(&stored);
-        self.purges = PurgeBounds::at_start(&stored);
+        self.compactions = Compactions::at_start(&stored);
         self.disk = Disk::holding(stored);
         self.calls.crash();
         self.reads.pending.clear();
@@ -130,7 +130,7 @@ impl SharedHost {
         Self(Rc::new(RefCell::new(Host {
             id,
             machine: Machine::restored(&stored),
-            purges: PurgeBounds::at_start(&stored),
+            compactions: Compactions::at_start(&stored),
             disk: Disk::holding(stored),
             settings,
             clients: Clients::default(),

@@ -121,6 +121,7 @@ impl SharedHost {
     /// raft-ref.
     pub async fn delete_up_to(&self, last: LogId) -> io::Result<()> {
         self.attempt(Operation::Purge)?;
+        self.get().note_purge(last);
         let arriving = self.get().machine.arriving.clone();
         self.write(|stored| {
             let kept = stored.log.split_off(&(last.index + 1));

@@ -114,7 +114,7 @@ impl SharedHost {
             .await;
             let mut host = self.get();
             host.effects.restored = Some(host.settings.terms.position(meta.last_log_id));
-            host.purges.request(meta.last_log_id);
+            host.compactions.allow_purge(index(meta.last_log_id) + 1);
         }
         let machine = &mut self.get().machine;
         (machine.applied, machine.membership) = (meta.last_log_id, meta.last_membership.clone());

@@ -51,6 +51,9 @@ pub struct Calls {
     pub waiting: BTreeMap<(Id, u64), Call>,
     /// The peers that have answered no AppendEntries since they were unreachable.
     unreachable: BTreeSet<Id>,
+    /// The peers to which an AppendEntries has failed since time last began to pass. If such a
+    /// peer is `unreachable`, its replication task may be backing off.
+    just_failed: BTreeSet<Id>,
     /// Whether the transport sends only the first entry of the next batch.
     pub cuts_next_batch: bool,
     /// Whether it refuses the next batch as too large.
@@ -81,6 +84,9 @@ impl Calls {
             }
             if failure == Failure::Unreachable {
                 self.unreachable.insert(key.0);
+            }
+            if call.chunk_vote.is_none() {
+                self.just_failed.insert(key.0);
             }
             let _ = call.caller.send(Err(failure));
         }
@@ -131,8 +137,15 @@ impl Calls {
         let Response::Snapshot { vote: response } = response else { return false };
         let vote = self.waiting.get(&(peer, call)).and_then(|call| call.chunk_vote);
         let mut calls = self.waiting.range((peer, 0)..=(peer, u64::MAX));
+        let backs_off = self.unreachable.contains(&peer) && self.just_failed.contains(&peer);
         vote.is_some_and(|vote| *response > vote)
-            && (self.unreachable.contains(&peer) || calls.any(|(_, it)| it.chunk_vote.is_none()))
+            && (backs_off || calls.any(|(_, it)| it.chunk_vote.is_none()))
+    }
+
+    /// Notes that time passes, in which each backoff ends and each open call times out.
+    pub fn note_timeouts(&mut self) {
+        let appends = self.waiting.iter().filter(|(_, call)| call.chunk_vote.is_none());
+        self.just_failed = appends.map(|(&(peer, _), _)| peer).collect();
     }
 
     pub fn note_timer(&mut self) {

@@ -36,7 +36,7 @@ promises! {
         "A change of voters ends with those voters, and keeps the others only with retain.";
     LEARNER_UP_TO_DATE = "learner-up-to-date", Minor,
         "Raft::add_learner, Config::replication_lag_threshold",
-        "A blocking add_learner returns at a leader only once the learner is up to date.";
+        "A blocking add_learner returns at a running leader only once the learner is up to date.";
     INVALID_REQUEST = "invalid-request", Minor,
         "ChangeMembers, Raft::initialize, Precondition",
         "An invalid change of members or initialization is refused.";

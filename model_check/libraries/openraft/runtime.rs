@@ -15,7 +15,7 @@ use std::{fmt, future::Future, pin::Pin, rc::Rc, time::Duration};
 /// A time that exceeds every timeout and lease of the default `Config`.
 pub const LONG_TIME: Duration = Duration::from_secs(10);
 /// The longest sleep that ends within its event, such as the pause between two snapshot chunks.
-const SHORT_TIME: Duration = Duration::from_millis(10);
+pub const SHORT_TIME: Duration = Duration::from_millis(10);
 
 /// The tasks and the clock of one server. Dropping it is a crash.
 pub struct Executor {

@@ -33,6 +33,10 @@ pub const OPERATIONS: [Operation; 11] = [
     InstallSnapshot,
 ];
 
+/// How often the timers fire before delayed work counts as left undone. 1,000 ticks take over a
+/// minute, and the documentation allows a purge "several seconds".
+const PATIENCE: usize = 1000;
+
 impl Node {
     /// Runs the check of this name, and undoes its effects outside the library.
     pub fn before_restart(&mut self, name: &str, argument: u64) {
@@ -47,7 +51,10 @@ impl Node {
         };
         match name {
             "shutdown" => self.shut_down(),
-            "timers" => self.check_timers(),
+            "timers" => {
+                self.check_timers();
+                self.check_compactions();
+            }
             _ => {
                 let operation = OPERATIONS[argument as usize % OPERATIONS.len()];
                 self.fail_start(operation);
@@ -70,13 +77,39 @@ impl Node {
         self.run();
     }
 
+    /// Lets time pass until `is_done`, and returns whether that happens.
+    fn eventually(&mut self, mut is_done: impl FnMut(&Self) -> bool) -> bool {
+        (0..PATIENCE).any(|_| {
+            self.finish_work();
+            is_done(self) || {
+                self.pass_time(LONG_TIME);
+                false
+            }
+        })
+    }
+
+    /// Checks that the outstanding snapshots and purges happen. Neither is promised at once.
+    fn check_compactions(&mut self) {
+        self.raft.runtime_config().elect(false);
+        let is_built = self.eventually(|node| !node.lacks_snapshot());
+        let policy = &self.raft.config().snapshot_policy;
+        self.host.get().expect(SNAPSHOT_POLICY, is_built, || {
+            format!("{policy:?} is reached, and no snapshot follows")
+        });
+        self.eventually(|node| node.unpurged_entry().is_none());
+        self.observe(); // a leader may have stepped down
+        if let Some(entry) = self.unpurged_entry() {
+            self.host.get().expect(PURGE_HAPPENS, false, || format!("entry {entry} stays"));
+        }
+    }
+
     fn shut_down(&mut self) {
         let raft = self.raft.clone();
-        let (task, result) = async move { raft.shutdown().await.is_ok() }.remote_handle();
+        let (task, mut result) = async move { raft.shutdown().await.is_ok() }.remote_handle();
         self.executor.start(task);
         self.finish_work();
         self.pass_time(LONG_TIME);
-        let has_returned = result.now_or_never().is_some();
+        let has_returned = self.eventually(|_| (&mut result).now_or_never().is_some());
         let write = self.attempt(|raft| async move {
             raft.client_write(String::new()).await.is_err_and(|it| it.fatal().is_some())
         });
@@ -145,6 +178,7 @@ impl Node {
             step(self);
             self.finish_work();
             if self.host.get().faults.failing.is_none() {
+                self.eventually(|node| node.raft.metrics().borrow().running_state.is_err());
                 let state = self.raft.metrics().borrow().running_state.clone();
                 let is_fatal = matches!(state, Err(Fatal::StorageError(_)));
                 self.host.get().expect(STORAGE_ERROR_STOPS, is_fatal, || {

@@ -13,6 +13,7 @@ impl Node {
     /// private state.
     pub fn pass_time(&mut self, time: Duration) -> Activity {
         let had_chunk = self.host.get().calls.sends_snapshot(); // its timer fires after the tick
+        self.host.get().calls.note_timeouts();
         self.executor.advance_clock(time);
         if api::DESIGN.has_deadlines {
             self.host.get().calls.fail(None, Failure::Network);

@@ -29,11 +29,16 @@ def test_the_adapter_passes_its_self_test(library: str, off: tuple[str, ...]) ->
         ("deposed-leader-sends-a-chunk", "violates: SNAPSHOT-TRUTHFUL"),
         ("deposed-leader-skips-entries", "APPEND-TRUTHFUL"),
         ("deposed-leader-sends-a-later-snapshot", "MESSAGE-WELL-FORMED"),
+        ("deposed-leader-leads-again", "the term of the AppendEntries"),
         ("joint-left-both-ways", "violates: LeaderCompleteness"),
         ("purge-before-snapshot", "Raft::new fails"),
         ("purge-loses-the-members", "violates: MEMBERS-LATEST"),
         ("purge-and-old-entries", "appends entry 2 where entry 4 is due"),
+        ("purge-and-next-commit", "try to get log at index 2"),
+        ("purge-moves-back", "entry 4 stays"),
         ("read-after-restart", "violates: LinearizableReads"),
+        ("read-after-restart-deposed", "READ-LEADER"),
+        ("read-after-restart-and-election", "READ-OWN-TERM"),
         ("removed-leader-restarts", "violates: Progress"),
         ("write-behind-a-snapshot", "client_write(v7) does not end"),
     ],
@@ -69,10 +74,21 @@ def test_a_commit_by_a_refused_request_is_allowed_and_not_hidden(use: str, rule:
 
 
 @pytest.mark.parametrize(
-    "name", ["refused-chunk", "restart-between-chunks", "candidates-take-turns"]
+    "name",
+    [
+        "refused-chunk",
+        "refused-chunk-after-a-backoff",
+        "restart-between-chunks",
+        "candidates-take-turns",
+    ],
 )
 def test_an_odd_but_correct_run_is_not_reported(name: str) -> None:
     assert report_on("openraft", "conform", "replay", RUNS / f"{name}.txt")["finding"] is None
+
+
+def test_a_saved_run_still_finds_the_reply_of_term_0() -> None:
+    run = RUNS / "restart-between-chunks.txt"
+    assert report_on("openraft", "schedule", run)["verdict"] == "played"
 
 
 @pytest.mark.parametrize(
@@ -81,6 +97,7 @@ def test_an_odd_but_correct_run_is_not_reported(name: str) -> None:
         "snapshot-confirms-a-read",
         "transfer-fails-with-pre-votes",
         "heartbeat-before-stepping-down",
+        "shutdown-ends-add-learner",
         "pipeline-out-of-order",
         "removed-server-wins-late",
         "restored-leader-reuses-an-index",
@@ -90,8 +107,16 @@ def test_a_correct_run_of_the_newer_api_is_not_reported(name: str) -> None:
     assert report_on(NEWER, "conform", "replay", RUNS / f"{name}.txt")["verdict"] == "played"
 
 
-def test_save_committed_prevents_the_stale_read() -> None:
-    report = report_on("openraft", "schedule", "read-after-restart", "--option=save_committed=true")
+def test_a_learner_campaigns_on_a_transfer() -> None:
+    done = run_on(NEWER, "conform", "replay", "learner-takes-over")
+    assert "violates: CAMPAIGN-MEMBER" in done.stdout, done.stderr
+
+
+@pytest.mark.parametrize("variant", ["", "-deposed", "-and-election"])
+def test_save_committed_prevents_the_stale_read(variant: str) -> None:
+    report = report_on(
+        "openraft", "schedule", f"read-after-restart{variant}", "--option=save_committed=true"
+    )
     assert report["verdict"] == "played"
 
 

@@ -18,6 +18,7 @@ from model_check.oracle.foreign.signatures import signatures_of
 from tests.support.libraries import LIBRARIES, adapter_command, played_on, require_tools
 
 FAULTS = tomllib.loads((LIBRARIES / "openraft" / "faults.toml").read_text("utf-8"))
+DELAYS = tomllib.loads((LIBRARIES / "openraft" / "delays.toml").read_text("utf-8"))
 VARIABLE = "OPENRAFT_FAULT"
 ELECTION = """\
 servers 4
@@ -36,10 +37,11 @@ settle
 def faulty(tmp_path_factory: pytest.TempPathFactory) -> Path:
     require_tools("openraft")
     files = dict(release_files("openraft", "0.10.2"))
-    for name, fault in FAULTS.items():
+    delays = ((name, edit) for name, edits in DELAYS.items() for edit in edits)
+    for name, fault in (*FAULTS.items(), *delays):
         is_chosen = f'std::env::var("{VARIABLE}").is_ok_and(|it| it == "{name}")'
         lines, at = files[fault["file"]].split(b"\n"), fault["line"] - 1
-        lines[at] = fault["code"].replace("FAULT", is_chosen).encode() + lines[at]
+        lines[at] = fault["code"].replace("FAULT", is_chosen).encode() + b" " + lines[at]
         files[fault["file"]] = b"\n".join(lines)
     mirror(files, source := tmp_path_factory.mktemp("openraft"))
     adapter_command("openraft", source)  # a failed build is not tried again for each fault
@@ -58,6 +60,16 @@ def test_a_promise_is_reported_only_with_its_fault(
     checker = replay.setup.checker(replay.hidden)
     found = [it for each in replay.findings for it in signatures_of(each, checker).of_finding]
     assert any(promise in f"{it.violates} {it.key}" for it in found), found
+
+
+@pytest.mark.parametrize("delay", DELAYS)
+def test_a_harmless_delay_breaks_no_promise(
+    delay: str, faulty: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    run = tmp_path / "run.txt"
+    run.write_text(ELECTION + "request 1 v1 to v5\nsettle\ncustom 1 timers\nheal")
+    monkeypatch.setenv(VARIABLE, delay)
+    assert played_on("openraft", run, faulty).verdict == "played"
 
 
 def test_each_promise_has_a_fault() -> None:

@@ -65,27 +65,33 @@ pub fn custom(node: &mut Node, name: &str, server: Id, like: Option<Event>) {
     match (name, like) {
         ("Raft.run", _) => {
             node.is_running = true;
-            node.attempt(release::run)
+            node.attempt(release::run);
         }
         ("trigger.transfer_leader", _) => {
             if node.leads() {
                 node.host.get().transfer_from = Some(*node.core.vote_ref());
             }
-            node.attempt(|raft| async move { raft.trigger().transfer_leader(server).await.is_ok() })
+            node.attempt(
+                |raft| async move { raft.trigger().transfer_leader(server).await.is_ok() },
+            );
         }
-        ("trigger.allow_next_revert", _) => node.attempt(|raft| async move {
-            raft.trigger().allow_next_revert(&server, true).await.is_ok()
-        }),
-        ("trigger.refresh_server_state", _) => node.attempt(|raft| async move {
-            raft.trigger().refresh_server_state(None, None).await.is_ok()
-        }),
+        ("trigger.allow_next_revert", _) => {
+            node.attempt(|raft| async move {
+                raft.trigger().allow_next_revert(&server, true).await.is_ok()
+            });
+        }
+        ("trigger.refresh_server_state", _) => {
+            node.attempt(|raft| async move {
+                raft.trigger().refresh_server_state(None, None).await.is_ok()
+            });
+        }
         ("client_write_many", Some(Event::Propose { command })) => {
-            node.attempt(|raft| release::write_many(raft, [command.clone(), command + "+1"]))
+            node.attempt(|raft| release::write_many(raft, [command.clone(), command + "+1"]));
         }
-        ("inspect", _) => return inspect(node),
-        ("change_membership_if", _) => return fail_preconditions(node),
-        _ => None, // no transfer has expired
-    };
+        ("inspect", _) => inspect(node),
+        ("change_membership_if", _) => fail_preconditions(node),
+        _ => {} // no transfer has expired
+    }
 }
 
 /// Compares the progress watchers with the storage, and calls the state machine's task.

@@ -10,8 +10,6 @@ use tokio::sync::{mpsc, Mutex, MutexGuard};
 
 /// The time that passes whenever openraft reads the clock. It orders reads and heartbeats by time.
 pub const CLOCK_STEP: Duration = Duration::from_nanos(1);
-/// The pause in which openraft collects completed writes. It is skipped.
-const BATCHING: Duration = Duration::from_micros(1);
 
 #[derive(Debug)]
 pub struct SteppedRuntime;
@@ -25,10 +23,18 @@ impl AsyncRuntime for SteppedRuntime {
     type Mutex<T: 'static> = Own<Mutex<T>>;
 
     fn sleep_until(deadline: Instant) -> Sleep {
-        if deadline - Instant::now() <= BATCHING {
-            return async {}.boxed_local();
+        if deadline - Instant::now() <= runtime::SHORT_TIME {
+            return async {}.boxed_local(); // such as the pause that collects completed writes
         }
         runtime::sleep_until(deadline)
+    }
+
+    /// Skips the pause in which the main task collects requests: none arrives before the next event.
+    async fn mpsc_recv_deadline<T>(
+        receiver: &mut Own<mpsc::Receiver<T>>,
+        _: Instant,
+    ) -> Result<T, TryRecvError> {
+        rt::MpscReceiver::try_recv(receiver)
     }
 
     fn new(_threads: usize) -> Self {
