@@ -58,15 +58,25 @@ class NearbySearch:
         """The `_progress` of each move's server after that move."""
         self.work: list[list[RunMove[Any]]] = []
         """The writes and applies that wait at each move's server after that move."""
-        self.earliest = 0
-        """The first position at which the base's violation counts: an earlier one may only
-        correspond to an earlier violation in the run."""
+        self._earlier: list[int] = []
+        """The positions of the earlier violations in the run that are like the occurrence."""
         run, last = listing_run(changed, occurrence.checked), len(occurrence.moves) - 1
         for position, move in enumerate(occurrence.moves):
-            if any(map(occurrence.is_like, violations_by(run, [move]))):
-                self.earliest = last if position < last else self.earliest
+            is_like = any(map(occurrence.is_like, violations_by(run, [move])))
+            if is_like and position < last and self.is_in_place(move.node):
+                self._earlier.append(position)
             self.progress.append(_progress(run, move.node))
             self.work.append([*run.work_left([move.node])])
+
+    def is_in_place(self, node: NodeId) -> bool:
+        """Return whether a violation at ``node`` can correspond to the occurrence."""
+        return not self.occurrence.is_of_one_server or node == self.occurrence.moves[-1].node
+
+    def corresponds(self, position: int, count: int) -> bool:
+        """Return whether the base's ``count``-th such violation, at this position of the run, is
+        the occurrence rather than an earlier violation. The change may have delayed it."""
+        is_further = count > len(self._earlier) and position > max(self._earlier, default=-1)
+        return is_further or position == len(self.occurrence.moves) - 1
 
     def finds(self, base: Servers[Any], steps: int, *, is_literal: bool) -> bool:
         """Return whether the base shows the violation within about ``steps`` steps."""
@@ -92,7 +102,7 @@ class _VariedReplay(TolerantReplay):
         self._most = INSERTIONS[number % len(INSERTIONS)]
         self._noise = number % 3 / (len(search.occurrence.moves) + 1)
         """The probability, at each move, of a variation for which no state gives a reason."""
-        self._position, self._is_found = 0, False
+        self._position, self._violations, self._is_found = 0, 0, False
 
     def shows_violation(self) -> bool:
         occurrence = self.occurrence
@@ -166,10 +176,9 @@ class _VariedReplay(TolerantReplay):
 
     def _note(self, node: NodeId, found: list[Signature]) -> None:
         """Record whether a step of ``node`` with these violations is the one that is sought."""
-        occurrence = self.occurrence
-        is_elsewhere = occurrence.is_of_one_server and node != occurrence.moves[-1].node
-        if not is_elsewhere and self._position >= self._search.earliest:
-            self._is_found |= any(map(self._is_same, found))
+        if self._search.is_in_place(node) and any(map(self._is_same, found)):
+            self._violations += 1
+            self._is_found |= self._search.corresponds(self._position, self._violations)
 
     def _is_same(self, found: Signature) -> bool:
         """Whether ``found`` is like the occurrence, and has no rare condition that this lacks."""
