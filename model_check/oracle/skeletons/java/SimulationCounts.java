@@ -32,7 +32,7 @@ final class SimulationCounts extends SimulationHashes {
   long steps;
   private final Map<Long, Context> contexts = new HashMap<>();
   private final Map<Long, Kind> kinds = new HashMap<>();
-  /** A cache by the high bits of a key. Each step looks up some twenty kinds, mostly common ones. */
+  /** A cache by the high bits of a key. A step looks up some twenty kinds, mostly common ones. */
   private final Kind[] recent = new Kind[1 << RECENT_BITS];
 
   /** Counts an outcome in a context, and returns their kind. */

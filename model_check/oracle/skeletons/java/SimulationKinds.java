@@ -150,8 +150,8 @@ final class SimulationKinds extends SimulationHashes {
     boolean isOwn = m.entry.term() == 0 || now.holds(m.entry);
     for (int i = 0; i < m.entries.size(); i++) {
       Protocol.Entry sent = m.entries.get(i), own = now.entryAt(index + i + 1);
-      isOwn &= index + i < now.snapshot.index()
-          || own != null && own.term() == sent.term() && text(own.command()) == text(sent.command());
+      isOwn &= index + i < now.snapshot.index() || own != null
+          && own.term() == sent.term() && text(own.command()) == text(sent.command());
     }
     observe(step, "content", m.kind, bits(now.leads, isOwn, index > now.last.index(),
         m.commit > now.commit, m.entry.term() == 0 && index > 0));
