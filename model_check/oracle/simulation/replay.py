@@ -23,7 +23,7 @@ from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.simulation.requests import TRACED
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.messages import ForeignMessage
-from model_check.raft.custom_events import custom_event
+from model_check.raft.custom_events import CustomEvent, custom_event
 from raft_ref.event_kinds import EnvironmentEvent
 
 _MOVES = msgspec.json.Decoder(list[SimulatedMove])
@@ -111,6 +111,7 @@ def _event(part: RepeatedEvent, run: Run[ForeignMessage]) -> EnvironmentEvent:
     if not isinstance(part, CustomAgain):
         return within_cluster(REPEATED_EVENTS.event(part), len(run.nodes))
     declared = cast(AdapterServers, run.servers).reader.custom
-    kind, like = declared.events.get(part.name), None if part.like is UNSET else part.like
+    kind = declared.events.get(part.name)
+    like = None if part.like is UNSET else _event(part.like, run)
     argument = part.argument if kind and kind.argument else None
-    return declared.declared(custom_event(part.name, argument, like and _event(like, run)))
+    return declared.declared(cast(CustomEvent, custom_event(part.name, argument, like)))
