@@ -45,7 +45,7 @@ LARGE_RUN_MOVES = 150
 LARGE_RUN_BUDGET = 10_000
 """The number of replayed moves after which shortening is given up if the run is still large."""
 
-_Order: TypeAlias = Callable[["_Shortener[Any]"], None]
+_RemovalOrder: TypeAlias = Callable[["_Shortener[Any]"], None]
 """A method that tries removals in some order."""
 
 
@@ -64,7 +64,7 @@ def shortened_within(
 ) -> tuple[Run[MessageT], bool]:
     """`shortened` with the simplest settings, too, and whether that was completed. If it
     ``is_hasty``, it omits the attempts that seldom succeed, so the run may stay a little longer."""
-    order: _Order = _Shortener.hastily if is_hasty else _Shortener.coarse_to_fine
+    order: _RemovalOrder = _Shortener.hastily if is_hasty else _Shortener.coarse_to_fine
     run, is_minimal = _with_same_settings(run, deadline, order)
     while not deadline.ended:
         simpler = _with_simplest_settings(run, deadline)
@@ -101,7 +101,7 @@ def _repeated(
 
 
 def _with_same_settings(
-    run: Run[MessageT], deadline: Deadline, order: _Order
+    run: Run[MessageT], deadline: Deadline, order: _RemovalOrder
 ) -> tuple[Run[MessageT], bool]:
     """``run`` at its lowest age after the removals of ``order``, and whether all were tried."""
     younger = AgeReduction[MessageT](deadline.check)
@@ -118,7 +118,7 @@ def _with_same_settings(
 
 
 def _with_fewest_moves(
-    run: Run[MessageT], deadline: Deadline, order: _Order
+    run: Run[MessageT], deadline: Deadline, order: _RemovalOrder
 ) -> tuple[Run[MessageT], bool]:
     """As `_with_same_settings`, at the same age. Cached steps are tried first."""
     if (cached := _shortened_with_cache(run, deadline, order)) is None:
@@ -132,7 +132,7 @@ def _with_fewest_moves(
 
 
 def _shortened_with_cache(
-    run: Run[MessageT], deadline: Deadline, order: _Order
+    run: Run[MessageT], deadline: Deadline, order: _RemovalOrder
 ) -> tuple[Run[MessageT], bool] | None:
     """Shorten ``run`` on servers that cache steps by the fingerprint of a state. None if there is
     no such cache, or if the real servers do not reproduce the result."""
@@ -173,7 +173,7 @@ class _Shortener(Generic[MessageT]):
             self._before_move, trusts_fingerprints=trusts_fingerprints
         )
 
-    def result(self, order: _Order) -> tuple[Run[MessageT], bool]:
+    def result(self, order: _RemovalOrder) -> tuple[Run[MessageT], bool]:
         """The run after the removals of ``order``, and whether all were tried."""
 
         def begin(shortening: Shortening[Run[MessageT]]) -> None:
