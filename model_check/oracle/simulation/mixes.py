@@ -40,6 +40,7 @@ _ISOLATE, _COMMIT = _at_once("isolate"), _settled("propose")
 _REJOIN = _at_once("connect") + _begun("heartbeat_timeout", "leader")
 _REPLACE = _settled("elect", "other")
 _SNAPSHOT = _COMMIT + _settled("compact") + _REJOIN
+_CHANGE = _at_once("choose", "other") + _settled("change") + _settled("heartbeat_timeout")
 _CAUGHT_UP = _FOLLOWER + _ISOLATE + _SNAPSHOT + _settled("heartbeat_timeout")
 
 SCRIPTS: Mapping[SimulationScript, float] = {
@@ -97,9 +98,11 @@ SCRIPTS: Mapping[SimulationScript, float] = {
     # A leader changes its own membership, and a server misses several changes.
     _LEADER + _begun("change") + _FOLLOWER + _begun("transfer", "leader"): 0.5,
     _FOLLOWER + _ISOLATE + (_at_once("choose", "other") + _settled("change")) * 2: 0.5,
+    # A transfer overlaps the second half of a joint change (§6).
+    _begun("change", "leader") + _at_once("change", "leader") + _settled("transfer"): 1,
     # A server that is cut off campaigns in vain, and gets ahead in terms (dissertation §9.6).
     _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3: 0.3,
-    _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3 + _settled("change") + _REPLACE: 0.5,
+    _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3 + _CHANGE + _REPLACE: 1.5,
     # A leader is replaced, perhaps with entries that conflict with the next leader's (§5.3).
     _LEADER + _ISOLATE + _REPLACE: 0.7,
     **{

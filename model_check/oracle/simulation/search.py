@@ -36,9 +36,9 @@ VERY_SURPRISING = 1e4
 """The surprise above which a run does not wait."""
 WEIGHTS = {
     **dict.fromkeys(("effect", "answer", "log"), 1.0),
-    **dict.fromkeys(("term", "durability", "receiver"), 5.0),
+    **dict.fromkeys(("term", "durability"), 5.0),
     **dict.fromkeys(("content", "campaign", "change", "apply", "members"), 100.0),
-    **dict.fromkeys(("election", "commit", "transfer"), 300.0),
+    **dict.fromkeys(("election", "commit", "transfer", "receiver"), 300.0),
     **dict.fromkeys(("read", "truncation", "restart", "restore"), 3000.0),
 }
 """The factor on the surprise in each family of contexts. The first families have thousands of
