@@ -3,7 +3,7 @@
 import pytest
 
 from model_check.libraries.catalogue import choose, libraries
-from model_check.libraries.known_bugs import known_bugs_of, matching_bugs
+from model_check.libraries.known_bugs import known_bugs_of, matching_bugs, without_consequences
 from model_check.oracle.foreign.signatures import signatures_of
 from tests.support.edits import TextEdit, edited_release
 from tests.support.libraries import played_on, report_on
@@ -48,8 +48,9 @@ def test_the_schedule_of_a_known_bug_gets_its_name(release, name):
     result = played_on(release, name).replay
     (finding,), settings = result.findings, result.run.initial[0].settings
     values = settings.values if settings else ()
-    signatures = signatures_of(finding, result.setup.checker(result.hidden)).of_finding
+    run = signatures_of(finding, result.setup.checker(result.hidden))
     bugs = [bug for bug in known_bugs_of(choice.library) if choice.version in bug.versions]
+    signatures = without_consequences(bugs, run, values)
     matches = {bug.name: bug for bug in matching_bugs(bugs, [(it, values) for it in signatures])}
     assert name in matches
     declared = {setting.name or setting.option for setting in values}

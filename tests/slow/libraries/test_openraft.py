@@ -35,11 +35,13 @@ def test_the_adapter_passes_its_self_test(library: str, off: tuple[str, ...]) ->
         ("purge-loses-the-members", "violates: MEMBERS-LATEST"),
         ("purge-and-old-entries", "appends entry 2 where entry 4 is due"),
         ("purge-and-next-commit", "try to get log at index 2"),
+        ("purge-revives-old-members", "violates: LeaderCompleteness"),
         ("purge-moves-back", "entry 4 stays"),
         ("read-after-restart", "violates: LinearizableReads"),
         ("read-after-restart-deposed", "READ-LEADER"),
         ("read-after-restart-and-election", "READ-OWN-TERM"),
         ("removed-leader-restarts", "violates: Progress"),
+        ("replaced-task-skips-entries", "violates: LogMatching"),
         ("write-behind-a-snapshot", "client_write(v7) does not end"),
     ],
 )
