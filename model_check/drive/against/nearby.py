@@ -2,7 +2,8 @@
 
 A change of timing or batching opens other ways to an old bug: the base may need one more round
 trip, heartbeat or write to get as far. So each try takes the run's moves, and inserts such moves
-where a message is missing or a server lags behind its state in the run.
+where a message is missing or a server lags behind its state in the run. If the base is the faster
+build, a delivery may take its server beyond that state. Later tries may lose such a message.
 
 The search must not wander off to an old bug that merely breaks the same rule. So it adds no
 request, election timeout, crash or duplicate, and the violation must be at the same server.
@@ -58,6 +59,8 @@ class NearbySearch:
         """The `_progress` of each move's server after that move."""
         self.work: list[list[RunMove[Any]]] = []
         """The writes and applies that wait at each move's server after that move."""
+        self.overtaking: set[int] = set()
+        """The positions of the deliveries by which a try has got ahead of the run."""
         self._earlier: list[int] = []
         """The positions of the earlier violations in the run that are like the occurrence."""
         run, last = listing_run(changed, occurrence.checked), len(occurrence.moves) - 1
@@ -136,7 +139,7 @@ class _VariedReplay(TolerantReplay):
         chosen = self.counterpart(move)
         if self._delivers and move.sent_message and chance.random() < self._noise:
             chosen = chance.choice([None, *map(delivery_of, self.candidates(move.sent_message))])
-        self._note(move.node, self.take(position, chosen))
+        self._take_or_lose(move, chosen)
         if chance.random() < 0.9:
             self._insert(nodes, has_caught_up)
         for _ in range(self._most if chance.random() < 0.8 else 0):
@@ -144,6 +147,18 @@ class _VariedReplay(TolerantReplay):
             if not (late := [work for work in run.work_left([move.node]) if work not in waiting]):
                 break
             self._note(move.node, violations_by(run, late[:1]))
+
+    def _take_or_lose(self, move: RunMove[Any], chosen: RunMove[Any] | None) -> None:
+        """Take the ``chosen`` counterpart of ``move``; but perhaps not if it gets too far."""
+        run, search, position = self.run, self._search, self._position
+        if position in search.overtaking and self._chance.random() < 0.5:
+            chosen = None
+        before = _progress(run, move.node)
+        self._note(move.node, self.take(position, chosen))
+        steps = zip(before, search.progress[position], _progress(run, move.node), strict=True)
+        may_lose = self._delivers and move.sent_message
+        if may_lose and any(old <= wanted < new for old, wanted, new in steps):
+            search.overtaking.add(position)
 
     def _ends_of(self, move: RunMove[Any]) -> Collection[NodeId]:
         """Draw the servers among which moves are inserted: mostly those that ``move`` involves."""

@@ -1,0 +1,74 @@
+"""``--against`` on changes that only slow a library down on its way to an old bug."""
+
+from contextlib import closing, contextmanager
+
+from model_check.bench.real_bugs.corpus import files_with_bug, select_bugs
+from model_check.cli.options.library import first_profile, library_adapter
+from model_check.cli.schedule import play_schedule, read_schedule, scheduled_setup
+from model_check.drive.against.nearby import NearbySearch
+from model_check.drive.against.replay import Occurrence, TolerantReplay, listing_run, violations_by
+from model_check.drive.run import Run, RunMove
+from model_check.libraries.build import built
+from model_check.libraries.catalogue import choose
+from model_check.libraries.checkout import mirror
+from model_check.libraries.release import release_files
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.against import AdapterBuild
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from raft_ref import ReadRequest
+from raft_ref.disk import WriteCompleted
+from tests.support.libraries import LIBRARIES
+
+
+@contextmanager
+def played(choice, release, path, ignored=frozenset()):
+    """Gives the run of a schedule up to its first finding, and the servers of the release."""
+    adapter = library_adapter(choice, Adapter(command=(), servers=3, step_timeout=30))
+    space, schedule = (
+        Setup(bounds=Bounds(), rules=True, ignored=ignored),
+        read_schedule(LIBRARIES / path),
+    )
+    setup = scheduled_setup(
+        schedule, ForeignSetup(adapter=adapter, space=space, profile=first_profile(None, choice))
+    )
+    first = play_schedule(setup, schedule=schedule).replay.findings[0]
+    build = AdapterBuild(tuple(built(choose(f"{choice.library.name}@{release}"))))
+    with closing(AdapterServers(setup)) as changed, closing(build):
+        yield Run.of(changed, [moment.action for moment in first.run.moments]), build.like(changed)
+
+
+def assert_only_a_similar_run_shows(rule, run, base):
+    *_, signature = (
+        found
+        for found in violations_by(listing_run(run.servers), run.moves)
+        if found.violates == rule
+    )
+    occurrence = Occurrence(run.servers, run.moves, signature)
+    assert TolerantReplay(occurrence, run.servers, lambda: None).shows_violation()
+    assert not TolerantReplay(occurrence, base, lambda: None).shows_violation()
+    assert NearbySearch(occurrence, run.servers, lambda: None).finds(base, 600, is_literal=False)
+
+
+def test_a_second_occurrence_that_the_base_has_one_step_earlier_is_old(tmp_path):
+    ((library, bug),) = select_bugs(["0675f3d"])
+    mirror(files_with_bug(library, bug), tmp_path)
+    schedule = "etcd_raft/two-unconfirmed-reads.txt"
+    with played(choose(library, tmp_path), bug.release, schedule) as (run, base):
+        run.take(RunMove(1, ReadRequest(1)))
+        run.take(RunMove(1, WriteCompleted()))
+        assert_only_a_similar_run_shows("READ-CONFIRMED", run, base)
+
+
+def test_a_bug_that_the_base_avoids_only_by_being_faster_is_old(tmp_path):
+    files, name = release_files("openraft", "0.9.26"), "src/progress/entry/mod.rs"
+    short = b"let max_entries = if matching_next < self.searching_end { 1 } else { max_entries };"
+    mirror(
+        {**files, name: files[name].replace(b"let end = ", short + b"\n        let end = ", 1)},
+        tmp_path,
+    )
+    schedule, earlier = "openraft/change-after-a-short-probe.txt", frozenset({"APPEND-LEADER"})
+    with played(choose("openraft", tmp_path), "0.9.26", schedule, earlier) as (run, base):
+        assert_only_a_similar_run_shows("MEMBERS-ADJACENT", run, base)
