@@ -86,6 +86,9 @@ type volatile struct {
 	monitor   monitor
 	// wasRemoved is whether this node has applied its own removal.
 	wasRemoved bool
+	// awaitsNewLeader is whether a Node has had the same leader since then, and so takes no proposal.
+	// Only the fingerprint reads it: the Node keeps this in a local variable of its loop.
+	awaitsNewLeader bool
 	// annotations has an element for each message that the node has queued for its next Ready.
 	annotations []annotation
 	// beforeRace is stable before a compaction within a call, which may have sent discarded entries.

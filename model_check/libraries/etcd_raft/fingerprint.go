@@ -23,7 +23,7 @@ var unhashed = map[string]bool{
 	// These are in the State or elsewhere. A waiting message counts once, or each repeated request
 	// would lead to a new state while the disk is busy.
 	"raftLog.storage": true, "Ready.Messages": true, "write.messages": true, "volatile.stable": true,
-	"raft.msgs": true, "raft.msgsAfterAppend": true, "volatile.node": true, "volatile.current": true,
+	"write.responses": true, "raft.msgs": true, "raft.msgsAfterAppend": true, "volatile.node": true, "volatile.current": true,
 	// These only serve checks, and would tell apart states that behave alike.
 	"write.checksum": true, "monitor.handedOut": true, "monitor.lastSent": true, "monitor.lastSentSum": true,
 }
@@ -34,9 +34,18 @@ var scratch []byte
 // Fingerprint returns the encoding of the server, and of the queued responses to itself.
 func (s *server) Fingerprint() string {
 	scratch = appendValue(scratch[:0], reflect.ValueOf(s))
+	for _, w := range s.writes {
+		scratch = s.appendResponses(scratch, w.responses)
+	}
+	return string(s.appendResponses(scratch, s.unsentResponses()))
+}
+
+// appendResponses encodes whether there are responses, and those for this server. Responses move from
+// the node to a write, so both must count alike, or equal fingerprints would have unequal successors.
+func (s *server) appendResponses(out []byte, responses []pbMessage) []byte {
 	isForOther := func(m pbMessage) bool { return get(m.To) != s.config.ID }
-	toSelf := slices.DeleteFunc(slices.Clone(s.unsentResponses()), isForOther)
-	return string(appendValue(scratch, reflect.ValueOf(toSelf)))
+	out = append(out, byte(min(len(responses), 1)))
+	return appendValue(out, reflect.ValueOf(slices.DeleteFunc(slices.Clone(responses), isForOther)))
 }
 
 // encoding returns the encoding of any value.

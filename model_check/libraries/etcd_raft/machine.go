@@ -59,7 +59,9 @@ func (s *server) applyChange(change pb.ConfChangeI) {
 	}
 	wasMember := s.tracker().Progress[s.config.ID] != nil
 	s.do(call{kind: callApplyChange}, func() { s.machine.conf = s.node.ApplyConfChange(change) })
-	s.wasRemoved = s.wasRemoved || wasMember && s.tracker().Progress[s.config.ID] == nil
+	if wasMember && s.tracker().Progress[s.config.ID] == nil {
+		s.wasRemoved, s.awaitsNewLeader = true, s.usesNode
+	}
 	if s.leads() && slices.Equal(sorted(s.machine.conf.Voters, s.machine.conf.VotersOutgoing), []uint64{s.config.ID}) {
 		s.giveUpUnconfirmed()
 	}

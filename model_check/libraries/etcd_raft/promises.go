@@ -217,6 +217,7 @@ func from[T any](items []T, index int) []T { return items[min(index, len(items))
 // refreshView reads the node's state into s.current.
 func (s *server) refreshView() {
 	status, tracked := s.raw.BasicStatus(), s.tracker().Progress
+	s.awaitsNewLeader = s.awaitsNewLeader && status.Lead == s.current.Lead
 	s.current = view{hardState: hardStateOf(status.HardState), SoftState: status.SoftState, applied: status.Applied,
 		transferee: status.LeadTransferee, members: make([]member, slices.Max(s.nodes)+1)}
 	s.current.first, s.current.last = s.logBounds()

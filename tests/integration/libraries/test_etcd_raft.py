@@ -9,7 +9,12 @@ import pytest
 
 from model_check.libraries.catalogue import choose
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.observed import Arrival
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.wire.messages import message_in
+from model_check.raft.custom_events import custom_event
+from raft_ref import ElectionTimeout
+from raft_ref.disk import WriteCompleted
 from tests.support.libraries import LIBRARIES, adapter_command, project, report_on, run_on
 
 NEW, OLD = "etcd-raft@3.7.0", "etcd-raft@3.6.0"
@@ -35,6 +40,20 @@ def refusal_of(**options: str) -> str:
 def test_the_adapter_passes_its_self_test(library: str, off: str) -> None:
     done = run_on(library, "adapter", "test", *(f"--option={name}=false" for name in off.split()))
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_equal_fingerprints_stay_equal_when_repeated_responses_move_to_a_write() -> None:
+    options = ("settings", "default"), ("async_storage_writes", "true"), ("slow_disk", "true")
+    adapter = Adapter(command=adapter_command(NEW), servers=2, options=options, step_timeout=30)
+    fingerprints = []
+    for copies in (1, 2):
+        with closing(adapter.start()) as cluster:
+            (campaign,) = cluster.perform(1, [ElectionTimeout()], from_start=False)
+            requests = [Arrival(message_in(campaign.messages[0]))] * copies
+            events = [custom_event("Ready.late"), *requests, WriteCompleted()]
+            *_, waiting, writing = cluster.perform(2, events, from_start=False)
+        fingerprints.append((waiting.fingerprint, writing.fingerprint))
+    assert fingerprints[0] == fingerprints[1]
 
 
 def test_a_joint_configuration_is_left_with_either_transition() -> None:
