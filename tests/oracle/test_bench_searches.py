@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 from jsonschema import Draft202012Validator
+from msgspec.structs import replace
 
 from model_check.bench.searches import clock
 from model_check.bench.searches.comparison import compare_trials
@@ -43,6 +44,15 @@ def trials(bug, without, simulated):
         for simulates, times in ((False, without), (True, simulated))
         for seed, time in enumerate(times)
     ]
+
+
+@pytest.mark.parametrize("failing", [1, 3])
+def test_a_seed_on_which_the_adapter_fails_counts_for_neither_plan(failing):
+    results = trials("a", [4, None], [2, 9]) + trials("b", [4, 8], [1, 3])
+    results[failing] = replace(results[failing], failures=["not deterministic"])
+    comparison = compare_trials(results, 100)
+    assert [(bug.seconds_without, bug.seconds_with) for bug in comparison.bugs] == [(4, 2), (6, 2)]
+    assert "The adapter failed in 1 trial." in " ".join(conclusions(comparison, 100))
 
 
 def test_a_library_stands_for_its_release_and_its_corpus():

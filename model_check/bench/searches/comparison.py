@@ -47,11 +47,16 @@ class SearchComparison(ReportPart, frozen=True, kw_only=True):
 
 
 def compare_trials(trials: Sequence[TrialResult], limit: float) -> SearchComparison:
-    """Return the comparison of ``trials``, which have both plans for each bug and seed."""
+    """Return the comparison of ``trials``, which have both plans for each bug and seed.
+
+    A failure of the adapter cuts a search short, so that seed of that build counts for no plan.
+    """
+    failed = {(it.release, bug, it.seed) for it in trials if it.failures for bug in it.found_after}
     times = defaultdict[tuple[str, str], list[dict[int, float | None]]](lambda: [{}, {}])
     for trial in trials:
         for bug, seconds in trial.found_after.items():
-            times[trial.release, bug][trial.simulates][trial.seed] = seconds
+            if (trial.release, bug, trial.seed) not in failed:
+                times[trial.release, bug][trial.simulates][trial.seed] = seconds
     bugs = [_bug_times(*key, plain, simulated, limit) for key, (plain, simulated) in times.items()]
     ratios = [bug.slow_ratio for bug in bugs if bug.slow_ratio is not None]
     return SearchComparison(

@@ -60,6 +60,11 @@ def conclusions(comparison: SearchComparison, limit: float) -> Iterator[str]:
         "order, up to a bug's first checked violation, without shortening. The times include the "
         f"adapter's. A miss counts as {limit:g} s."
     )
+    if failed := sum(bool(trial.failures) for trial in comparison.trials):
+        yield (
+            f"The adapter failed in {count(failed, 'trial')}. For the bugs of such a trial, its "
+            "seed counts for neither plan."
+        )
     slow = f"over {SLOW_SECONDS} s without simulation on the other seeds"
     if comparison.slow_ratio is None:
         yield f"No bug was measured at {slow}."
