@@ -38,7 +38,8 @@ POLL = 0.2
 """Seconds to wait for a worker before checking the deadline and the compiler again."""
 RUNGS_AFTER_HARMLESS = 3
 """With ``stop_at_first``, the number of random searches to complete, counted from a finding that
-risks no data. A worse bug may first show in such a harmless way. One simulation is enough."""
+risks no data. A worse bug may first show in such a harmless way. One simulation of three or
+more servers is enough."""
 CONSEQUENCE_SHARE = 0.3
 """The last share of the time budget, which is reserved for finding the consequences of findings if
 the remaining rungs would not fit."""
@@ -110,7 +111,7 @@ def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
     since = itertools.dropwhile(lambda result: not result.findings, so_far.results)
     rungs = [result.rung for result in since if result.rung.steps]
     is_searched = len(rungs) >= RUNGS_AFTER_HARMLESS or any(
-        rung.simulation_seconds for rung in rungs
+        rung.simulation_seconds and rung.bounds.servers > 2 for rung in rungs
     )
     return is_searched or not all(finding.is_safe for finding in so_far.rung_findings)
 

@@ -130,12 +130,14 @@ def guided(kind: SubjectKind) -> Iterator[Rung]:
 
 _SIMULATED_SHAPES = (3, None), (5, 3), (3, 2), (4, 3), (5, None), (2, None), (3, None), (4, None)
 _SIMULATIONS: Mapping[Depth, tuple[int, float, int]] = {
-    "quick": (3, 9, 7_000),
+    "quick": (3, 8, 7_000),
     "standard": (5, 16, 14_000),
     "deep": (16, 100, 60_000),
 }
 """For each ``--depth``: the number of searches that it adds, and the seconds of simulation and the
 replayed steps of each. They are few and long, since each learns anew which steps are common."""
+_FIRST_SIMULATION: tuple[tuple[Depth, float, int], tuple[int, int]] = ("quick", 2, 2_500), (2, 1)
+"""A brief search on two servers. It meets most bugs in short runs, which are cheap to shorten."""
 _GUIDED_BESIDE_SIMULATIONS = 1, 3, 5, 7, 8, 9, 10, 12, 16, 17, 18, 20
 """The numbers of the guided searches that simulations do not replace. These check every step, have
 bursts, and keep each size of a cluster in the plan."""
@@ -150,9 +152,9 @@ def is_replaced_by_simulations(rung: Rung) -> bool:
 
 def simulations() -> Iterator[Rung]:
     """Yield the rungs in which an adapter takes random runs by itself."""
-    sizes = ((depth, size) for depth, size in _SIMULATIONS.items() for _ in range(size[0]))
-    for number, ((depth, (_, seconds, steps)), (servers, voters)) in enumerate(
-        zip(sizes, cycle(_SIMULATED_SHAPES)), start=1
+    sizes = [(depth, *size[1:]) for depth, size in _SIMULATIONS.items() for _ in range(size[0])]
+    for number, ((depth, seconds, steps), (servers, voters)) in enumerate(
+        (_FIRST_SIMULATION, *zip(sizes, cycle(_SIMULATED_SHAPES))), start=1
     ):
         yield Rung(
             f"simulated-{number}",

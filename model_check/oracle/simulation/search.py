@@ -70,6 +70,12 @@ class _WaitingRun(NamedTuple):
     returned: ReturnedRun
     servers: AdapterServers
 
+    @property
+    def priority(self) -> float:
+        """Its surprise. But a repeated stall does not wait: the adapter only guesses at stalls, so
+        the first run with its symptom may have recovered."""
+        return max(self.returned.surprise, 2 * VERY_SURPRISING if self.returned.heal else 0)
+
 
 class SimulationSearch(ContinuingSearch[ForeignMessage]):
     """Has ``servers`` simulate this many steps. The base class collects the violations."""
@@ -102,9 +108,7 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
             # A process that has ended has lost its other runs. The base class limits such waste.
             done += not waiting or waiting[-1].returned.surprise != TRACED
             while waiting:
-                if self.coverage.steps >= steps * _share(
-                    waiting[-1].returned.surprise, done / count
-                ):
+                if self.coverage.steps >= steps * _share(waiting[-1].priority, done / count):
                     break
                 yield self._replay(*waiting.pop())
 
@@ -139,7 +143,7 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         reply = self._requests.reply_to(request, servers)
         self.coverage.simulated_steps += reply.steps
         waiting += (_WaitingRun(returned, servers) for returned in reply.returned)
-        waiting.sort(key=lambda run: run.returned.surprise)
+        waiting.sort(key=lambda run: run.priority)
         del waiting[:-MOST_WAITING]
 
     def _replay(self, returned: ReturnedRun, servers: AdapterServers) -> Run[ForeignMessage]:
