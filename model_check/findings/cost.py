@@ -57,13 +57,12 @@ SAFETY_VIOLATIONS: Mapping[str, str] = {
 }
 """The consequence of each violation of safety, by the name of the property or rule."""
 
-CASCADING_VIOLATIONS = "ElectionSafety", "LeaderCompleteness", "StateMachineSafety"
+CASCADING_VIOLATIONS = "ElectionSafety", "LeaderCompleteness", "StateMachineSafety", "LogMatching"
 """The properties after whose violation correct servers break rules and fail, too. So later findings
 in such a run are not reported as separate bugs."""
 
 SPOILS_ANSWERS = (
     *CASCADING_VIOLATIONS,
-    "LogMatching",
     "LeaderAppendOnly",
     "CommitStability",
     "MonotonicTerm",
