@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from model_check.cli import known_bugs
+from model_check.cli.schedule import play_schedule, read_schedule
 from model_check.findings.cost import Cost
 from model_check.findings.harm import lesser_harm
 from model_check.kernel.deadline import Deadline
@@ -14,6 +15,8 @@ from model_check.ladder.verdict import PlanResult
 from model_check.libraries.catalogue import choose
 from model_check.oracle.foreign.finding import monitored_steps
 from model_check.oracle.foreign.signatures import signatures_of
+from spec.properties import PROPERTY_NAMES
+from spec.rules import RULES_BY_ID
 from tests.support.libraries import LIBRARIES, played_on
 
 
@@ -72,3 +75,14 @@ def test_a_majority_that_needs_a_member_in_a_later_term_has_the_same_symptom():
 )
 def test_a_symptom_after_a_change_of_role_or_a_restart_is_named(schedule, name):
     assert names_of(schedule) == [name]
+
+
+def test_a_breach_after_mismatched_logs_belongs_to_their_cause():
+    path = LIBRARIES / "raft_rs/consequences/commit-after-mismatched-logs.txt"
+    played = played_on("raft-rs", path).replay
+    others = frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {"COMMIT-CLAIMED"})
+    alone = replace(played.setup, space=replace(played.setup.space, ignored=others))
+    (found,) = play_schedule(alone, schedule=read_schedule(path)).replay.findings
+    signatures = signatures_of(found, played.setup.checker(played.hidden)).of_finding
+    assert found.violation.property == "COMMIT-CLAIMED"
+    assert {signature.violates for signature in signatures} == {"VOTE-REQUEST-DURABLE"}
