@@ -99,7 +99,8 @@ def test_a_sole_voter_may_take_a_snapshot_as_it_starts(slow_disk: str, tmp_path:
     assert played.verdict == "played", played.reason
 
 
-def test_the_fixed_settings_are_reduced_although_the_servers_differ() -> None:
+def test_the_fixed_settings_are_reduced_although_the_servers_differ(monkeypatch) -> None:
+    monkeypatch.setenv("RAFT_REF_VERBOSE", "0")  # --verbose shows the settings of the schedule
     done = run_on(NAME, "conform", "replay", "pre-votes-never-learn-the-term")
     assert "with default settings" in done.stdout
 
