@@ -89,7 +89,7 @@ def test_runs_are_legal_and_repeat(built, network):
 
 
 def test_no_timer_ends_before_a_lease(built, monkeypatch):
-    # These leases serve no read, and a violation would excuse impossible events.
+    # After a violation, a replay just ends at an illegal event. Here that must fail the test.
     monkeypatch.setattr("model_check.oracle.simulation.replay._has_violation", lambda _: False)
     assert searched(setup_of(built, "leases"), until=list).coverage.steps > 300
 

@@ -20,7 +20,7 @@ SUBJECTS = [*product(LEASES, [False, True]), ("microraft", False)]
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 @pytest.mark.parametrize(("library", "leases"), SUBJECTS)
 def test_runs_are_legal_and_repeat(library, network, leases, monkeypatch):
-    # The libraries' known bugs would excuse impossible events.
+    # After a known bug, a replay just ends at an illegal event. Here that must fail the test.
     monkeypatch.setattr("model_check.oracle.simulation.replay._has_violation", lambda _: False)
     monkeypatch.setattr("model_check.oracle.simulation.search.REQUEST_STEPS", 1000)
     command = adapter_command(library)
