@@ -64,6 +64,9 @@ func start(cluster Cluster) (Adapter, error) {
 		options["fault"] = os.Args[1]
 	}
 	adapter := Adapter{Name: "faulty", Reports: []string{"applied"}}
+	if options["answers"] != "" {
+		adapter.Reports = append(adapter.Reports, "answers", "redirect")
+	}
 	if fields, isGiven := options["declare"]; isGiven {
 		must(json.Unmarshal([]byte(fields), &adapter))
 	}
@@ -79,10 +82,12 @@ func start(cluster Cluster) (Adapter, error) {
 
 type faulty struct {
 	*Raft
-	isDeaf bool
+	isDeaf, hasTruncated bool
 }
 
-func (s *faulty) Fingerprint() string { return fmt.Sprint(s.isDeaf, s.Raft.Fingerprint()) }
+func (s *faulty) Fingerprint() string {
+	return fmt.Sprint(s.isDeaf, s.hasTruncated, s.Raft.Fingerprint())
+}
 
 func (s *faulty) Handle(event Event) Outputs {
 	fault := options["fault"]
@@ -95,7 +100,22 @@ func (s *faulty) Handle(event Event) Outputs {
 	last, term := s.lastIndex(), s.termAt(s.lastIndex())
 	out := s.Raft.Handle(event)
 	if s.termAt(last) != term { // a conflict has truncated the log, which the self-test does not reach
+		s.hasTruncated = true
 		s.strike(fault, &out)
+	}
+	if options["answers"] != "" && event.Type == "propose" {
+		out.Answers = []Answer{s.answer(fault, event.Command)}
+	}
+	if fault == "stops applying" && s.hasTruncated {
+		out.Applied = nil
+	}
+	if fault == "redirects to itself" && s.hasTruncated && event.Type == "propose" && s.role != "leader" {
+		out.Redirect = OptionalID(s.id)
+	}
+	if fault == "equal payloads" && event.Type == "election_timeout" {
+		for _, number := range []int{1, 2, 2} {
+			out.Messages = append(out.Messages, Message{s.id, s.peers[0], "Ping", Fields{"number": number}, "{}"})
+		}
 	}
 	if fault == "forgets its vote" && event.Type == "restart" {
 		s.vote = 0
@@ -109,10 +129,29 @@ func (s *faulty) Handle(event Event) Outputs {
 	return out
 }
 
+func (s *faulty) answer(fault, command string) Answer {
+	switch {
+	case s.role != "leader", fault == "wrong refusal" && s.hasTruncated:
+		return Answer{Command: command, Outcome: "refused"}
+	case fault == "wrong index" && s.hasTruncated:
+		return Answer{command, "accepted", s.lastIndex() + 1, s.term}
+	case fault == "early success":
+		return Answer{command, "committed", s.lastIndex(), 0}
+	}
+	return Answer{command, "accepted", s.lastIndex(), s.term}
+}
+
 func (s *faulty) strike(fault string, out *Outputs) {
 	switch {
 	case fault == "breach":
 		s.vote = 0
+	case fault == "changes a command" && s.commit > 0:
+		s.log[0].Command = new(string)
+	case fault == "impossible round":
+		round := float64(1 << 60)
+		out.Messages[0].Fields["round"] = &round
+	case fault == "wrong sender":
+		out.Messages[0].From = 77
 	case fault == "stall":
 		s.isDeaf = true
 	case fault == "crash", fault == "crash in simulations" && isSimulating:

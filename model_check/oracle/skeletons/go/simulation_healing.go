@@ -157,9 +157,15 @@ func (r *simRun) serve(up simSet) uint64 {
 	if r.settle(simSetOf(node), name); len(r.moves) == length {
 		return 0
 	}
-	if symptom := r.recover(up); symptom != 0 || r.answeredReads > answered || r.views[leader].last != before.last {
+	if symptom := r.recover(up); symptom != 0 {
 		return symptom
 	}
 	members := before.inForce
+	if name == "propose" && members.staying()&up&r.where(func(id uint64) bool { return r.missesCommand(id, before.last.Index) }) != 0 {
+		return simText("not applied")
+	}
+	if r.answeredReads > answered || r.views[leader].last != before.last || name == "transfer" && r.leader() == r.chosen {
+		return 0
+	}
 	return simHash(r.lastArrival(length), simMembership(members, node), simBits(node == leader, members.voting().size() == 1))
 }

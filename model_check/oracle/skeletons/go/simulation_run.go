@@ -206,12 +206,13 @@ func (r *simRun) onLink(message *simMessage) []*simMessage {
 
 // send puts a message in flight, unless the network drops it.
 func (r *simRun) send(message *simMessage) {
-	isDropped := !r.everyone().has(message.To)
+	isDropped := !r.everyone().has(message.From) || !r.everyone().has(message.To)
 	if r.Network == "fifo" {
 		isDropped = isDropped || len(r.onLink(message)) >= r.MaxInFlight
 	} else if r.Network == "once" {
+		message.content = string(toJSON(message.Message))
 		for _, other := range r.onLink(message) {
-			isDropped = isDropped || other.Payload == message.Payload
+			isDropped = isDropped || other.content == message.content
 		}
 	}
 	if !isDropped {
@@ -238,8 +239,12 @@ func (r *simRun) take(move *simMove) {
 	}
 	sent := r.sent
 	for _, message := range step.out.Messages {
-		step.messages = append(step.messages, simMessageOf(message))
-		r.send(step.messages[len(step.messages)-1])
+		m := simMessageOf(message)
+		if !m.isPossibleFrom(move.node) {
+			r.suspect("impossible message", m.kind, &step)
+		}
+		step.messages = append(step.messages, m)
+		r.send(m)
 	}
 	r.views[move.node] = step.now
 	move.after = &[4]uint64{step.now.term, step.now.last.Index, step.now.commit, uint64(r.sent - sent)}

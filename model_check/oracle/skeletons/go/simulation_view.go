@@ -165,6 +165,7 @@ func (v *simView) hasRead(number uint64) bool {
 // simMessage is a message, with the fields of all kinds under common names.
 type simMessage struct {
 	Message
+	content             string // all of it, on a network that merges equal messages
 	number              int    // among the messages that its run has put in flight
 	kind                uint64 // a hash of Kind, of whether it says yes, and of whether it has entries
 	term, commit, round uint64
@@ -197,12 +198,20 @@ func simMessageOf(message Message) *simMessage {
 	return m
 }
 
+// isPossibleFrom returns whether it names this sender, and has numbers within the protocol's limits.
+func (m *simMessage) isPossibleFrom(sender uint64) bool {
+	return m.From == sender && m.To > 0 && (m.To|m.term|m.commit|m.round|m.entry.Index|m.entry.Term)>>53 == 0
+}
+
+// simNumber returns the number in a field, or 0. Generated code has pointers, and decoded JSON floats.
 func simNumber(value any) uint64 {
-	switch number := reflect.ValueOf(value); {
+	switch number := reflect.Indirect(reflect.ValueOf(value)); {
 	case number.CanUint():
 		return number.Uint()
 	case number.CanInt():
 		return uint64(number.Int())
+	case number.CanFloat():
+		return uint64(number.Float())
 	}
 	return 0
 }

@@ -312,7 +312,7 @@ final class Protocol {
     Map<String, String> options = Map.of();
   }
 
-  private static final Gson GSON = new GsonBuilder()
+  static final Gson GSON = new GsonBuilder()
       .setFieldNamingPolicy(FieldNamingPolicy.LOWER_CASE_WITH_UNDERSCORES).create();
 
   private final Function<Cluster, Description> start;

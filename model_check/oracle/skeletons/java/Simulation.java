@@ -1,5 +1,6 @@
 import com.google.gson.annotations.SerializedName;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +26,10 @@ final class Simulation {
     public Map<String, Object> answer(String line, Protocol.Description adapter,
         Set<String> provided, int size, Consumer<Object> emit) {
       Request request = Protocol.parse(line, Request.class);
+      if (!request.hasValidMixes(adapter.events.size())) {
+        throw new Protocol.Failure(Protocol.Failure.MALFORMED,
+            "a simulation needs mixes with a weight for each script and event");
+      }
       if (request.forget) counts = new SimulationCounts();
       return new Simulation(request, counts, adapter, provided, size, emit).takeRuns();
     }
@@ -32,7 +37,16 @@ final class Simulation {
 
   record Request(long seed, int steps, boolean forget, boolean trace, double minSurprise,
       Map<String, Double> weights, Protocol.Position snapshot, String network, int maxInFlight,
-      Action[][] scripts, Mix[] mixes) {}
+      Action[][] scripts, Mix[] mixes) {
+    /** Returns whether there are mixes, each with all weights and with a script to draw. */
+    boolean hasValidMixes(int events) {
+      for (Mix mix : mixes) {
+        boolean fits = mix.scripts.length == scripts.length && mix.events.length == events;
+        if (!fits || Arrays.stream(mix.scripts).sum() <= 0) return false;
+      }
+      return mixes.length > 0;
+    }
+  }
 
   /** One line of a script: what to do, at which server, and how many messages follow. */
   record Action(@SerializedName("do") String what, String at, String then) {}

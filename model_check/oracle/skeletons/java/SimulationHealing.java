@@ -158,9 +158,15 @@ final class SimulationHealing extends SimulationHashes {
     settle(node, name);
     if (run.moves.size() == length) return 0;
     long symptom = recover();
-    boolean isServed =
-        run.history.answeredReads > answered || !views[leader].last.equals(before.last);
-    if (symptom != 0 || isServed) return symptom;
+    if (symptom != 0) return symptom;
+    SimulationSet behind = sim.where(id -> run.history.missesCommand(id, before.last.index()));
+    if (name.equals("propose") && members.staying().and(up).meets(behind)) {
+      return text("not applied");
+    }
+    boolean isServed = run.history.answeredReads > answered
+        || !views[leader].last.equals(before.last)
+        || name.equals("transfer") && scripts.leader() == scripts.chosen;
+    if (isServed) return 0;
     return hash(lastArrival(length), members.membership(node),
         bits(node == leader, members.hasSoleVoter()));
   }

@@ -20,6 +20,7 @@ final class SimulationHistory extends SimulationHashes {
 
   private final SimulationRun run;
   private final SimulationKinds kinds;
+  private final SimulationCommits commits;
   /** Vector clocks: past[a][b] is the last move of server b that can have influenced server a. */
   private final int[][] past;
   private final List<Read> reads = new ArrayList<>();
@@ -31,6 +32,7 @@ final class SimulationHistory extends SimulationHashes {
   SimulationHistory(SimulationRun run) {
     this.run = run;
     kinds = run.kinds;
+    commits = new SimulationCommits(run);
     int size = run.views.length;
     appliedAt = new long[size];
     lastCustom = new long[size];
@@ -41,6 +43,7 @@ final class SimulationHistory extends SimulationHashes {
   SimulationHistory(SimulationRun run, SimulationHistory other) {
     this.run = run;
     kinds = run.kinds;
+    commits = new SimulationCommits(run, other.commits);
     appliedAt = other.appliedAt.clone();
     lastCustom = other.lastCustom.clone();
     answeredReads = other.answeredReads;
@@ -84,6 +87,9 @@ final class SimulationHistory extends SimulationHashes {
     }
     classifyApplied(step);
     classifyReads(step);
+    if (step.out.redirect != null) classifyRedirect(step, step.out.redirect);
+    commits.compareAnswers(step);
+    commits.compareCommits(step);
   }
 
   private void classifyElection(SimulationRun.Step step) {
@@ -155,6 +161,23 @@ final class SimulationHistory extends SimulationHashes {
       }
     }
     reads.removeIf(read -> read.node == step.node && !now.reads.contains(read.number));
+  }
+
+  /** Suspects a step that sends a client to another server than its term's leader. */
+  private void classifyRedirect(SimulationRun.Step step, int named) {
+    long led = 0;
+    for (long term : elections.keySet()) {
+      if (elections.get(term) == named && term <= step.now.term) led = Math.max(led, term);
+    }
+    if (led == 0 || led < step.now.term) {
+      kinds.suspect("redirect", bits(named == step.node, led > 0), step);
+    }
+  }
+
+  /** Returns whether only other servers have applied a command after this index. */
+  boolean missesCommand(int id, long index) {
+    long own = Math.max(appliedAt[id], run.views[id].snapshot.index());
+    return lastApplied > index && own <= index && !run.views[id].isShutDown;
   }
 
   /** Returns whether a leader still has a read that it has accepted in its term. */

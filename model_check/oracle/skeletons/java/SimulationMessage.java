@@ -1,3 +1,4 @@
+import com.google.gson.JsonElement;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -5,6 +6,8 @@ import java.util.List;
 final class SimulationMessage extends SimulationHashes {
   final int from, to;
   final String name, payload;
+  /** All of it, on a network that merges equal messages. */
+  JsonElement content;
   /** A hash of the name, of whether it says yes, and of whether it has entries. */
   final long kind;
   /** The entry that it names. */
@@ -47,6 +50,12 @@ final class SimulationMessage extends SimulationHashes {
     for (Object item : items) {
       if (item instanceof Protocol.Entry each) entries.add(each);
     }
+  }
+
+  /** Returns whether it names this sender, and has numbers within the protocol's limits. */
+  boolean isPossibleFrom(int sender) {
+    long numbers = term | commit | round | entry.index() | entry.term();
+    return from == sender && to > 0 && numbers >>> 53 == 0;
   }
 
   /** Returns the last entry that it carries or names. */

@@ -171,12 +171,16 @@ final class SimulationRun {
   private void send(SimulationMessage message) {
     boolean isDropped = switch (sim.request.network()) {
       case "fifo" -> onLink(message).size() >= sim.request.maxInFlight();
-      case "once" -> onLink(message).stream().anyMatch(m -> m.payload.equals(message.payload));
+      case "once" -> onLink(message).stream().anyMatch(m -> m.content.equals(message.content));
       default -> false;
     };
-    if (isDropped || message.to < 1 || message.to >= views.length) return;
+    if (isDropped || !isServer(message.from) || !isServer(message.to)) return;
     message.number = sent++;
     pending.add(message);
+  }
+
+  private boolean isServer(int id) {
+    return 1 <= id && id < views.length;
   }
 
   private void take(SimulationMove move) {
@@ -191,6 +195,10 @@ final class SimulationRun {
     long sentBefore = sent;
     for (Protocol.Message each : step.out.messages) {
       var message = new SimulationMessage(each);
+      if (sim.request.network().equals("once")) message.content = Protocol.GSON.toJsonTree(each);
+      if (!message.isPossibleFrom(move.node)) {
+        kinds.suspect("impossible message", message.kind, step);
+      }
       step.messages.add(message);
       send(message);
     }

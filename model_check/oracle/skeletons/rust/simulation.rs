@@ -5,6 +5,8 @@
 //! runs with all its rules. A faulty server may report any number, so sums of those saturate.
 #![warn(dead_code)]
 
+#[path = "simulation_commits.rs"]
+mod commits;
 #[path = "simulation_healing.rs"]
 mod healing;
 #[path = "simulation_history.rs"]

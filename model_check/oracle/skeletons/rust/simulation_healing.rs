@@ -182,11 +182,18 @@ impl Run<'_> {
         if self.moves.len() == length {
             return None;
         }
-        let symptom = self.recover(up);
-        let is_served =
-            self.history.answered_reads > answered || self.views[leader].last != before.last;
-        if symptom.is_some() || is_served {
-            return symptom;
+        if let Some(symptom) = self.recover(up) {
+            return Some(symptom);
+        }
+        let misses = |id| self.misses_command(id, before.last.index);
+        if name == "propose" && (members.staying() & up).list().any(misses) {
+            return Some(text("not applied"));
+        }
+        let is_served = self.history.answered_reads > answered
+            || self.views[leader].last != before.last
+            || name == "transfer" && self.leader() == Some(self.choices.chosen);
+        if is_served {
+            return None;
         }
         let place = bits([node == leader, members.voting().size() == 1]);
         Some(hash([self.last_arrival(length), membership(members, node), place]))

@@ -1,5 +1,6 @@
 //! Relates a simulated step to the other servers, and to the earlier steps of its run.
 
+use super::commits::Commits;
 use super::kinds::{bits, hash, order, Step};
 use super::protocol::{Applied, Event, Id, Position};
 use super::run::{ByServer, Run};
@@ -35,6 +36,7 @@ pub struct History {
     pub servers: ByServer<ServerHistory>,
     reads: Vec<Read>,
     pub answered_reads: usize,
+    pub commits: Commits,
     last_committed: Position,
     /// The highest index of a command that any server has applied.
     last_applied: u64,
@@ -55,6 +57,7 @@ impl History {
             }),
             reads: Vec::new(),
             answered_reads: 0,
+            commits: Commits::default(),
             last_committed: Position::default(),
             last_applied: 0,
             applied: Vec::new(),
@@ -119,6 +122,9 @@ impl Run<'_> {
         }
         self.classify_applied(step);
         self.classify_reads(step);
+        self.classify_redirect(step);
+        self.compare_answers(step);
+        self.compare_commits(step);
     }
 
     /// Observes how far a server has drifted from a leader, in its members and in its log.
@@ -205,6 +211,22 @@ impl Run<'_> {
         }
         reads.retain(|read| read.node != node || now.has_read(read.number));
         self.history.reads = reads;
+    }
+
+    /// Suspects a step that sends a client to another server than its term's leader.
+    fn classify_redirect(&mut self, step: &Step) {
+        let Some(named) = step.out.redirect else { return };
+        let terms = self.history.elections.iter().filter(|it| it.1 == named).map(|it| it.0);
+        let led = terms.filter(|&term| term <= step.now.term).max();
+        if led != Some(step.now.term) {
+            self.suspect("redirect", bits([named == step.node, led.is_some()]), step.before);
+        }
+    }
+
+    /// Returns whether only other servers have applied a command after this index.
+    pub fn misses_command(&self, id: Id, index: u64) -> bool {
+        let applied = self.history.servers[id].applied.max(self.views[id].snapshot.index);
+        self.history.last_applied > index && applied <= index && !self.views[id].is_shut_down
     }
 
     /// Returns whether a leader still has a read that it has accepted in its term.

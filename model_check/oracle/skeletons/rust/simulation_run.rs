@@ -274,7 +274,7 @@ impl<'a> Run<'a> {
         let message = Rc::new(Message { number: self.sent, ..message });
         let is_dropped = match self.sim.request.network {
             Network::Fifo => self.on_link(&message).count() >= self.sim.request.max_in_flight,
-            Network::Once => self.on_link(&message).any(|it| it.payload == message.payload),
+            Network::Once => self.on_link(&message).any(|it| it.content == message.content),
             Network::Replayable => false,
         };
         if !is_dropped && self.sim.everyone.has(message.from) && self.sim.everyone.has(message.to) {
@@ -305,7 +305,14 @@ impl<'a> Run<'a> {
             self.pending.retain(|message| message.from != node && message.to != node);
         }
         let (sent, past) = (self.sent, self.advance_clock(node, input.message()));
-        let send = |it| self.send(Message { past: Some(past.clone()), ..Message::of(it) });
+        let send = |it| {
+            let content = (self.sim.request.network == Network::Once).then(|| format!("{it:?}"));
+            let message = Message { content, past: Some(past.clone()), ..Message::of(it) };
+            if !message.is_possible_from(node) {
+                self.suspect("impossible message", message.kind, before);
+            }
+            self.send(message)
+        };
         let messages = out.messages.drain(..).map(send).collect();
         self.views[node] = now.clone();
         taken.after.set(Some([now.term, now.last.index, now.commit, (self.sent - sent) as u64]));

@@ -264,6 +264,8 @@ pub struct Message {
     pub from: Id,
     pub to: Id,
     pub payload: String,
+    /// All of it, on a network that merges equal messages.
+    pub content: Option<String>,
     /// Among the messages that its run has put in flight.
     pub number: usize,
     /// A hash of its kind, of whether it says yes, and of whether it has entries.
@@ -318,6 +320,12 @@ impl Message {
         it.entry = Position { index, term };
         it.kind = hash([text(name), bits([is_yes, !it.entries.is_empty()])]);
         it
+    }
+
+    /// Returns whether it names this sender, and has numbers within the protocol's limits.
+    pub fn is_possible_from(&self, sender: Id) -> bool {
+        let numbers = self.term | self.commit | self.round | self.entry.index | self.entry.term;
+        self.from == sender && self.to > 0 && (self.to | numbers) >> 53 == 0
     }
 
     /// Takes the fields with standard names from another kind, and returns whether it says yes.

@@ -1,0 +1,61 @@
+"""A simulation must point out the faults that change no term, log length or commit index."""
+
+import pytest
+
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.simulation.search import SimulationSearch
+from tests.integration.simulation.test_simulation import searched, setup_of
+
+
+@pytest.fixture
+def replaying(faulty, monkeypatch):
+    """Searches, but replays only the runs that are returned for some reasons. Other runs could meet
+    a fault by chance."""
+
+    def search(*reasons, simulated=40_000, **options):
+        def filtering(self, *arguments, **keywords):
+            request(self, *arguments, **keywords)
+            self._waiting[:] = [run for run in self._waiting if run.returned.reason in reasons]
+
+        monkeypatch.setattr(SimulationSearch, "_request", filtering)
+        return searched(setup_of(faulty, answers="yes", **options), simulated, steps=100_000)
+
+    request = SimulationSearch._request
+    return search
+
+
+@pytest.mark.parametrize(
+    ("fault", "reason", "violated"),
+    [
+        ("wrong refusal", "wrong answer", "ClientAnswers"),
+        ("wrong index", "wrong answer", "ClientAnswers"),
+        ("early success", "wrong answer", "ClientAnswers"),
+        ("changes a command", "different commits", "LogMatching"),
+        ("stops applying", "stall", "Progress: not-applied"),
+        ("impossible round", "impossible message", "impossible value"),
+        ("redirects to itself", "redirect", "REDIRECT"),
+    ],
+)
+def test_the_run_to_a_quiet_fault_is_returned(replaying, fault, reason, violated):
+    assert violated in " ".join(replaying(reason, fault=fault).witnesses)
+
+
+def test_correct_answers_and_messages_are_not_suspect(replaying):
+    search = replaying("wrong answer", "different commits", "impossible message", simulated=12_000)
+    assert search.coverage.runs == 0
+
+
+def test_a_wrong_sender_is_named(replaying):
+    with pytest.raises(AdapterFailed, match="sent a message from server 77"):
+        replaying("impossible message", fault="wrong sender")
+
+
+def test_messages_that_differ_only_in_their_fields_are_not_merged(faulty):
+    search = searched(setup_of(faulty, "once", fault="equal payloads"))
+    assert (search.witnesses, search.coverage.steps > 100) == ({}, True)
+
+
+def test_a_request_without_mixes_is_refused(faulty, monkeypatch):
+    monkeypatch.setattr("model_check.oracle.simulation.search.MIXES", 0)
+    with pytest.raises(AdapterFailed, match=r"error 12 .* needs mixes"):
+        searched(setup_of(faulty))
