@@ -7,7 +7,7 @@ known bugs, which are mutants of the reference Raft with a recorded run each.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import cycle
 
 from model_check.ladder.rungs import Depth, Rung, SchedulesToPlay, SubjectKind
@@ -136,8 +136,11 @@ _SIMULATIONS: Mapping[Depth, tuple[int, float, int]] = {
 }
 """For each ``--depth``: the number of searches that it adds, and the seconds of simulation and the
 replayed steps of each. They are few and long, since each learns anew which steps are common."""
-_FIRST_SIMULATION: tuple[tuple[Depth, float, int], tuple[int, int]] = ("quick", 2, 2_500), (2, 1)
-"""A brief search on two servers. It meets most bugs in short runs, which are cheap to shorten."""
+_FIRST_SIMULATIONS: Sequence[tuple[tuple[Depth, float, int], tuple[int, int | None]]] = (
+    (("quick", 0.5, 500), (1, None)),
+    (("quick", 2, 2_500), (2, 1)),
+)
+"""Brief searches on tiny clusters. They meet most bugs in runs that are cheap to shorten."""
 _GUIDED_BESIDE_SIMULATIONS = 1, 3, 5, 7, 8, 9, 10, 12, 16, 17, 18, 20
 """The numbers of the guided searches that simulations do not replace. These check every step, have
 bursts, and keep each size of a cluster in the plan."""
@@ -147,14 +150,14 @@ def is_replaced_by_simulations(rung: Rung) -> bool:
     """Return whether ``rung`` only adds random steps, which a simulating adapter takes faster."""
     series, _, number = rung.name.rpartition("-")
     is_guided = series == "random" and int(number) not in _GUIDED_BESIDE_SIMULATIONS
-    return is_guided or series == "more-walks"
+    return is_guided or rung.name.startswith("more-walks")
 
 
 def simulations() -> Iterator[Rung]:
     """Yield the rungs in which an adapter takes random runs by itself."""
     sizes = [(depth, *size[1:]) for depth, size in _SIMULATIONS.items() for _ in range(size[0])]
     for number, ((depth, seconds, steps), (servers, voters)) in enumerate(
-        (_FIRST_SIMULATION, *zip(sizes, cycle(_SIMULATED_SHAPES))), start=1
+        (*_FIRST_SIMULATIONS, *zip(sizes, cycle(_SIMULATED_SHAPES))), start=1
     ):
         yield Rung(
             f"simulated-{number}",

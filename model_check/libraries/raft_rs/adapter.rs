@@ -87,7 +87,7 @@ struct Peer {
 impl Server for Peer {
     type Settings = Rc<Settings>;
 
-    const SIMULATION_SPEED: u32 = 100_000;
+    const SIMULATION_SPEED: u32 = 130_000;
 
     fn configure(init: &mut Init) -> Result<(About, Rc<Settings>), String> {
         Settings::read(init).map(|settings| (settings.about(), settings.into()))

@@ -40,8 +40,18 @@ _ISOLATE, _COMMIT = _at_once("isolate"), _settled("propose")
 _REJOIN = _at_once("connect") + _begun("heartbeat_timeout", "leader")
 _REPLACE = _settled("elect", "other")
 _SNAPSHOT = _COMMIT + _settled("compact") + _REJOIN
-_CHANGE = _at_once("choose", "other") + _settled("change") + _settled("heartbeat_timeout")
-_CAUGHT_UP = _FOLLOWER + _ISOLATE + _SNAPSHOT + _settled("heartbeat_timeout")
+_ANNOUNCE = _settled("heartbeat_timeout", "any_leader")
+_CHANGE = _at_once("choose", "other") + _settled("change") + _ANNOUNCE
+_CAUGHT_UP = _FOLLOWER + _ISOLATE + _SNAPSHOT + _ANNOUNCE
+_WHILE_WRITING = _at_once("pause_disk") + _settled("custom", "chosen") + _at_once("rarest") * 2
+_CRASH_TWICE = (
+    *_settled("isolate", "chosen"),
+    *_settled("restart", "chosen"),
+    *_at_once("election_timeout"),
+    *_at_once("restart"),
+    *_at_once("connect"),
+    *_REPLACE,
+)
 
 SCRIPTS: Mapping[SimulationScript, float] = {
     # Clients and operators
@@ -103,6 +113,20 @@ SCRIPTS: Mapping[SimulationScript, float] = {
     # A server that is cut off campaigns in vain, and gets ahead in terms (dissertation §9.6).
     _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3: 0.3,
     _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3 + _CHANGE + _REPLACE: 1.5,
+    # An operator replaces machines, perhaps while the voter that stays is cut off.
+    _begun("replace", "leader"): 0.3,
+    **{
+        _FOLLOWER + _ISOLATE + timeouts + _settled("replace") + _ANNOUNCE + _REPLACE: 0.5
+        for timeouts in ((), _at_once("election_timeout") * 4)
+    },
+    # A cluster shrinks to one voter, for which libraries have shortcuts.
+    _begun("shrink", "leader"): 0.3,
+    _settled("shrink") + _WHILE_WRITING: 0.3,
+    _at_once("shrink", "leader") + _at_once("choose", "other") + _settled("transfer"): 0.3,
+    _WHILE_WRITING: 0.3,
+    # A server crashes before its last messages leave, and again during its next campaign.
+    _CRASH_TWICE: 0.3,
+    **{_LEADER + _begun(request) + _CRASH_TWICE: 0.4 for request in ("propose", "shrink")},
     # A leader is replaced, perhaps with entries that conflict with the next leader's (§5.3).
     _LEADER + _ISOLATE + _REPLACE: 0.7,
     **{
@@ -134,7 +158,7 @@ SCRIPTS: Mapping[SimulationScript, float] = {
 _ACTIONS = [{action.do for action in script} for script in SCRIPTS]
 _THEMES: Sequence[set[str]] = (
     set(),
-    {"change"},
+    {"change", "shrink", "replace"},
     {"change", "isolate", "election_timeout", "elect"},
     {"read", "duplicate", "release"},
     {"compact", "custom", "release"},

@@ -37,7 +37,7 @@ VERY_SURPRISING = 1e4
 WEIGHTS = {
     **dict.fromkeys(("effect", "answer", "log"), 1.0),
     **dict.fromkeys(("term", "durability"), 5.0),
-    **dict.fromkeys(("content", "campaign", "change", "apply", "members"), 100.0),
+    **dict.fromkeys(("content", "campaign", "change", "apply", "members", "vote"), 100.0),
     **dict.fromkeys(("election", "commit", "transfer", "receiver"), 300.0),
     **dict.fromkeys(("read", "truncation", "restart", "restore"), 3000.0),
 }

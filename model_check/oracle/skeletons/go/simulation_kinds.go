@@ -210,6 +210,10 @@ func (r *simRun) classifyChanges(step *simStep) {
 	}
 	if m := step.message; m != nil {
 		r.observe(step, "answer", simHash(trigger, before.fit(m)), simHash(ofLog, answer))
+		if _, asksForVote := m.Fields["last_log_term"]; asksForVote && m.term > before.term {
+			r.observe(step, "vote", simHash(m.kind, simOrder(m.entry.Term, before.last.Term), simOrder(m.entry.Index, before.last.Index),
+				simBits(before.leads || before.hasContact, before.inForce.voting().has(m.From))), answer)
+		}
 		if !now.holds(before.last) {
 			r.observe(step, "truncation", m.kind, simBits(before.holds(m.entry), now.last.Term > before.last.Term, now.holds(before.positionAt(before.commit))))
 		}

@@ -135,6 +135,8 @@ func (r *simRun) perform(action string, among simSet) {
 		r.resend(node, r.delayed)
 	case "duplicate":
 		r.resend(node, r.delivered)
+	case "shrink", "replace":
+		r.reconfigure(r.chosen, action == "replace")
 	case "rarest":
 		r.takeRarest(node)
 	case "custom":
@@ -237,13 +239,13 @@ func (r *simRun) resend(node uint64, old []*simMessage) {
 func (r *simRun) exchange(probability float64, hasFaults bool) {
 	for left := simSettling * len(r.servers); left > 0 && !r.hasEnded && r.chance(probability); left-- {
 		message := r.nextMessage(hasFaults)
-		if (message == nil || r.isHealing || r.chance(r.mix.Writing)) && r.work() {
-			message = nil
-		} else if message == nil {
+		switch {
+		case (message == nil || r.isHealing || r.chance(r.mix.Writing)) && r.work(): // the message waits
+		case message == nil:
 			return
-		} else if hasFaults && r.chance(r.mix.Delay) {
+		case hasFaults && r.chance(r.mix.Delay):
 			r.delay(message)
-		} else {
+		default:
 			r.arm(message.To)
 			r.deliver(message)
 		}
@@ -380,32 +382,7 @@ func (r *simRun) event(node uint64, name string) Event {
 	case "lease_expired":
 		event.Round = view.round - uint64(r.Intn(2))
 	case "change":
-		members := r.change(view.latest)
-		event.Members = Members{members.voters.list(), members.outgoing.list(), members.learners.list()}
+		event.Members = r.change(view.latest).listed()
 	}
 	return event
-}
-
-// change leaves a joint configuration, or adds, removes, promotes or demotes the chosen server and
-// perhaps others. One change in ten need not be valid.
-func (r *simRun) change(old simMembers) simMembers {
-	isCareless, next := !r.isHealing && r.chance(0.1), simMembers{old.voters, 0, old.learners &^ old.voters}
-	if old.outgoing != 0 && !isCareless {
-		return next
-	}
-	isJoint := r.declares["feature joint_consensus"] && (!r.declares["feature single_server_changes"] || r.chance(0.4))
-	moved := simSetOf(r.chosen)
-	if (isJoint || isCareless) && r.chance(0.6) {
-		moved = r.everyone() & simSet(r.Uint64()|r.Uint64())
-	}
-	toLearners := moved & simSet(r.Uint64()) & (old.voters | simSet(r.Uint64())) &^ old.learners
-	dropped := moved & old.learners & simSet(r.Uint64()&r.Uint64())
-	next.voters, next.learners = (old.voters^moved)&^toLearners&^dropped, next.learners&^moved|toLearners
-	if next.voters == 0 {
-		next.voters, next.learners = simSetOf(r.chosen), next.learners&^simSetOf(r.chosen)
-	}
-	if isJoint && (next.voters != old.voters || r.declares["feature single_server_changes"]) {
-		next.outgoing = old.voters
-	}
-	return next
 }

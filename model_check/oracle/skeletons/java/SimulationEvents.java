@@ -76,7 +76,7 @@ final class SimulationEvents {
     SimulationSet learners = old.learners().without(voters);
     if (!old.isJoint() || isCareless) {
       boolean mayBeSingle = sim.hasFeature("single_server_changes");
-      boolean isJoint = sim.hasFeature("joint_consensus") && (!mayBeSingle || sim.chance(0.4));
+      boolean isJoint = drawsJoint();
       var chosen = SimulationSet.of(run.scripts.chosen);
       var moved = (isJoint || isCareless) && sim.chance(0.6) ? sim.some(0.75) : chosen;
       var toLearners =
@@ -90,6 +90,52 @@ final class SimulationEvents {
       }
       if (isJoint && (mayBeSingle || !voters.equals(old.voters()))) outgoing = old.voters();
     }
-    return new Protocol.Members(voters.list(), outgoing.list(), learners.list());
+    return new SimulationMembers(voters, outgoing, learners).listed();
+  }
+
+  private boolean drawsJoint() {
+    boolean mayBeSingle = sim.hasFeature("single_server_changes");
+    return sim.hasFeature("joint_consensus") && (!mayBeSingle || sim.chance(0.4));
+  }
+
+  /**
+   * Changes the members, as an operator does, until one server is the only voter or, if it adds
+   * servers, the only voter that remains. The messages of the last change are left in flight.
+   */
+  void reconfigure(int kept, boolean addsServers) {
+    int leader = run.scripts.leader();
+    if (leader == 0) return;
+    SimulationSet others = sim.everyone.without(run.views[leader].latest.voters());
+    SimulationSet goal = (addsServers ? others : SimulationSet.NONE).with(kept);
+    for (int left = sim.everyone.size(); left >= 0 && run.views[leader].leads; left--) {
+      SimulationMembers old = run.views[leader].latest, next = changeTowards(goal, old, leader);
+      if (next.equals(old)) return;
+      Protocol.Event event = SimulationMove.newEvent("change");
+      event.members = next.listed();
+      run.cause(leader, event);
+      boolean isLast =
+          next.voters().equals(goal) && (!next.isJoint() || sim.hasFeature("auto_leave"));
+      if (isLast || run.views[leader].latest.equals(old)) return;
+      run.scripts.exchange(1, false);
+    }
+  }
+
+  /** Returns the next configuration on the way to these voters. The leader leaves last. */
+  private SimulationMembers changeTowards(SimulationSet goal, SimulationMembers old, int leader) {
+    SimulationSet voters = old.voters(), outgoing = SimulationSet.NONE;
+    SimulationSet joining = goal.without(voters), leaving = voters.without(goal).without(leader);
+    if (old.isJoint() || voters.equals(goal)) {
+      return new SimulationMembers(voters, outgoing, old.learners().without(voters));
+    }
+    if (drawsJoint()) {
+      outgoing = voters;
+      voters = goal;
+    } else if (!joining.isEmpty()) {
+      voters = voters.with(sim.oneOf(joining));
+    } else {
+      voters = leaving.isEmpty() ? goal : voters.without(sim.oneOf(leaving));
+    }
+    SimulationSet learners = old.learners().or(old.voters().and(sim.some(0.5)));
+    return new SimulationMembers(voters, outgoing, learners.without(voters));
   }
 }

@@ -87,6 +87,11 @@ final class SimulationKinds extends SimulationHashes {
     observe(step, "log", trigger, ofLog);
     SimulationMessage m = step.move.message;
     if (m != null) observe(step, "answer", hash(trigger, before.fit(m)), hash(ofLog, answer));
+    if (m != null && m.asksForVote && m.term > before.term) {
+      observe(step, "vote", hash(m.kind, order(m.entry.term(), before.last.term()),
+          order(m.entry.index(), before.last.index()),
+          bits(before.leads || before.hasContact, before.inForce.votes(m.from))), answer);
+    }
     if (m != null && !now.holds(before.last)) {
       observe(step, "truncation", m.kind, bits(before.holds(m.entry),
           now.last.term() > before.last.term(), now.holds(before.positionAt(before.commit))));

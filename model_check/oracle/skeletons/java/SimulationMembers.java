@@ -5,6 +5,10 @@ record SimulationMembers(SimulationSet voters, SimulationSet outgoing, Simulatio
         SimulationSet.of(members.learners()));
   }
 
+  Protocol.Members listed() {
+    return new Protocol.Members(voters.list(), outgoing.list(), learners.list());
+  }
+
   SimulationSet voting() {
     return voters.or(outgoing);
   }

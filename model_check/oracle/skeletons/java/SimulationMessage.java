@@ -10,6 +10,7 @@ final class SimulationMessage extends SimulationHashes {
   JsonElement content;
   /** A hash of the name, of whether it says yes, and of whether it has entries. */
   final long kind;
+  final boolean asksForVote;
   /** The entry that it names. */
   final Protocol.Position entry;
   final List<Protocol.Entry> entries = new ArrayList<>();
@@ -24,6 +25,7 @@ final class SimulationMessage extends SimulationHashes {
     to = message.to();
     name = message.kind();
     payload = message.payload();
+    asksForVote = message.fields().containsKey("last_log_term");
     long entryIndex = 0, entryTerm = 0; // sums do not depend on the order of the map
     boolean isYes = false;
     for (var field : message.fields().entrySet()) {

@@ -138,6 +138,7 @@ final class SimulationScripts {
       case "resume" -> slowDisks = slowAppliers = SimulationSet.NONE;
       case "release" -> resend(node, run.delayed);
       case "duplicate" -> resend(node, run.delivered);
+      case "shrink", "replace" -> events.reconfigure(chosen, action.equals("replace"));
       case "rarest" -> takeRarest(node);
       case "custom" -> causeCustom(node, kind -> true);
       default -> request(node, action);

@@ -7,6 +7,8 @@
 
 #[path = "simulation_commits.rs"]
 mod commits;
+#[path = "simulation_changes.rs"]
+mod changes;
 #[path = "simulation_healing.rs"]
 mod healing;
 #[path = "simulation_history.rs"]

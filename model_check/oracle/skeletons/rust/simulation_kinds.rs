@@ -282,6 +282,16 @@ impl Run<'_> {
         if let Some(message) = message {
             let context = hash([trigger, before.fit(message)]);
             self.observe(step, "answer", context, hash([of_log, answer.unwrap_or(0)]));
+            if message.asks_for_vote && message.term > before.term {
+                let knows_leader = before.leads || before.has_contact;
+                let context = hash([
+                    message.kind,
+                    order(message.entry.term, before.last.term),
+                    order(message.entry.index, before.last.index),
+                    bits([knows_leader, before.in_force.voting().has(message.from)]),
+                ]);
+                self.observe(step, "vote", context, answer.unwrap_or(0));
+            }
             if !now.holds(before.last) {
                 let outcome = bits([
                     before.holds(message.entry),

@@ -3,7 +3,7 @@
 use super::kinds::Step;
 use super::protocol::{CustomEvent, Event, Id};
 use super::run::{type_of, ByServer, Input, Run};
-use super::view::{Members, Message, Set};
+use super::view::{Message, Set};
 use super::{Kept, LONGEST_KEPT, RARITY};
 use serde::Deserialize;
 use std::{collections::BTreeMap, rc::Rc};
@@ -170,6 +170,7 @@ impl Run<'_> {
             "resume" => self.pause(Set::EMPTY),
             "release" => self.resend(addressed_to(node, &self.delayed)),
             "duplicate" => self.resend(addressed_to(node, &self.delivered)),
+            "shrink" | "replace" => self.reconfigure(self.choices.chosen, action == "replace"),
             "rarest" => self.take_rarest(node),
             "custom" => _ = self.cause_custom(node, |_| true),
             _ => self.request(node, action),
@@ -325,7 +326,7 @@ impl Run<'_> {
     }
 
     /// Draws whether something unusual happens, which it never does in the fault-free phase.
-    fn deviates(&self, probability: f64) -> bool {
+    pub fn deviates(&self, probability: f64) -> bool {
         !self.choices.is_healing && self.sim.chance(probability)
     }
 
@@ -409,35 +410,6 @@ impl Run<'_> {
             "change" => Event::Change { members: self.change(view.latest).listed() },
             _ => return None,
         })
-    }
-
-    /// Leaves a joint configuration, or adds, removes, promotes or demotes the chosen server and
-    /// perhaps others. One change in ten need not be valid.
-    fn change(&self, old: Members) -> Members {
-        let (sim, is_careless) = (self.sim, self.deviates(0.1));
-        let mut next = Members { outgoing: Set::EMPTY, learners: old.learners - old.voters, ..old };
-        if old.is_joint() && !is_careless {
-            return next;
-        }
-        let has_single = sim.has_feature("single_server_changes");
-        let is_joint = sim.has_feature("joint_consensus") && (!has_single || sim.chance(0.4));
-        let mut moved = Set::of(self.choices.chosen);
-        if (is_joint || is_careless) && sim.chance(0.6) {
-            moved = sim.everyone & (sim.random.half() | sim.random.half());
-        }
-        let to_learners =
-            (moved & sim.random.half() & (old.voters | sim.random.half())) - old.learners;
-        let dropped = moved & old.learners & sim.random.half() & sim.random.half();
-        next.voters = (old.voters ^ moved) - to_learners - dropped;
-        next.learners = (next.learners - moved) | to_learners;
-        if next.voters.is_empty() {
-            next.voters = Set::of(self.choices.chosen);
-            next.learners = next.learners - next.voters;
-        }
-        if is_joint && (next.voters != old.voters || has_single) {
-            next.outgoing = old.voters;
-        }
-        next
     }
 }
 

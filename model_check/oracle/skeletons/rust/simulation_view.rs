@@ -270,6 +270,7 @@ pub struct Message {
     pub number: usize,
     /// A hash of its kind, of whether it says yes, and of whether it has entries.
     pub kind: u64,
+    pub asks_for_vote: bool,
     pub term: u64,
     pub commit: u64,
     /// The round that it announces. A reply announces none.
@@ -318,6 +319,7 @@ impl Message {
             }
         };
         it.entry = Position { index, term };
+        it.asks_for_vote = matches!(name, "RequestVote" | "PreVote");
         it.kind = hash([text(name), bits([is_yes, !it.entries.is_empty()])]);
         it
     }
