@@ -5,10 +5,10 @@
 //! runs with all its rules. A faulty server may report any number, so sums of those saturate.
 #![warn(dead_code)]
 
-#[path = "simulation_commits.rs"]
-mod commits;
 #[path = "simulation_changes.rs"]
 mod changes;
+#[path = "simulation_commits.rs"]
+mod commits;
 #[path = "simulation_healing.rs"]
 mod healing;
 #[path = "simulation_history.rs"]
