@@ -86,8 +86,9 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     """Test an adapter, not the Raft behind it.
 
     COMMAND starts the adapter. A few runs cause each event. They are repeated in a new process,
-    after resets, server by server, and from other states with the same fingerprint. The result also
-    says what the adapter does not provide, and how many known bugs that hides.
+    after resets, server by server, and from other states with the same fingerprint. If the adapter
+    simulates, a short simulation is replayed and timed. The result also says what the adapter does
+    not provide, and how many known bugs that hides.
 
     Exit codes: 0 it passed, 2 usage error, 3 the adapter failed, 4 inconclusive: no leader was
     elected, nothing was committed, or a server failed.

@@ -173,7 +173,7 @@ def cluster_command(
     "--bugs",
     type=click.IntRange(1, len(SLIPS)),
     default=len(SLIPS),
-    help="Try so many of the bugs.",
+    help="Without names: the number of one-line bugs to try.",
 )
 @click.option(
     "--seconds",
@@ -212,9 +212,10 @@ def conform_command(
     It runs on the core behind its adapter, with the features of a library in production:
     unchanged, and then with each of a few bugs of one line. Then check runs on the core in process.
 
-    With names, it times the random searches on a library's bugs instead, with and without
-    simulation in the adapter. LIBRARY@VERSION names the known findings of a release, COMMIT a bug
-    of bench bugs, and LIBRARY both kinds.
+    With names as arguments, it times the random searches on a library's bugs instead, with and
+    without simulation in the adapter. LIBRARY@VERSION names the known findings of a release, COMMIT
+    a bug of bench bugs --list, and LIBRARY both kinds. Each release or commit takes a build, and up
+    to twice --seconds for each seed.
 
     Exit codes: 0 measured; 2 usage, or it could not be measured; 4 interrupted, or an adapter
     failed during a search.
@@ -237,7 +238,7 @@ def conform_command(
 
 
 def _subjects(texts: Sequence[str], count: int) -> list[list[str]]:
-    """The arguments for each of so many installations."""
+    """The arguments for each of ``count`` installations."""
     try:
         subjects = [*map(shlex.split, texts)]
     except ValueError as error:

@@ -32,9 +32,12 @@ from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import CounterexampleT, RungResult
 from model_check.ladder.verdict import PlanResult, duration_text
+from model_check.libraries.catalogue import choice_of
 from model_check.oracle.adapter.settings import free_settings, preset_names
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
+from model_check.oracle.self_test.simulation import MOST_SLOWDOWN
+from model_check.oracle.simulation.search import REQUEST_STEPS
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import Caveat, ShortAnswer
@@ -66,6 +69,7 @@ CORE_VERDICTS: dict[str, Verdict] = {
 """The verdict that ``check`` prints for each outcome of the plan."""
 SHOWN_SITUATIONS = 3
 """Maximum number of missed kinds of steps that the text lists. The JSON report has all."""
+SLOW_SIMULATION = "slow simulation: see raft-ref adapter test"
 
 
 def describe_rung(result: RungResult[CounterexampleT]) -> str:
@@ -88,6 +92,8 @@ def describe_last_rung(so_far: PlanResult[CounterexampleT]) -> str:
         line += f"; with the profile {so_far.subject.profile.name}"
     if last.is_done and len(so_far.results) < len(so_far.planned):
         line += f"; about {duration_text(so_far.seconds_left)} left"
+    if last.rung.simulation_seconds and _simulates_slowly(so_far):
+        line += f"; {SLOW_SIMULATION}"
     return line
 
 
@@ -315,7 +321,20 @@ def describe_progress(so_far: PlanResult[CounterexampleT]) -> str:
     """Return the status line: the searches that are done, their findings, and the time left."""
     found = f", {count(len(so_far.rung_findings), 'finding')}" if so_far.rung_findings else ""
     left = f", about {duration_text(so_far.seconds_left)} left" if so_far.unfinished_rungs else ""
-    return f"{len(so_far.results)} of {len(so_far.planned)} searches done{found}{left}"
+    slow = f"; {SLOW_SIMULATION}" if _simulates_slowly(so_far) else ""
+    return f"{len(so_far.results)} of {len(so_far.planned)} searches done{found}{left}{slow}"
+
+
+def _simulates_slowly(result: PlanResult[CounterexampleT]) -> bool:
+    """Return whether the user's own adapter has simulated far below the speed that it declares.
+    With findings this is unknown, since the times include shortening."""
+    subject = result.subject
+    if not isinstance(subject, ForeignSubject) or choice_of(subject.setup.adapter):
+        return False
+    seconds = sum(search.seconds for search in result.results if search.rung.simulation_seconds)
+    # A request that was stopped has counted no steps.
+    expected = (result.simulated_steps + REQUEST_STEPS) / max(subject.init.simulation_speed, 1)
+    return not result.rung_findings and seconds > MOST_SLOWDOWN * max(expected, 1)
 
 
 def notes_on_ladder(result: PlanResult[CounterexampleT]) -> Iterator[str]:
@@ -338,6 +357,9 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
         ("network", setup.space.network),
         ("rules", describe_rules(setup, result.unjudged)),
     )
+    advice = advice_after_stop(result.stopped_by, CHECK_ADAPTER)
+    if result.stopped_by and _simulates_slowly(result):
+        advice += "; or declare a lower simulation speed: see raft-ref adapter test"
     return VerdictText(
         setup=setup,
         name=subject.init.name,
@@ -353,7 +375,7 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
         effort=_describe_effort(result),
         limits=tuple(_limit_caveats(result)),
         advice=_advice_after_pass(result),
-        advice_if_undecided=advice_after_stop(result.stopped_by, CHECK_ADAPTER),
+        advice_if_undecided=advice,
     )
 
 

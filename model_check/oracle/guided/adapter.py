@@ -54,7 +54,7 @@ from spec.monitor.profiles import ProfileError
 from spec.observation.events import ObservedEvent
 
 MOST_DRAWS = 4
-"""A run is new if the adapter has refused so many ages for it."""
+"""The number of refused ages after which a run starts from a new cluster."""
 MOST_REFUSED_SETTINGS = 12
 """The number of refused draws after which a run gets the adapter's fixed settings."""
 

@@ -103,6 +103,8 @@ class SelfTest:
     bugs, which searches report, and a baseline may know."""
     replayed_steps: int = 0
     """The steps of simulated runs that a replay has verified."""
+    low_speed: float | None = None
+    """The simulated steps a second, if they were far fewer than the adapter declares."""
 
     @property
     def warnings(self) -> tuple[str, ...]:

@@ -8,7 +8,9 @@ command tests the adapter itself, not the Raft behind it. It also reports the ad
 from __future__ import annotations
 
 from collections.abc import Iterator
+from math import ceil
 
+from model_check.libraries.catalogue import choice_of
 from model_check.oracle.adapter.settings import SettingPart
 from model_check.oracle.self_test.checks import CHECKS, SelfTest
 from model_check.oracle.self_test.visibility import Visibility
@@ -45,16 +47,29 @@ def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
     unread = ", ".join(kind for kind, is_read in result.kinds.items() if not is_read)
     yield "other kinds", unread and f"{unread}: delivered, but no rule reads them"
     yield from ((name, CHECKS[name]) for name in result.passed)
-    if result.verdict == "passed" and result.init and (speed := result.init.simulation_speed):
-        used = f"{result.replayed_steps:,} steps repeat; it declares {speed:,} a second"
-        unused = "not used: it needs current_term, role, log, commit_index and election_timeout"
-        yield "simulation", used if result.replayed_steps else unused
+    if result.verdict == "passed" and result.init:
+        yield from _simulation_rows(result, result.init.simulation_speed)
     if result.failure is not None:
         if not_passed := [*CHECKS][len(result.passed) :]:  # the checks run in this order
             yield not_passed[0], "FAILED"
         yield "request", result.failure.request
         yield "reply", result.failure.reply
         yield from (("stderr", line) for line in result.failure.stderr)
+
+
+def _simulation_rows(result: SelfTest, declared: int) -> Iterator[tuple[str, str]]:
+    """Yield whether the adapter simulates, and advice if it is far below its ``declared`` speed."""
+    if not declared:
+        text = "not declared (optional); new skeletons in Go, Rust and Java have this faster search"
+    elif not result.replayed_steps:
+        text = "not used: it needs current_term, role, log, commit_index and election_timeout"
+    else:
+        replayed = f"a replay of {result.replayed_steps:,} steps does the same"
+        text = f"{replayed}; it declares {declared:,} steps a second"
+    yield "simulation", text
+    if result.low_speed and not choice_of(result.adapter):  # users do not edit shipped adapters
+        measured = f"only {ceil(result.low_speed):,} steps a second"
+        yield "speed", f"{measured}: declare that as its simulation speed, or conform will be slow"
 
 
 def _describe_setting(setting: SettingPart) -> str:

@@ -5,6 +5,7 @@ import os
 import re
 from contextlib import closing
 from dataclasses import replace
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -14,6 +15,14 @@ from model_check.drive.failures import has_hung
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.runs import simulations
+from model_check.ladder.subject import RungResult
+from model_check.ladder.text import (
+    SLOW_SIMULATION,
+    describe_last_rung,
+    describe_progress,
+    text_of_foreign_ladder,
+)
+from model_check.ladder.verdict import PlanResult
 from model_check.libraries.checkout import mirror
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import AdapterFailed
@@ -96,12 +105,35 @@ def test_each_report_counts_checked_and_simulated_steps_apart(conform):
     assert f"{simulated:,} steps inside the adapter" in Path("page.html").read_text("utf-8")
 
 
-def test_the_skeleton_works_without_the_simulation_files():
+def test_the_skeleton_works_without_the_simulation_files(capsys):
     require_tools("etcd-raft")
     assert run(["adapter", "new", "--lang=go", "."]) == 0
     succeed("go build -o adapter adapter.go protocol.go", Path.cwd())
     with foreign_subject(setup_of("./adapter"), Deadline()) as subject:
         assert (subject.tested.verdict, subject.simulates) == ("passed", False)
+    assert run(["adapter", "test", "--", "./adapter"]) == 0
+    assert re.search("simulation +not declared", capsys.readouterr().out)
+
+
+@pytest.mark.parametrize(("tick", "is_slow"), [(0.01, False), (1, True)])
+def test_the_self_test_tells_of_a_slow_simulation(faulty, monkeypatch, capsys, tick, is_slow):
+    clock = count(step=tick).__next__
+    monkeypatch.setattr("model_check.oracle.self_test.simulation.perf_counter", clock)
+    assert run(["adapter", "test", "--", str(faulty)]) == 0
+    assert ("declare that as its simulation speed" in capsys.readouterr().out) == is_slow
+
+
+@pytest.mark.parametrize(("steps", "is_slow"), [(600_000, False), (6_000, True)])
+def test_conform_tells_of_a_slow_simulation(faulty, steps, is_slow):
+    coverage = searched(setup_of(faulty), simulated=0).coverage
+    coverage.simulated_steps = steps
+    results = (RungResult(rung=RUNG, seconds=60, coverage=coverage),)
+    with foreign_subject(setup_of(faulty), Deadline()) as subject:
+        result = PlanResult(subject=subject, planned=(RUNG,), results=results, stopped_by="a limit")
+        advice = text_of_foreign_ladder(result, subject).advice_if_undecided
+    assert ("lower simulation speed" in advice) == is_slow
+    for describe in (describe_progress, describe_last_rung):
+        assert (SLOW_SIMULATION in describe(result)) == is_slow
 
 
 @pytest.mark.parametrize(
@@ -323,7 +355,7 @@ def test_what_does_not_repeat_fails_the_adapter(faulty, monkeypatch, fault, reas
 
 def test_both_commands_name_the_differing_step(conform, faulty, capsys):
     assert run(["adapter", "test", "--", str(faulty)]) == 0
-    assert re.search(r"simulation +\d+ steps repeat", capsys.readouterr().out)
+    assert re.search(r"simulation +a replay of \d+ steps does the same", capsys.readouterr().out)
     option = f"--option=reply={returning(CAMPAIGN, CAMPAIGN)}"
     assert run(["adapter", "test", option, "--", str(faulty)]) == 3
     assert "step 2 of a simulated run" in capsys.readouterr().out
