@@ -165,11 +165,24 @@ class PlanResult(Generic[CounterexampleT]):
         begun = (result.rung for result in self.results if not result.is_done)
         return (*begun, *self.planned[len(self.results) :])
 
-    def _seconds_for(self, work: float) -> float:
-        """Convert ``work``, in `estimated_seconds`, to wall-clock time at the speed seen so far."""
+    def _seconds_for(self, rungs: Sequence[Rung]) -> float:
+        """Return the wall-clock time of ``rungs`` at the speed seen so far."""
+        simulated = [rung for rung in rungs if rung.simulation_seconds]
+        others = [rung for rung in rungs if not rung.simulation_seconds]
+        return sum(
+            estimated_seconds(self.subject.kind, group) * self._pace_of(group[0])
+            for group in (simulated, others)
+            if group
+        )
+
+    def _pace_of(self, rung: Rung) -> float:
+        """Return the wall-clock time for each of the `estimated_seconds` of ``rung``. Simulations
+        are timed apart from other rungs, since their time depends on the declared speed."""
         timed = [result for result in self.results if self._work_in(result)]
+        simulates = bool(rung.simulation_seconds)
+        timed = [it for it in timed if bool(it.rung.simulation_seconds) == simulates] or timed
         done = sum(map(self._work_in, timed))
-        return work * (sum(result.seconds for result in timed) / done if done else 1) / self.workers
+        return (sum(result.seconds for result in timed) / done if done else 1) / self.workers
 
     def _work_in(self, result: RungResult[CounterexampleT]) -> float:
         """Return the work that a rung has done, in `estimated_seconds`."""
@@ -184,16 +197,15 @@ class PlanResult(Generic[CounterexampleT]):
     @property
     def seconds_left(self) -> float:
         """An estimate of the time that the rest of the plan takes."""
-        done = sum(self._work_in(result) for result in self.results if not result.is_done)
-        return self._seconds_for(estimated_seconds(self.subject.kind, self.unfinished_rungs) - done)
+        begun = (result for result in self.results if not result.is_done)
+        done = sum(self._work_in(result) * self._pace_of(result.rung) for result in begun)
+        return self._seconds_for(self.unfinished_rungs) - done
 
     @property
     def fitting_depth(self) -> Depth | None:
         """The greatest of the lesser depths that is estimated to fit into the budget."""
         for depth in reversed(DEPTHS[: DEPTHS.index(self.depth)]):
-            needed = self._seconds_for(
-                estimated_seconds(self.subject.kind, self.subject.plan(depth))
-            )
+            needed = self._seconds_for(self.subject.plan(depth))
             if self.budget is not None and ESTIMATE_MARGIN * needed + STARTUP_SECONDS < self.budget:
                 return depth
         return None

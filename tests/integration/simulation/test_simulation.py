@@ -136,6 +136,15 @@ def test_conform_tells_of_a_slow_simulation(faulty, steps, is_slow):
         assert (SLOW_SIMULATION in describe(result)) == is_slow
 
 
+def test_the_time_left_is_estimated_from_searches_of_the_same_kind(faulty):
+    other = guided("adapter", 400)
+    results = RungResult(rung=RUNG, seconds=1), RungResult(rung=other, size=400, seconds=50)
+    with foreign_subject(setup_of(faulty), Deadline()) as subject:
+        for like in results:
+            so_far = PlanResult(subject=subject, planned=(RUNG, other, like.rung), results=results)
+            assert so_far.seconds_left == pytest.approx(like.seconds)
+
+
 @pytest.mark.parametrize(
     "options",
     [
