@@ -37,6 +37,7 @@ from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.claims import FindingClaims
+from model_check.ladder.garbage import COLLECTOR
 from model_check.ladder.plan import ladder
 from model_check.ladder.rungs import Depth, Rung, SubjectKind
 from model_check.raft.check import CheckResult
@@ -373,6 +374,7 @@ class Subject(ABC, Generic[CounterexampleT]):
         try:
             with enforced(deadline):
                 while True:
+                    COLLECTOR.collect_if_grown()
                     last = self.run(rung, known, deadline, goes_on=not stop_at_first)
                     new = [
                         self.with_signatures(finding)
