@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal, Self, TypeAlias
 
-StopLimit: TypeAlias = Literal["time", "states", "memory", "beam", "interrupt"]
+StopLimit: TypeAlias = Literal["time", "states", "steps", "memory", "beam", "interrupt"]
 """The budget that ran out, the width of a beam search, or an interrupt such as Ctrl-C."""
 
 

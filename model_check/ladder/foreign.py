@@ -14,8 +14,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import cached_property
-from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any, Self, cast
 
 from model_check.drive.against.comparison import BaseComparison
@@ -62,9 +60,6 @@ class ForeignSubject(Subject[Finding]):
     """The adapter's first reply, which declares its features and what it provides."""
     tested: SelfTest
     """The result of the adapter's self-test, with the state fields that the adapter hides."""
-    tables: Path
-    """The directory in which explorations cache the implementation's steps. The rungs of one worker
-    share a file if they have the same members."""
     failure: AdapterFailed | None
     """The first error of the adapter itself. After it, runs go on, but explorations are skipped."""
     seed: int = 0
@@ -187,7 +182,7 @@ class ForeignSubject(Subject[Finding]):
     @property
     def searches(self) -> AdapterSearches:
         """Its searches, under the profile that is now in force."""
-        return AdapterSearches(self, self.setup, self.init, self.tested, self.tables)
+        return AdapterSearches(self, self.setup, self.init, self.tested)
 
     def _with_old_marked(self, result: RungResult[Finding]) -> RungResult[Finding]:
         """Compare the findings of an exploration with the base. Runs are compared as they go."""
@@ -329,5 +324,4 @@ def foreign_subject(
     setup = setup.declaring(tested.init.features)
     if setup.base:
         setup.base.begin(deadline)
-    with TemporaryDirectory(prefix="raft-ref-") as tables:
-        yield ForeignSubject(setup, tested.init, tested, Path(tables), tested.failure, seed)
+    yield ForeignSubject(setup, tested.init, tested, tested.failure, seed)

@@ -7,13 +7,11 @@ states within small bounds. Its cluster and bounds are first adjusted to what th
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from math import ceil
-from pathlib import Path
 
 from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.guided.large import Stratum
@@ -59,7 +57,6 @@ class AdapterSearches:
     setup: ForeignSetup
     init: InitOk
     tested: SelfTest
-    tables: Path
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool
@@ -216,25 +213,23 @@ class AdapterSearches:
 
     def _explore(self, rung: Rung, setup: ForeignSetup, deadline: Deadline) -> RungResult[Finding]:
         """Explore the states within the bounds of ``rung``. Reaching the rung's own limit on states
-        counts as completing it, with a remark."""
+        or steps counts as completing it, with a remark."""
         if hidden := sorted(self.tested.hidden.intersection(NEEDED)):
             return RungResult.skipped(rung, f"the adapter does not give {', '.join(hidden)}")
         means = Means(workers=1, eager=setup.space.network == "replayable")
-        name = f"{os.getpid()}-{rung.bounds.servers}-{len(rung.bounds.initial_voters)}.sqlite"
-        table = self.tables / name if self.tables.is_dir() else None  # not on other machines
         budget = Budget(max_states=rung.max_states, deadline=deadline)
-        explored = conform(setup, budget, means, table)
+        # No table of steps is shared: the result would depend on the worker's earlier rungs.
+        explored = conform(setup, budget, means, max_steps=rung.max_adapter_steps)
         found = explored.exploration
-        is_cut = limit_of(found.stopped_by) == "states"
-        result = rung_result(rung, explored, deadline.ended if is_cut else found.stopped_by)
-        if is_cut:
-            result = replace(result, remark=f"only the first {rung.max_states:,} states")
+        cut = _describe_cut(rung, found.stopped_by)
+        result = rung_result(rung, explored, deadline.ended if cut else found.stopped_by)
+        result = replace(result, remark=cut)
         open_rules = [unresolved.potential_violation.rule.id for unresolved in explored.unresolved]
         if names := ", ".join((*open_rules, *explored.suspected)):
             why = f"{names} may be broken, and the search for such a run was not completed"
             is_planned = deadline.ended is None and not explored.suspected
             result = (
-                replace(result, remark=why)
+                replace(result, remark="; ".join(filter(None, (cut, why))))
                 if is_planned
                 else replace(result, inconclusive_reason=why)
             )
@@ -258,6 +253,15 @@ class AdapterSearches:
             max_term=bounds.max_term + initial.current_term,
             max_log=bounds.max_log + initial.log.last_index + no_ops,
         )
+
+
+def _describe_cut(rung: Rung, stopped_by: str | None) -> str | None:
+    """Return a remark on the limit of ``rung`` that has cut its exploration short, if one has."""
+    if limit_of(stopped_by) == "states":
+        return f"only the first {rung.max_states:,} states"
+    if limit_of(stopped_by) == "steps":
+        return f"not exhaustive, cut at {rung.max_adapter_steps:,} steps of the adapter"
+    return None
 
 
 def _simulated_steps(rung: Rung, servers: AdapterServers) -> int:

@@ -67,15 +67,44 @@ _FOR_ADAPTERS = _with_depths(
 _MOST_STATES: Mapping[Depth, int] = {"standard": 5_000, "deep": 200_000}
 """The limit on the states of one exhaustive search behind an adapter. An external implementation
 may have far more states than the core, even infinitely many."""
+_MOST_ADAPTER_STEPS = 1_000_000
+"""The limit on the adapter's steps in one exhaustive search of ``deep``. States do not measure the
+work: a server is led to each of its states by repeating all events before it."""
+_MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS = 20_000
+"""The same for an adapter that simulates. A search that is cut gives no certainty, so the time is
+better spent on simulation."""
+_MOST_WALKS_BESIDE_SIMULATIONS = 100
+"""The limit on the played random runs of each kind in one rung, for an adapter that simulates."""
+
+
+def _limited(rung: Rung) -> Rung:
+    """Return ``rung`` with the limits that an exploration needs behind an adapter."""
+    if not rung.is_exploration:
+        return rung
+    bounds = rung.bounds
+    if bounds.servers == 1:
+        # The term does not bound pre-votes, and each may queue a message of the server to itself.
+        bounds = replace(bounds, max_election_timeouts=2 * bounds.max_term)
+    steps = _MOST_ADAPTER_STEPS if rung.depth == "deep" else None
+    return replace(
+        rung, bounds=bounds, max_states=_MOST_STATES[rung.depth], max_adapter_steps=steps
+    )
+
+
+def _beside_simulations(rung: Rung) -> Rung:
+    """Return ``rung`` with the lower limit that it has if the adapter simulates."""
+    if rung.plan is not None:
+        walks = min(rung.plan.walks, _MOST_WALKS_BESIDE_SIMULATIONS)
+        return replace(rung, plan=replace(rung.plan, walks=walks))
+    if rung.max_adapter_steps is None:
+        return rung
+    return replace(rung, max_adapter_steps=_MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS)
 
 
 RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
     "core": _ordered(*_FOR_CORES, *AGED, *guided("core"), *large("core"), *covering(_FOR_CORES)),
     "adapter": _ordered(
-        *(
-            replace(rung, max_states=_MOST_STATES[rung.depth]) if rung.is_exploration else rung
-            for rung in _FOR_ADAPTERS
-        ),
+        *map(_limited, _FOR_ADAPTERS),
         *AGED,
         *guided("adapter"),
         *large("adapter"),
@@ -84,13 +113,24 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
 """All rungs of both plans, in the order in which they are run."""
 
 WITH_SIMULATIONS = _ordered(
-    *simulations(), *(rung for rung in RUNGS["adapter"] if not is_replaced_by_simulations(rung))
+    *simulations(),
+    *(
+        _beside_simulations(rung)
+        for rung in RUNGS["adapter"]
+        if not is_replaced_by_simulations(rung)
+    ),
 )
 """The plan for an adapter that takes random runs by itself."""
 
 
 STEPS_A_SECOND = {"core": 5000, "adapter": 2500}
 """The assumed speed of guided random runs."""
+STEPS_OF_A_WALK = 1800
+"""The assumed steps of one played random run of each kind, including those for features."""
+EXPLORED_STEPS_A_SECOND = 5000
+"""The assumed speed at which an exploration uses up its limit on an adapter's steps."""
+MOST_EXPLORATION_SECONDS = 20.0
+"""The assumed time after which such an exploration has reached its limit on states."""
 UNMEASURED_SECONDS = 3.0
 """The assumed time of any other rung that has no stored measurement."""
 
@@ -107,13 +147,17 @@ def ladder(
 def estimated_seconds(kind: SubjectKind, rungs: Iterable[Rung]) -> float:
     """Return the processor time that ``rungs`` take on the reference Raft, on the machine of the
     stored measurements."""
-    measured = _measured_seconds(kind)
-    return sum(
-        rung.steps / STEPS_A_SECOND[kind] + rung.simulation_seconds
-        if rung.steps
-        else measured.get(rung.name, UNMEASURED_SECONDS)
-        for rung in rungs
-    )
+    return sum(_seconds_of(kind, rung) for rung in rungs)
+
+
+def _seconds_of(kind: SubjectKind, rung: Rung) -> float:
+    if rung.steps:
+        return rung.steps / STEPS_A_SECOND[kind] + rung.simulation_seconds
+    if rung.max_adapter_steps:
+        return min(rung.max_adapter_steps / EXPLORED_STEPS_A_SECOND, MOST_EXPLORATION_SECONDS)
+    if rung.plan and rung.plan.walks > 1:
+        return rung.plan.walks * STEPS_OF_A_WALK / STEPS_A_SECOND[kind]
+    return _measured_seconds(kind).get(rung.name, UNMEASURED_SECONDS)
 
 
 @cache

@@ -64,6 +64,9 @@ class Rung:
     simulation_seconds: float = 0
     """The work of an adapter's own random runs: this times its declared speed gives their steps.
     `steps` then limits the replays of these runs."""
+    max_adapter_steps: int | None = None
+    """The number of an adapter's steps, including repeated ones, after which an exploration learns
+    no more, and counts as done."""
 
     @property
     def is_exploration(self) -> bool:

@@ -425,4 +425,5 @@ def _describe_rung_bounds(kind: SubjectKind, rung: Rung) -> str:
     if rung.plan is not None:
         return f"{servers}, playing {' and '.join(rung.plan.kinds) or 'random schedules'}"
     bounds = describe_bounds(Setup(bounds=rung.bounds), of_our_core=kind == "core")
-    return f"{bounds}, {rung.max_states:,} states at most" if rung.max_states else bounds
+    steps = f" and {rung.max_adapter_steps:,} steps" if rung.max_adapter_steps else ""
+    return f"{bounds}, {rung.max_states:,} states{steps} at most" if rung.max_states else bounds

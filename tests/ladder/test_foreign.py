@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import sys
+import weakref
 from dataclasses import replace
 
 import pytest
 
+from model_check.drive.guided.search import GuidedSearch
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.explore import without_garbage_collection
 from model_check.ladder.foreign import foreign_subject
+from model_check.ladder.garbage import MOST_GROWTH
+from model_check.ladder.plan import RUNGS, WITH_SIMULATIONS, estimated_seconds
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.guided.adapter import AdapterServers
@@ -70,3 +75,50 @@ def test_beyond_quick_three_servers_take_no_shortcuts(monkeypatch):
     rung = replace(rung_named("adapter", "random-8"), steps=200)
     with foreign_subject(setup, Deadline()) as subject:
         assert subject.search(rung, frozenset(), Deadline()).size == 200
+
+
+@pytest.fixture
+def toy(monkeypatch):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    command = sys.executable, str(PEERS / "toy/adapter.py")
+    adapter = Adapter(command=command, servers=3, step_timeout=10)
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    with foreign_subject(setup, Deadline()) as subject:
+        yield subject
+
+
+def test_a_large_search_is_freed_before_the_next_begins(toy, monkeypatch):
+    def begin_large(search, *arguments, **options):
+        assert [each() for each in searches] == [None] * len(searches)
+        begin(search, *arguments, **options)
+        search.cycle = [search, *(object() for _ in range(2 * MOST_GROWTH))]
+        searches.append(weakref.ref(search))
+
+    searches, begin = [], GuidedSearch.__init__
+    monkeypatch.setattr(GuidedSearch, "__init__", begin_large)
+    rung = replace(rung_named("adapter", "random-1"), steps=10)
+    with without_garbage_collection():
+        for _ in range(2):
+            toy.complete(rung, frozenset(), Deadline(), stop_at_first=True)
+    assert len(searches) == 2
+
+
+def test_a_cut_exploration_says_so_and_does_not_depend_on_earlier_rungs(toy):
+    def explored(steps):
+        rung = replace(rung_named("adapter", "one-server"), max_adapter_steps=steps)
+        result = toy.search(rung, frozenset(), Deadline())
+        assert (result.incomplete, result.findings) == (None, ())
+        return result.size, result.remark
+
+    cut, whole = explored(20), explored(20_000)
+    assert cut == explored(20)
+    assert cut[0] < whole[0]
+    assert (cut[1], whole[1]) == ("not exhaustive, cut at 20 steps of the adapter", None)
+
+
+def test_deep_limits_every_exploration_and_mostly_simulates():
+    deep = [rung for rung in (*RUNGS["adapter"], *WITH_SIMULATIONS) if rung.depth == "deep"]
+    assert all(rung.max_adapter_steps for rung in deep if rung.is_exploration)
+    simulated = [rung for rung in WITH_SIMULATIONS if rung.simulation_seconds]
+    whole = estimated_seconds("adapter", WITH_SIMULATIONS)
+    assert estimated_seconds("adapter", simulated) > whole * 2 / 3

@@ -26,7 +26,7 @@ from model_check.present.json.conform import conform_report
 from model_check.present.text.conformance import text_of_conformance
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Means, Setup, explore_system
-from raft_ref import Restart
+from raft_ref import ElectionTimeout, Restart
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ETCD, PAPER, Profile
 from spec.rule_forms import Mismatch
@@ -263,3 +263,36 @@ def test_a_learnt_step_is_checked_once_or_once_for_each_group_of_rules(monkeypat
         groups = {rule.allowed_by for rule in RuleChecker().rules}
         assert result.steps == len(groups)
         assert (result.violations, result.undecided) == ([], {})
+
+
+def test_the_limit_on_steps_counts_the_repeated_histories() -> None:
+    with Learner(adapter(TOY), 1, max_steps=1 + 2 + 3 + 4) as learner:
+        state = learner.table.initial[0]
+        while learner.can_give(key := (1, state, ElectionTimeout())) and learner.calls < 20:
+            state = learner.step(key).state
+        assert learner.calls == 4
+        assert learner.can_give((1, learner.table.initial[0], ElectionTimeout()))
+
+
+def test_a_cut_exploration_never_conforms_and_still_finds_bugs() -> None:
+    def cut(**options: str) -> Conformance:
+        space = Setup(bounds=replace(ONE_TERM, restarts=True), rules=True)
+        behind = replace(adapter(TOY, **options), servers=2)
+        setup = ForeignSetup(adapter=behind, space=space, escalates=False)
+        return conform(setup, means=Means(eager=True, workers=1), max_steps=15)
+
+    assert cut().verdict == "inconclusive"
+    assert "RESTART-VOTE" in [rule for _, rule in found(cut(bug="forgets-vote"))]
+
+
+def test_only_rules_with_varying_evidence_get_their_own_pass(monkeypatch) -> None:
+    passes: list[list[str]] = []
+    monkeypatch.setattr(f"{check_rules.__module__}.MOST_REPEATS", 1)
+    monkeypatch.setattr(
+        f"{check_rules.__module__}._check",
+        lambda _, rules, *__: passes.append([rule.id for rule in rules]),
+    )
+    explore(TOY, following("timeout 1, request 1, restart 1", max_term=1))
+    rules = RuleChecker().rules
+    assert sorted(name for each in passes for name in each) == sorted(rule.id for rule in rules)
+    assert 1 < len(passes) < len({rule.allowed_by for rule in rules})

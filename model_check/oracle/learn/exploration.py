@@ -15,6 +15,7 @@ from model_check.kernel.counterexample import replay, replayed
 from model_check.kernel.deadline import REPLAY_GRACE
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
 from model_check.kernel.means import FASTEST, EngineName, Means, explore_system
+from model_check.kernel.stop_reason import StopReason, limit_of
 from model_check.oracle.adapter.declarations import StateField
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, describe_undelivered
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
@@ -96,10 +97,14 @@ def conform(
     means: Means = FASTEST,
     table: Path | None = None,
     on_progress: Callable[[Figures], None] = ignore,
+    *,
+    max_steps: int | None = None,
 ) -> Conformance:
     """Explore the implementation behind an adapter, and confirm every finding on a new process.
 
-    Learnt steps are read from the file ``table``, if it is given, and added to it.
+    Learnt steps are read from the file ``table``, if it is given, and added to it. After
+    ``max_steps`` steps of the adapter, only the steps learnt so far are combined further. If that
+    omits any, the exploration is inconclusive.
 
     Raises:
         AdapterFailed: if the adapter is at fault.
@@ -108,7 +113,9 @@ def conform(
     budget, deadline = budget.begun()
     with ExitStack() as stack:
         with deadline.phase("starting the adapter"):
-            learner = Learner(setup.adapter, means.workers, table, deadline=deadline)
+            learner = Learner(
+                setup.adapter, means.workers, table, deadline=deadline, max_steps=max_steps
+            )
         stack.enter_context(learner)
         if means.engine == "ray":
             from model_check.kernel.distributed.pool import actor_pool
@@ -278,7 +285,14 @@ class _ConformanceCheck:
             self._promise_runs.append(finding.run)
 
     def _explore(self, system: ForeignSystem) -> ForeignExploration:
-        return explore_system(system, self._budget, self._means, self._on_progress)
+        self._node.has_omitted_steps = False
+        found = explore_system(system, self._budget, self._means, self._on_progress)
+        is_planned_end = found.stopped_by is None or limit_of(found.stopped_by) == "states"
+        if self._node.has_omitted_steps and is_planned_end and found.violation is None:
+            budget = f"the budget of {self._learner.max_steps} steps of the adapter"
+            found.stopped_by = StopReason("steps", budget)
+            found.verdict = verdict(found)
+        return found
 
     def _runs_in_order(self) -> list[ForeignReplay]:
         """The runs found: violated properties, broken rules, failed steps, broken promises."""

@@ -59,6 +59,8 @@ class ForeignNode(ForeignServers):
         """The description of the first failure of each kind."""
         self.broken: dict[str, LibraryPromise] = {}
         """The promises that a step has broken, by their labels."""
+        self.has_omitted_steps = False
+        """Whether a step was not enabled only because the learner has reached its limit."""
 
     def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
         """The events that the bounds allow and the adapter can cause."""
@@ -110,6 +112,9 @@ class ForeignNode(ForeignServers):
         """A step that submits a write is not enabled once the bound on writes is reached, nor a
         forwarded command once the leader's log is full, nor a read or heartbeat that begins a round
         too many. Nor is a refused change, which would only use up a limit."""
+        if not self._learner.can_give((node, state, event)):
+            self.has_omitted_steps = True
+            return ()
         outcome = self.step(node, state, event)
         if self.avoids_failures and self._learner.step((node, state, event)).failure is not None:
             return ()

@@ -11,6 +11,7 @@ import os
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Executor, Future, ThreadPoolExecutor, wait
 from functools import cache
+from math import inf
 from pathlib import Path
 from threading import Event
 from typing import TypeAlias
@@ -47,8 +48,15 @@ class Learner:
         table_path: Path | None = None,
         *,
         deadline: Deadline | None = None,
+        max_steps: int | None = None,
     ) -> None:
-        """``workers`` are threads; by default, one for each processor."""
+        """``workers`` are threads; by default, one for each processor.
+
+        Learning ends after ``max_steps`` steps of the adapter. Each learnt step counts with the
+        history that leads to it, since repeating long histories is most of the work.
+        """
+        self.max_steps = max_steps
+        self._steps_left = inf if max_steps is None else max_steps
         self._remote: Executor | None = None
         self._adapter = adapter
         self._deadline = deadline or Deadline()
@@ -78,6 +86,10 @@ class Learner:
         """From now on, ask the processes of ``remote``, each of which starts the adapter."""
         self._remote, self._workers = remote, workers
 
+    def can_give(self, key: LocalEvent) -> bool:
+        """Whether `step` has an answer: the step is known, or ``max_steps`` allows to learn it."""
+        return self._steps_left > 0 or key in self.table
+
     def step(self, key: LocalEvent) -> ForeignStep:
         """The effect of an event on a server, from the table or, if it is not there, learnt now."""
         if key not in self.table:
@@ -85,14 +97,19 @@ class Learner:
         return self.table[key]
 
     def learn(self, keys: Iterable[LocalEvent]) -> None:
-        """Learn those of the steps ``keys`` that are not in the table.
+        """Learn those of the steps ``keys`` that are not in the table, within ``max_steps``.
 
         The states in which they begin must be in the table.
 
         Raises:
             OutOfTime: if the deadline passes first. Nothing more can be learnt after that.
         """
-        unknown = [key for key in dict.fromkeys(keys) if key not in self.table]
+        unknown = []
+        for key in dict.fromkeys(keys):
+            if self._steps_left > 0 and key not in self.table:
+                unknown.append(key)
+                if self.max_steps is not None:
+                    self._steps_left -= len(self.table.history(*key[:2])) + 1
         if not unknown:
             return
         self._deadline.check()

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from itertools import islice
 from typing import NamedTuple, TypeAlias, cast
 
@@ -33,14 +33,17 @@ from model_check.oracle.foreign.step import in_core_terms
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.table import Table
 from model_check.oracle.wire.messages import ForeignMessage
-from model_check.raft.monitored import MonitoredNode, StepChecker, server_of
+from model_check.raft.monitored import MonitoredNode, MonitoredState, StepChecker, server_of
 from raft_ref import NodeId, NodeState, Output
 from spec.monitor.checker import RuleChecker
+from spec.observation.evidence import Evidence
 from spec.property_forms import Step
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 
 SINGLE_PASS = 4
 """A pass with all evidence is given up after a quarter of the steps that separate passes need."""
+MOST_REPEATS = 2
+"""It is also given up after this many times the steps of the table."""
 
 _LearntStep: TypeAlias = Step[NodeState, ForeignEvent, ForeignOutput]
 
@@ -102,19 +105,26 @@ def check_rules(
     result, deadline = result or RuleCheck(), deadline or Deadline()
     wanted = [rule for rule in checker.rules if rule.id not in checker.ignored]
     hidden = {rule.id: tuple(sorted(rule.observes & checker.unobserved)) for rule in wanted}
-    result.undecided |= {rule: fields for rule, fields in hidden.items() if fields}
+    result.undecided |= {rule: names for rule, names in hidden.items() if names}
     judged = [rule for rule in wanted if not hidden[rule.id]]
     groups = defaultdict[frozenset[str], list[Rule]](list)
     for rule in judged:
         groups[checker.profile.evidence_for(rule)].append(rule)
     # A state mostly determines its evidence, and then a single pass is cheapest. Otherwise the
-    # combinations of all evidence are too many, and each group of rules gets only what it needs.
-    most = len(table) * len(groups) // SINGLE_PASS
-    steps = islice(_monitored_steps(node, table, checker, judged, deadline), most)
-    if _check(steps, judged, StepChecker(node.count, checker), result) == most:
-        for rules in groups.values():
+    # combinations of all evidence are too many, and each group of rules whose evidence varies gets
+    # a pass with only what it needs. The other groups try again to share a pass.
+    while groups:
+        rest = [rule for rules in groups.values() for rule in rules]
+        most = min(len(table) * len(groups) // SINGLE_PASS, len(table) * MOST_REPEATS)
+        steps = [*islice(_monitored_steps(node, table, checker, rest, deadline), most + 1)]
+        if len(steps) <= most:
+            _check(steps, rest, StepChecker(node.count, checker), result, deadline)
+            break
+        varying = _varying_evidence(steps)
+        for names in [names for names in groups if names & varying] or [*groups]:
+            rules = groups.pop(names)
             own = _monitored_steps(node, table, checker, rules, deadline)
-            _check(own, rules, StepChecker(node.count, checker), result)
+            _check(own, rules, StepChecker(node.count, checker), result, deadline)
     result.violations.sort(key=lambda each: checker.rules.index(each.rule))
     return result
 
@@ -134,12 +144,26 @@ def _monitored_steps(
             yield Step(move.node, move.before, move.event, move.outcome.state, move.outcome.outputs)
 
 
+def _varying_evidence(steps: Iterable[_LearntStep]) -> set[str]:
+    """The variables of the evidence that have several values in one state of a server."""
+    first: dict[tuple[NodeId, NodeState], Evidence] = {}
+    names, varying = [each.name for each in fields(Evidence)], set[str]()
+    for node, state in {(step.node, cast(MonitoredState, step.after)) for step in steps}:
+        other = first.setdefault((node, state.server), state.evidence)
+        varying.update(it for it in names if getattr(other, it) != getattr(state.evidence, it))
+    return varying
+
+
 def _check(
-    steps: Iterable[_LearntStep], rules: Sequence[Rule], checker: StepChecker, result: RuleCheck
-) -> int:
-    """Add the verdicts of ``rules`` to ``result``. Returns the number of the steps."""
-    first = result.steps
+    steps: Iterable[_LearntStep],
+    rules: Sequence[Rule],
+    checker: StepChecker,
+    result: RuleCheck,
+    deadline: Deadline,
+) -> None:
+    """Add the verdicts of ``rules`` to ``result``."""
     for foreign in steps:
+        deadline.check()
         step = in_core_terms(foreign)
         result.steps += 1
         for rule in rules:
@@ -153,4 +177,3 @@ def _check(
                     result.undecided.setdefault(rule.id, unobserved)
                 case Mismatch() | None:
                     pass
-    return result.steps - first
