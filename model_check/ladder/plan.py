@@ -98,7 +98,8 @@ def _beside_simulations(rung: Rung) -> Rung:
         return replace(rung, plan=replace(rung.plan, walks=walks))
     if rung.max_adapter_steps is None:
         return rung
-    return replace(rung, max_adapter_steps=_MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS)
+    factor = 3 if rung.bounds.servers == 1 else 1  # one server has few states, so it may complete
+    return replace(rung, max_adapter_steps=factor * _MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS)
 
 
 RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
