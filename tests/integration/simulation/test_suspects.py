@@ -59,3 +59,10 @@ def test_a_request_without_mixes_is_refused(faulty, monkeypatch):
     monkeypatch.setattr("model_check.oracle.simulation.search.MIXES", 0)
     with pytest.raises(AdapterFailed, match=r"error 12 .* needs mixes"):
         searched(setup_of(faulty))
+
+
+def test_a_delayed_message_does_not_block_its_retransmission(replaying):
+    def stalls(network):
+        return replaying("stall", simulated=8000, network=network).coverage.runs
+
+    assert stalls("once") <= stalls("replayable") + 1

@@ -212,7 +212,10 @@ func (r *simRun) send(message *simMessage) {
 	} else if r.Network == "once" {
 		message.content = string(toJSON(message.Message))
 		for _, other := range r.onLink(message) {
-			isDropped = isDropped || other.content == message.content
+			if other.content == message.content { // it takes the new one's place, even if it was delayed
+				r.remove(other)
+				r.pending, isDropped = append(r.pending, other), true
+			}
 		}
 	}
 	if !isDropped {

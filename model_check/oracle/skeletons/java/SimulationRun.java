@@ -171,12 +171,26 @@ final class SimulationRun {
   private void send(SimulationMessage message) {
     boolean isDropped = switch (sim.request.network()) {
       case "fifo" -> onLink(message).size() >= sim.request.maxInFlight();
-      case "once" -> onLink(message).stream().anyMatch(m -> m.content.equals(message.content));
+      case "once" -> merge(message);
       default -> false;
     };
     if (isDropped || !isServer(message.from) || !isServer(message.to)) return;
     message.number = sent++;
     pending.add(message);
+  }
+
+  /**
+   * Returns whether an equal message is in flight. It takes the new one's place, even if it was
+   * delayed.
+   */
+  private boolean merge(SimulationMessage message) {
+    for (SimulationMessage other : onLink(message)) {
+      if (!other.content.equals(message.content)) continue;
+      if (!pending.remove(other)) delayed.remove(other);
+      pending.add(other);
+      return true;
+    }
+    return false;
   }
 
   private boolean isServer(int id) {

@@ -269,12 +269,22 @@ impl<'a> Run<'a> {
         self.pending.iter().chain(&self.delayed).filter(move |it| (it.from, it.to) == link)
     }
 
+    /// Returns whether an equal message is in flight. It takes the new one's place, even if it was
+    /// delayed.
+    fn merge(&mut self, message: &Message) -> bool {
+        let equal = self.on_link(message).find(|it| it.content == message.content).cloned();
+        let Some(equal) = equal else { return false };
+        self.remove(&equal);
+        self.pending.push(equal);
+        true
+    }
+
     /// Numbers a message and puts it in flight, unless the network drops it.
     fn send(&mut self, message: Message) -> Rc<Message> {
         let message = Rc::new(Message { number: self.sent, ..message });
         let is_dropped = match self.sim.request.network {
             Network::Fifo => self.on_link(&message).count() >= self.sim.request.max_in_flight,
-            Network::Once => self.on_link(&message).any(|it| it.content == message.content),
+            Network::Once => self.merge(&message),
             Network::Replayable => false,
         };
         if !is_dropped && self.sim.everyone.has(message.from) && self.sim.everyone.has(message.to) {
