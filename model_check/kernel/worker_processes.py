@@ -7,8 +7,9 @@ import signal
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from multiprocessing import active_children, get_context
+from multiprocessing.process import BaseProcess
 from threading import current_thread, main_thread
 
 LOSS = "the loss of a worker"
@@ -51,8 +52,21 @@ def workers(
     finally:
         pool.shutdown(wait=False, cancel_futures=True)
         for child in set(active_children()) - others:
-            child.terminate()
+            _terminate(child)
         pool.shutdown()
+
+
+def _terminate(worker: BaseProcess) -> None:
+    """End ``worker`` and the processes that it has started. A busy adapter would outlive it."""
+    import psutil  # not at the top, since every command imports this module
+
+    descendants = []
+    with suppress(psutil.NoSuchProcess):
+        descendants = psutil.Process(worker.pid).children(recursive=True)
+    worker.terminate()
+    for process in descendants:
+        with suppress(psutil.Error):
+            process.kill()
 
 
 @contextmanager

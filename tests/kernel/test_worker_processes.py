@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import subprocess
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from importlib.machinery import ModuleSpec
 from types import SimpleNamespace
 
+import psutil
 import pytest
 
 from model_check.kernel.deadline import Deadline, OutOfTime
@@ -17,6 +20,7 @@ from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.worker_processes import (
     ClusterUnavailable,
     leaving_interrupts_to_the_parent,
+    workers,
 )
 
 
@@ -44,6 +48,16 @@ def test_ctrl_c_while_workers_start_is_handled_afterwards() -> None:
     with pytest.raises(KeyboardInterrupt):
         start()
     assert started == ["all"]
+
+
+def test_a_busy_worker_takes_its_children_with_it():
+    with workers(1) as pool:
+        worker = psutil.Process(pool.submit(os.getpid).result())
+        pool.submit(subprocess.call, ["sleep", "60"], process_group=0)
+        while not (children := worker.children()):
+            time.sleep(0.01)
+    _, left = psutil.wait_procs(children, timeout=5)
+    assert all(child.status() == psutil.STATUS_ZOMBIE for child in left)  # if nothing reaps orphans
 
 
 def test_workers_may_be_started_from_another_thread() -> None:

@@ -27,7 +27,7 @@ from model_check.oracle.wire.values import age_part
 from model_check.raft.check import Setup
 
 REQUEST_STEPS = 4_000
-"""The steps of one request, all of whose runs have the same settings."""
+"""The most steps of one request, all of whose runs have the same settings."""
 MIXES = 12
 """The number of mixes in one request, which its runs take in turn."""
 SUSPECT = 1e9
@@ -87,6 +87,10 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
     ) -> None:
         super().__init__(servers, seed, before_each)
         self._simulated, self._requests = simulated, SimulationRequests()
+        # A second's work at the most, so that a slow Raft answers within the step timeout.
+        self._request_steps = max(
+            1, min(REQUEST_STEPS, simulated, servers.reader.init.simulation_speed)
+        )
         self._waiting: list[_WaitingRun] = []
         """The most surprising run is last."""
 
@@ -98,7 +102,7 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[ForeignMessage]]:
         """Yield the replayed runs, which have about this many ``steps``, or more if many runs are
         suspect or very surprising."""
-        count, waiting = ceil(self._simulated / REQUEST_STEPS), self._waiting
+        count, waiting = ceil(self._simulated / self._request_steps), self._waiting
         self._request(self._servers, TRIAL_STEPS, min_surprise=0)
         while waiting:
             yield self._replay(*waiting.pop())
@@ -118,7 +122,7 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         if not can_simulate(servers.reader.init, servers.setup):
             servers = self._servers
         speed = servers.reader.init.simulation_speed / self._servers.reader.init.simulation_speed
-        steps = ceil(min(speed, 1) * min(REQUEST_STEPS, self._simulated))
+        steps = ceil(min(speed, 1) * self._request_steps)
         is_full = len(waiting) >= MOST_WAITING // 2
         least = min(waiting[0].returned.surprise, SUSPECT) if is_full else MIN_SURPRISE
         self._request(servers, steps, least)

@@ -175,8 +175,13 @@ def test_the_plan_has_simulations_if_they_can_be_verified(faulty, declared, simu
         assert any(rung.simulation_seconds for rung in subject.plan("quick")) == simulates
 
 
+def test_a_slow_adapter_gets_more_and_smaller_requests(faulty, exchanges):
+    searched(setup_of(faulty, declare='{"simulation_speed": 200}'), simulated=600, steps=0)
+    assert [asked.steps for _, asked, _ in exchanges[1:]] == [200] * 3
+
+
 def test_settings_get_steps_by_their_speed(faulty, exchanges):
-    searched(setup_of(faulty, speeds="by settings"), simulated=6000, steps=0)
+    searched(setup_of(faulty, speeds="by settings"), simulated=15_000, steps=0)
     assert {(speed, asked.steps) for speed, asked, _ in exchanges[1:]} == {(10_000, 500), (100, 5)}
 
 

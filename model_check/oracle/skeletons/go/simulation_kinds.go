@@ -26,9 +26,9 @@ type simCounts struct {
 
 func newSimCounts() *simCounts { return &simCounts{map[uint64]*simContext{}, map[uint64]int{}, 0} }
 
-// simIsReported returns whether a count is 1, 4, 16 or 64. A kind may have two causes, so some of its
+// simIsReported returns whether a count is a power of four. A kind may have two causes, so some of its
 // later occurrences are still a little surprising.
-func simIsReported(count int) bool { return count == 1 || count == 4 || count == 16 || count == 64 }
+func simIsReported(count int) bool { return count&(count-1) == 0 && count%3 == 1 }
 
 // ofSuspect counts a symptom, and returns its surprise.
 func (c *simCounts) ofSuspect(symptom uint64) float64 {
@@ -53,7 +53,7 @@ func simHash(numbers ...uint64) uint64 {
 
 // simText returns a hash of the first letters of a text. Digits are left out, since they are data.
 func simText(text string) (hash uint64) {
-	for i, letters := 0, 0; i < len(text) && letters < 40; i++ {
+	for i, letters := 0, 0; i < len(text) && letters < 64; i++ {
 		if text[i] >= 'A' {
 			hash, letters = hash*131+uint64(text[i]), letters+1
 		}

@@ -19,7 +19,7 @@ final class SimulationCounts extends SimulationHashes {
 
     /** A kind may have two causes, so some of its later occurrences still surprise a little. */
     boolean isReported() {
-      return count == 1 || count == 4 || count == 16 || count == 64;
+      return Long.bitCount(count) == 1 && count % 3 == 1; // a power of four
     }
   }
 

@@ -67,7 +67,7 @@ impl Counts {
 /// Returns whether the occurrence of a kind with this count is surprising. A kind may have two
 /// causes, so the first is not enough.
 fn is_reported(count: u64) -> bool {
-    matches!(count, 1 | 4 | 16 | 64)
+    count.is_power_of_two() && count % 3 == 1 // a power of four
 }
 
 /// Mixes numbers into one.
@@ -79,7 +79,7 @@ pub fn hash<const N: usize>(numbers: [u64; N]) -> u64 {
 
 /// Returns a hash of the first letters of a text. Digits are left out, since they are data.
 pub fn text(text: &str) -> u64 {
-    let letters = text.bytes().filter(|&byte| byte >= b'A').take(40);
+    let letters = text.bytes().filter(|&byte| byte >= b'A').take(64);
     letters.fold(0, |hash, letter| hash.wrapping_mul(131).wrapping_add(letter.into()))
 }
 
