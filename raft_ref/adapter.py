@@ -226,7 +226,7 @@ def sent(to: int, kind: str, payload: str, /, **fields: object) -> Json:
 
 
 def settings_in_force(settings: Sequence[Json], options: dict[str, str], count: int) -> list[Json]:
-    """The ``settings`` of `serve`, each with its ``values`` at so many servers.
+    """The ``settings`` of `serve`, each with its ``values`` at this many servers.
 
     >>> settings_in_force([{"option": "batch", "default": "64"}], {"batch": "1,2"}, 3)
     [{'option': 'batch', 'default': '64', 'values': ['1', '2', '1']}]

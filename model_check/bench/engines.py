@@ -23,7 +23,7 @@ Size: TypeAlias = Literal["small", "medium", "large"]
 SIZES: tuple[Size, ...] = get_args(Size)
 
 REFERENCE_STATES = 200_000
-"""The reference engine stops after so many states where a complete exploration would take
+"""The reference engine stops after this many states where a complete exploration would take
 minutes."""
 
 

@@ -31,7 +31,7 @@ class HistoryShape(NamedTuple):
     keys: int = 1
     """The keys in use at a time."""
     per_key: int | None = None
-    """After so many operations the clients go on to new keys, as Jepsen's do."""
+    """After this many operations the clients go on to new keys, as Jepsen's do."""
     values: int | None = None
     """The number of different values; None if each is written once."""
     operations: Sequence[str] = ("get", "get", "set", "del", "cas")

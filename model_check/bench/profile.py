@@ -21,7 +21,7 @@ from model_check.raft.check import Setup, check
 
 PROFILED = Setup(bounds=Bounds(max_term=2))
 STATES: dict[Size, int] = {"small": 10**5, "medium": 10**7, "large": 10**8}
-"""The search is stopped after so many."""
+"""The search is stopped after this many states."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -57,7 +57,7 @@ class TracedWorkload:
     clients: int
     """The number of commands that arrive together."""
     steps_per_crash: int
-    """The leader crashes after so many steps."""
+    """The leader crashes after this many steps."""
     has_one_file: bool = True
     servers: tuple[NodeId, ...] = (1, 2, 3)
     reads: float = 0
@@ -85,7 +85,7 @@ WORKLOADS = (
 
 
 def record(workload: TracedWorkload, lines: int, directory: Path) -> int:
-    """Write a trace of at least so many lines into an empty directory, and return their number."""
+    """Write a trace of at least this many lines into an empty directory, and return their count."""
     encode, written = msgspec.json.Encoder().encode, 0
     names = {each: "all" if workload.has_one_file else f"s{each}" for each in workload.servers}
     events = [*EVENTS, "read"] if workload.reads else EVENTS

@@ -125,7 +125,7 @@ class Deadline:
 
     @contextmanager
     def sparing(self, seconds: float) -> Iterator[None]:
-        """Work that ends so many seconds before the deadline, which later work needs."""
+        """Work that ends this many seconds before the deadline, which later work needs."""
         before, self._spare = self._spare, seconds
         try:
             yield

@@ -42,7 +42,7 @@ class HistoryClock:
                 raise ValueError(f"some times have a time zone, and others have none; {_REMEDY}")
 
     def require_one(self, operations: int) -> None:
-        """Require that none or all of so many operations had dates.
+        """Require that none or all of this many operations had dates.
 
         Raises:
             InputError: if only some had.

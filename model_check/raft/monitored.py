@@ -218,7 +218,7 @@ class StepChecker:
 
 
 def rule_properties(servers: int, checker: RuleChecker = STRICT) -> tuple[RuleProperty, ...]:
-    """The rules of ``checker`` as properties, for so many servers."""
+    """The rules of ``checker`` as properties, for this many servers."""
     of_steps = StepChecker(servers, checker)
     return tuple(RuleProperty(rule, of_steps) for rule in checker.rules)
 

@@ -60,7 +60,7 @@ _VECTOR = rf'\[(?:[^"();\[\]{{}}#\\]++|{_STRING}|%s)*+\]'
 _VALUE = f"{_ATOM}|{_STRING}|" + _VECTOR % (_VECTOR % (_VECTOR % "(?!)"))
 _MOST_LAYOUTS, _MOST_KNOWN = 6, 4096
 _LEARNT_AFTER = 4
-"""So many maps with the same keys are parsed before a pattern is made for them."""
+"""This many maps with the same keys are parsed before a pattern is made for them."""
 
 _LOGGED = re.compile(rb"[A-Za-z0-9\x1b]|-- |\[\w")
 _OF_MAP = re.compile(rb":(?:process|type|f|value)\s")

@@ -58,7 +58,7 @@ def most_similar(
 
 
 def shifted(message: Message, entries: int) -> Message:
-    """``message`` of the core, with the indexes that are compared counted after so many initial
+    """``message`` of the core, with the indexes that are compared counted after this many initial
     ``entries``, such as a configuration."""
     match message:
         case AppendEntries(prev_log_index=index):

@@ -37,7 +37,7 @@ from spec.properties import RaftStep
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
 
 MOST_HOPS, MOST_MOVES = 24, 10_000
-"""An exchange ends after so many, even if the servers still answer each other."""
+"""An exchange ends at these limits, even if the servers still answer each other."""
 
 
 class Source(NamedTuple):
@@ -131,7 +131,7 @@ class CheckedCluster:
         until: Callable[[], bool] = never,
     ) -> Stabilized:
         """Deliver the messages between all but the ``absent`` servers, and then their answers, for
-        so many ``hops``. Those sent before ``since`` stay under way, unless links keep the order.
+        this many ``hops``. Those sent before ``since`` stay under way, unless links keep the order.
         """
         present = [each for each in self.servers if each not in absent]
         moves = self._hops(present, 0 if self.keeps_order else since, hops or MOST_HOPS)

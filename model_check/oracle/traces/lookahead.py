@@ -1,6 +1,6 @@
 """Lookahead: a trace shows much about a step only later, or in the lines of other servers.
 
-A trace is read to its end before it is checked. So many values that a step does not show need not
+A trace is read to its end before it is checked. Thus many values that a step does not show need not
 be guessed: how long a leader's log had become, how much was committed, and which entries a message
 had of which only the number was logged.
 """

@@ -316,7 +316,7 @@ class LocalCluster:
         """The leader, as soon as there is one.
 
         Raises:
-            TimeoutError: if there is none ``within`` so many seconds.
+            TimeoutError: if there is none ``within`` this many seconds.
             ServiceError: if no server runs any more.
         """
         return wait_for(self._leader_if_any_runs, "a leader", within)

@@ -69,7 +69,7 @@ class PendingRequest:
 _Q = TypeVar("_Q", PendingRead, PendingRequest)
 
 FEW = 4
-"""So many reads are not worth a bisection."""
+"""Up to this many reads are not worth a bisection."""
 
 
 def with_confirmed(queue: tuple[_Q, ...], below: Round, inherited: Index | None) -> tuple[_Q, ...]:
