@@ -230,7 +230,7 @@ impl Run<'_> {
             counted.outcomes += 1.0;
         }
         if is_reported(count) {
-            let surprise = counted.steps / counted.outcomes / count.pow(5) as f64;
+            let surprise = counted.steps / counted.outcomes / (count as f64).powi(5);
             self.offer(reason, self.sim.request.weights.get(reason).unwrap_or(&0.0) * surprise);
         }
         if count < step.rarest.get().1 && !matches!(reason, "effect" | "answer") {
