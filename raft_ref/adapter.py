@@ -128,6 +128,11 @@ class AdapterServer(ABC):
         raise Unsupported("the adapter has no method transfer_timeout")
 
     @event
+    def request_timeout(self) -> list[Json]:
+        """Let the server's outstanding requests time out and its backoffs end, in any role."""
+        raise Unsupported("the adapter has no method request_timeout")
+
+    @event
     def compact(self, index: int) -> list[Json]:
         """Take a snapshot and discard the entries up to ``index``, if these are applied."""
         raise Unsupported("the adapter has no method compact")

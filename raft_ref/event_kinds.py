@@ -44,6 +44,7 @@ from raft_ref.events import (
     LeaseExpired,
     QuorumCheck,
     ReadRequest,
+    RequestTimeout,
     Restart,
     TransferRequest,
     TransferTimeout,
@@ -167,6 +168,12 @@ _RECORDS = (
     ),
     EventKind(ChangeRequest, "change", "change", "A leader is asked to append a configuration."),
     EventKind(ApplyTurn, "apply_turn", "apply", "The thread that applies takes its next item."),
+    EventKind(
+        RequestTimeout,
+        "request_timeout",
+        "request-timeout",
+        "The server's outstanding requests time out, and its backoffs end.",
+    ),
 )
 
 EVENT_KINDS: Final[Mapping[str, EventKind]] = {each.name: each for each in _RECORDS}

@@ -109,6 +109,12 @@ class ApplyTurn:
     applies each entry in the step that commits it, and ignores this event."""
 
 
+@dataclass(frozen=True, slots=True)
+class RequestTimeout:
+    """A server's outstanding requests time out and its backoffs end, so that it may send again. The
+    core has no such timer, and ignores this event."""
+
+
 BasicEvent: TypeAlias = ElectionTimeout | HeartbeatTimeout | ClientRequest | Receive | Restart
 """The events of Figure 2."""
 
@@ -122,6 +128,7 @@ ExtensionEvent: TypeAlias = (
     | LeaseExpired
     | ChangeRequest
     | ApplyTurn
+    | RequestTimeout
 )
 """The events of extensions. They do not change a server without the extension."""
 

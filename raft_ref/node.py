@@ -34,6 +34,7 @@ from raft_ref.events import (
     QuorumCheck,
     ReadRequest,
     Receive,
+    RequestTimeout,
     ResetElectionTimer,
     Restart,
     TransferRequest,
@@ -145,7 +146,7 @@ def handle_extension_event(config: Config, state: NodeState, event: ExtensionEve
             return leases.handle_lease_expired(config, state, event)
         case ChangeRequest():
             return reconfiguration.handle_change_request(config, state, event)
-        case ApplyTurn():
+        case ApplyTurn() | RequestTimeout():
             return Transition(state)
         case _:
             assert_never(event)

@@ -55,6 +55,7 @@ from raft_ref import (
     ReadReady,
     ReadRequest,
     Receive,
+    RequestTimeout,
     RequestVote,
     RequestVoteReply,
     ResetElectionTimer,
@@ -252,6 +253,8 @@ def describe_event(node: NodeId, event: AnyEvent) -> str:
             return f"the lease of round {number} expires at {name}"
         case ApplyTurn():
             return f"the thread of {name} that applies takes its turn"
+        case RequestTimeout():
+            return f"the requests of {name} time out"
         case _:
             return f"{name} {event_predicate(event)}"
 
@@ -300,6 +303,8 @@ def _extension_event_predicate(event: ExtensionEvent) -> str:
             return f"is asked to change the members to {members_text(members)}"
         case ApplyTurn():
             return "runs its apply thread"
+        case RequestTimeout():
+            return "lets its requests time out"
         case _:
             assert_never(event)
 

@@ -17,6 +17,7 @@ from raft_ref.events import (
     QuorumCheck,
     ReadRequest,
     Receive,
+    RequestTimeout,
     Restart,
     TransferRequest,
     TransferTimeout,
@@ -70,7 +71,7 @@ def is_enabled_by(step: ObservedStep, asks_non_leaders: bool) -> bool:
             return step.advances_base and after.log.snapshot_index == index
         case ContactLost() | QuorumCheck() | TransferRequest() | TransferTimeout():
             return False
-        case ReadRequest() | LeaseExpired() | ApplyTurn():
+        case ReadRequest() | LeaseExpired() | ApplyTurn() | RequestTimeout():
             return False
         case Receive() | Restart() | WriteCompleted() | UnknownMessage():
             return True

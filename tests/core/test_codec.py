@@ -277,7 +277,7 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
         '{"type": null}',
         "at $.type: expected one of ElectionTimeout, HeartbeatTimeout, ClientRequest, Receive, "
         "Restart, ContactLost, QuorumCheck, TransferRequest, TransferTimeout, Compact, "
-        "ReadRequest, LeaseExpired, ChangeRequest, ApplyTurn; found null",
+        "ReadRequest, LeaseExpired, ChangeRequest, ApplyTurn, RequestTimeout; found null",
     ),
     ("an array as tag", decode_output, '{"type": []}', "at $.type: expected one of Send, Apply, "),
     (

@@ -47,6 +47,7 @@ PUBLISHED = {
     "lease_expired": ({"round": 1}, "lease-expired 2 1"),
     "change": ({"members": MEMBERS}, "change 2 voters 1 3 outgoing 1 learners 2"),
     "apply_turn": ({}, "apply 2"),
+    "request_timeout": ({}, "request-timeout 2"),
 }
 """By the pages of the formats: the further fields of each sample, and its line in a schedule."""
 
@@ -61,7 +62,7 @@ def test_each_event_but_an_arrival_has_one_record_with_names_of_its_own() -> Non
 
 def test_each_event_beyond_figure_2_belongs_to_a_feature() -> None:
     beyond = {name for name, kind in EVENT_KINDS.items() if not kind.is_basic}
-    assert beyond - {"persist", "apply_turn"} == {*all_events_of(FEATURES)}
+    assert beyond - {"persist", "apply_turn", "request_timeout"} == {*all_events_of(FEATURES)}
 
 
 def test_the_base_class_of_adapters_marks_no_other_events() -> None:

@@ -354,6 +354,7 @@ def test_the_specification_in_tla_names_every_kind_and_switch() -> None:
     assert [kind.__name__ for kind in EVENTS if f"\n{kind.__name__}(" not in TLA] == [
         "Restart",
         "ApplyTurn",  # the core ignores it
+        "RequestTimeout",  # likewise
     ]
     assert "Restarted(s)" in TLA
     assert [name for name in SWITCHES.values() if not names(TLA, name)] == []

@@ -51,6 +51,7 @@ from raft_ref import (
     ReadReady,
     ReadRequest,
     Receive,
+    RequestTimeout,
     RequestVote,
     RequestVoteReply,
     ResetElectionTimer,
@@ -134,6 +135,7 @@ EVENTS: Mapping[type, tuple[Any, ...]] = {
     LeaseExpired: (LeaseExpired(1),),
     ChangeRequest: (ChangeRequest(MEMBERS),),
     ApplyTurn: (ApplyTurn(),),
+    RequestTimeout: (RequestTimeout(),),
 }
 OUTPUTS: Mapping[type, tuple[Any, ...]] = {
     Send: tuple(Send(each) for kind in MESSAGES.values() for each in kind),

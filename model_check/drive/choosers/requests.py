@@ -24,6 +24,7 @@ from raft_ref import (
     NodeState,
     QuorumCheck,
     ReadRequest,
+    RequestTimeout,
     Restart,
     TransferRequest,
     TransferTimeout,
@@ -44,7 +45,7 @@ KINDS: Mapping[str, tuple[type, ...]] = {
     "compact": (Compact,),
     "change": (ChangeRequest,),
     "transfer": (TransferRequest,),
-    "timer": (ContactLost, QuorumCheck, TransferTimeout, LeaseExpired),
+    "timer": (ContactLost, QuorumCheck, TransferTimeout, LeaseExpired, RequestTimeout),
     "timeout": (ElectionTimeout,),
     "restart": (Restart,),
 }

@@ -29,6 +29,7 @@ from raft_ref import (
     NodeId,
     QuorumCheck,
     ReadRequest,
+    RequestTimeout,
     Restart,
     TransferRequest,
     TransferTimeout,
@@ -77,6 +78,7 @@ class ForeignNode(ForeignServers):
         role = state.role
         if isinstance(role, Follower) and (role.in_contact or "in_contact" not in self._provided):
             yield ContactLost()
+        yield RequestTimeout()
         yield from self._compactions(state)
         yield from self._read_events(state)
         if not isinstance(role, Leader):

@@ -163,6 +163,7 @@ class RunRecorder:
             leads = isinstance(self._states[node].role, Leader)
             names = ("propose", "heartbeat_timeout") if leads else ("election_timeout", "restart")
             more = self._provided(*_OF_LEADERS) if leads else self._provided(*_OF_OTHERS)
+            more += self._provided("request_timeout")
             yield from self._cause(node, choices.choice((*names, *more)))
 
     def _provided(self, *names: str) -> list[str]:

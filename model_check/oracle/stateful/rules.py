@@ -33,6 +33,7 @@ from raft_ref import (
     NodeId,
     QuorumCheck,
     ReadRequest,
+    RequestTimeout,
     Restart,
     TransferRequest,
     TransferTimeout,
@@ -240,6 +241,12 @@ class RaftMachine(RuleBasedStateMachine):
     def apply(self, server: NodeId) -> None:
         """The thread of a server that applies takes its next item."""
         self.cluster.occur(server, ApplyTurn())
+
+    @precondition(_takes(RequestTimeout))
+    @rule(server=servers)
+    def request_timeout(self, server: NodeId) -> None:
+        """The outstanding requests of a server time out."""
+        self.cluster.occur(server, RequestTimeout())
 
     @precondition(_takes(*map(type, TIMERS.values())))
     @rule(timer=st.sampled_from([*TIMERS]), absent=groups)

@@ -50,6 +50,7 @@ from raft_ref import (
     ReadIndex,
     ReadIndexReply,
     ReadRequest,
+    RequestTimeout,
     RequestVote,
     RequestVoteReply,
     Restart,
@@ -111,6 +112,7 @@ class Upcoming:
                 | LeaseExpired()
                 | ChangeRequest()
                 | ApplyTurn()
+                | RequestTimeout()
                 | UnmodelledEvent()
             ):
                 pass

@@ -91,4 +91,4 @@ def test_a_suite_with_the_extensions_for_elections_exercises_their_rules(tmp_pat
     assert all(steps["counts"]["rules"][rule.id] for rule in rules)
     assert {case["event"]["type"] for case in steps["cases"]} == {
         kind.__name__ for kind in members_of(Event)
-    } - {"Compact", "ReadRequest", "LeaseExpired", "ChangeRequest", "ApplyTurn"}
+    } - {"Compact", "ReadRequest", "LeaseExpired", "ChangeRequest", "ApplyTurn", "RequestTimeout"}

@@ -8,7 +8,7 @@ from model_check.raft import strategies
 from raft_ref import (
     Leader,
 )
-from raft_ref.events import ApplyTurn
+from raft_ref.events import ApplyTurn, RequestTimeout
 from raft_ref.types import AskedRead, ForwardedRead, Forwarding, Reads, WaitingRead
 from tests.spec.test_every_field import AS_STATE
 from tests.support.consumers import EXTENDED
@@ -36,8 +36,9 @@ def test_strategies_vary_every_field() -> None:
     found[AskedRead] = [read for each in reads for read in each.asked]
     found[Forwarding] = [each.forwarding for each in states if each.forwarding]
     found[ForwardedRead] = [read for each in found[Forwarding] for read in each.waiting]
-    assert ApplyTurn not in found, "no Config of the core turns it on"
-    for kind in {*AS_STATE, *EVENTS, *OUTPUTS, *found} - {ApplyTurn}:
+    ignored = {ApplyTurn, RequestTimeout}
+    assert ignored.isdisjoint(found), "no Config of the core turns them on"
+    for kind in {*AS_STATE, *EVENTS, *OUTPUTS, *found} - ignored:
         assert found.get(kind), f"strategies never draw a {kind.__name__}"
         for field in fields(kind):
             drawn_of_field = {getattr(each, field.name) for each in found[kind]}

@@ -73,5 +73,5 @@ def test_the_strategies_cover_all_cases_worth_testing() -> None:
     names = {wanted_type.__name__ for wanted_type in wanted}
     names |= {"of one", "snapshot", "elected", "applied", "counted", "truncated"}
     names |= {"granted", "accepted"}
-    # No Config of the core turns on ApplyTurn.
-    assert {name for name in names if not seen[name]} == {"ApplyTurn"}
+    # No Config of the core turns on these events.
+    assert {name for name in names if not seen[name]} == {"ApplyTurn", "RequestTimeout"}
