@@ -30,6 +30,7 @@ from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
 from spec.extensions.elections import milestones as elections
 from spec.extensions.leases import milestones as leases
 from spec.extensions.membership import milestones as membership
+from spec.extensions.pulling.messages import FetchDiverged
 from spec.extensions.reads import milestones as reads
 from spec.extensions.replication import milestones as replication
 from spec.extensions.snapshots import milestones as snapshots
@@ -107,6 +108,8 @@ def _replication(step: RaftStep) -> bool:
 
 def _rejection(step: RaftStep) -> bool:
     match step.event:
+        case Receive(FetchDiverged(term=term)):  # here the leader has compared the logs
+            return term == step.after.current_term
         case Receive(AppendEntries(term=term)) if term == step.after.current_term:
             return any(map(_is_refusal, step.outputs))
         case _:

@@ -9,7 +9,7 @@ from typing import Literal, TypeAlias
 
 from raft_ref.compat.changes import renamed_methods
 from spec.observation.aspects import ASPECTS
-from spec.observation.events import UnknownMessage, may_bring_evidence
+from spec.observation.events import UnknownMessage, may_bring_evidence, term_received
 from spec.observation.evidence import MESSAGE_EVIDENCE
 from spec.observation.observed_step import ObservedStep
 
@@ -141,8 +141,8 @@ class Rule:
         if excuses:
             return excuses
         if "arrival" in self.allowed_by and isinstance(event := step.event, UnknownMessage):
-            # Even a harmless message may carry a term.
-            excuses |= {event} if self.group == "term" or may_bring_evidence(event) else set()
+            explains_term = self.group == "term" and _may_explain_term(step)
+            excuses |= {event} if explains_term or may_bring_evidence(event) else set()
         for name in sorted(self.allowed_by & MESSAGE_EVIDENCE):
             excuses |= step.after.possible_sources(name, reported)
         if not excuses or "arrival" in self.allowed_by:
@@ -150,6 +150,14 @@ class Rule:
         most = replace(step.after, evidence=step.after.upper_bound(excuses))
         is_broken_anyway = self.predicate(replace(step, after=most)) is not None
         return frozenset() if is_broken_anyway else excuses
+
+
+def _may_explain_term(step: ObservedStep) -> bool:
+    """Whether even a harmless message may explain a new term: it may carry one that it does not
+    show, propose a later one, or ask for an election."""
+    term, after = term_received(step.event), step.after.state
+    campaigns = step.starts_election or after.voted_for == step.after.id
+    return term is None or after.current_term < term or campaigns
 
 
 def _of_id(rule_id: str) -> Rule:

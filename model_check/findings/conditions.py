@@ -30,6 +30,7 @@ from raft_ref import (
     role_name,
 )
 from spec.extensions.disk.evidence import disk_of
+from spec.extensions.pulling.messages import paper_type
 from spec.monitor.run import MonitoredStep
 
 RESTART, LOST_WRITE = "restart", "lost write"
@@ -176,7 +177,7 @@ def _log_conditions(step: MonitoredStep) -> Iterator[str]:
     """Yield the conditions that a step meets by its effect on the server's log and members."""
     old, new = step.before.log, step.after.log
     # A library may send a snapshot without compacting its log.
-    sent = {type(output.message) for output in step.outputs if isinstance(output, Send)}
+    sent = {paper_type(output.message) for output in step.outputs if isinstance(output, Send)}
     if new.snapshot_index > old.snapshot_index or InstallSnapshot in sent:
         yield COMPACTION
     elif isinstance(step.event, Receive) and new.term_at(old.last_index) != old.last_term:

@@ -19,7 +19,7 @@ from model_check.oracle.adapter.observed import (
     ObservedState,
 )
 from model_check.oracle.adapter.observed import ForeignSend as ForeignSent
-from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.oracle.wire.messages import ForeignMessage, own_name, understood
 from model_check.raft.check import RaftReplay
 from model_check.raft.custom_events import as_custom
 from model_check.raft.most_general import Forged, MessageOrForged, MostGeneralRun
@@ -74,6 +74,7 @@ from raft_ref.schema import fields_of
 from raft_ref.types import Members
 from spec.describe import base_text, members_text
 from spec.extensions.disk.evidence import Released, disk_of
+from spec.extensions.pulling.messages import IMPLIED_FIELDS
 from spec.observation.answers import ClientAnswer
 
 _T = TypeVar("_T")
@@ -186,10 +187,16 @@ def describe_message(message: AnyMessage) -> str:
         case ForeignMessage(kind=kind):
             understood_message = understood(message)
             if understood_message is not None:
-                return describe_message(understood_message)
+                return with_own_name(describe_message(understood_message), message)
             return f"{_text(kind)}({_describe_fields(message.fields)})"
         case _:
             assert_never(message)
+
+
+def with_own_name(text: str, message: AnyMessage) -> str:
+    """``text`` about a message, followed by the library's own name for it, if that is known."""
+    name = own_name(message)
+    return text if name is None else f"{text} [{_text(name)}]"
 
 
 def _describe_declared(value: object) -> str:
@@ -197,7 +204,7 @@ def _describe_declared(value: object) -> str:
     shown = (
         (field, getattr(value, field.name))
         for field in fields_of(type(value))
-        if field.name not in ("source", "destination")
+        if field.name not in ("source", "destination", *IMPLIED_FIELDS.get(type(value), ()))
     )
     return ", ".join(
         f"{field.name}={_describe_value(item)}"

@@ -19,6 +19,7 @@ from model_check.oracle.describe import (
     describe_event,
     describe_members,
     describe_message,
+    with_own_name,
 )
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.custom_events import as_custom
@@ -52,6 +53,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.messages import BasicMessage
+from spec.extensions.pulling.messages import PullMessage
 from spec.monitor.run import RuleViolation
 
 Alarms: TypeAlias = Mapping[int, tuple[str, ...]]
@@ -88,12 +90,18 @@ def kind_of(message: AnyMessage) -> str:
         case ReadIndexReply(index=index):
             return f"read index {index}"
         case ForeignMessage():
-            known = understood(message)
-            return message.kind if known is None else kind_of(known)
+            return _foreign_kind(message)
         case Forged():
             return f"forged {kind_of(message.message)}"
         case _:
             assert_never(message)
+
+
+def _foreign_kind(message: ForeignMessage) -> str:
+    if (known := understood(message)) is None:
+        return message.kind
+    kind = type(known).__name__ if isinstance(known, PullMessage) else kind_of(known)
+    return with_own_name(kind, message)
 
 
 def brief(message: AnyMessage) -> str:
@@ -103,7 +111,9 @@ def brief(message: AnyMessage) -> str:
             return f"{brief(forged)}, forged by S{sender}"
         case ForeignMessage():
             known = understood(message)
-            return describe_message(message) if known is None else brief(known)
+            if known is None or isinstance(known, PullMessage):
+                return describe_message(message)
+            return with_own_name(brief(known), message)
         case ReadIndex(term=term, id=number):
             return f"ReadIndex of term {term}, request {number}"
         case ReadIndexReply(term=term, id=number, index=index):

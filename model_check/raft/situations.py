@@ -42,6 +42,7 @@ from raft_ref import (
     role_name,
 )
 from spec.extensions.disk.evidence import disk_of
+from spec.extensions.pulling.messages import PULL_TYPES, Fetch, FetchSnapshotReply
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.observed_step import first_conflict
 
@@ -125,6 +126,8 @@ _situation = lru_cache(maxsize=1 << 14)(Situation)
 def _classify_message(message: Message, state: NodeState) -> tuple[str, str]:
     """The `Situation.event` and `Situation.entry` of a message to a server in ``state``."""
     name, log = type(message).__name__, state.persistent.log
+    if type(message) in _FETCHING:
+        return name, _classify_fetching(message, state)
     if isinstance(message, AppendEntries):
         return name if message.entries else "heartbeat", _classify_entries(message, log)
     if isinstance(message, AppendEntriesReply):
@@ -141,6 +144,17 @@ def _classify_message(message: Message, state: NodeState) -> tuple[str, str]:
             return name, "committed"
         return name, unmatched(index, message.last_included_term, log) or end_of(index, log)
     return name, ""
+
+
+_FETCHING = frozenset(PULL_TYPES) - {FetchSnapshotReply}
+
+
+def _classify_fetching(message: Message, state: NodeState) -> str:
+    """How a fetch, or the response to one, fits the receiver's log."""
+    if isinstance(message, Fetch):
+        why = unmatched(message.last_log_index, message.last_log_term, state.log)
+        return why or _classify_acknowledgement(message.last_log_index, state)
+    return _classify_entries(message, state.log) if isinstance(message, AppendEntries) else ""
 
 
 def unmatched(index: Index, term: Term, log: Log) -> str:

@@ -18,6 +18,7 @@ from raft_ref.events import Output, Send
 from raft_ref.messages import AppendEntriesReply, RequestVoteReply
 from raft_ref.types import Members, NodeId, NodeState
 from spec.extensions.disk.evidence import Released, disk_of
+from spec.extensions.pulling.messages import paper_type
 from spec.monitor.checker import STRICT, RuleChecker
 from spec.observation.changed import shallow_copy
 from spec.observation.events import ObservedEvent
@@ -98,7 +99,7 @@ class RunMonitor:
                 or (isinstance(reply, AppendEntriesReply) and reply.success and reply.match_index)
             ):
                 continue
-            kind = type(reply).__name__
+            kind = paper_type(reply).__name__
             if kind not in self._checker.reported:
                 reported = self._checker.reported | {kind}
                 self._checker = replace(self._checker, reported=reported)

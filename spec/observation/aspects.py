@@ -20,6 +20,7 @@ from raft_ref.events import Event, Output, Receive, Send
 from raft_ref.messages import Message
 from raft_ref.types import Candidate, NodeState
 from spec.extensions.disk.evidence import reported_members
+from spec.extensions.pulling.messages import FetchRefused
 from spec.observation.observed_step import ObservedStep
 
 
@@ -38,7 +39,7 @@ class _Names(dict[type, tuple[str, ...]]):
 
 _CLASSES = _Names((*get_args(Event), *get_args(Output)))
 _RECEIVED = _Names(get_args(Message), "receives_")
-_SENT = _Names(get_args(Message), "sends_")
+_SENT = _Names((*get_args(Message), FetchRefused), "sends_")
 
 _PERSISTENT = "current_term", "voted_for", "log"
 

@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from typing import TypeAlias, TypeGuard
 
 from raft_ref.disk import ServerEvent
-from raft_ref.types import NodeId
+from raft_ref.events import Receive
+from raft_ref.types import NodeId, Term
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,6 +23,9 @@ class UnknownMessage:
 class HarmlessMessage(UnknownMessage):
     """An unknown message that is declared to say nothing about votes, logs, commits or reads."""
 
+    carried_term: Term | None = None
+    """Its field ``term``, if it has one."""
+
 
 def may_bring_evidence(event: object) -> TypeGuard[UnknownMessage]:
     """Whether ``event`` is an unknown message that may allow a step which a rule forbids."""
@@ -30,3 +34,10 @@ def may_bring_evidence(event: object) -> TypeGuard[UnknownMessage]:
 
 ObservedEvent: TypeAlias = ServerEvent | UnknownMessage
 """An event at a server, as a monitor sees it."""
+
+
+def term_received(event: ObservedEvent) -> Term | None:
+    """The term of the message that arrives; None if none does, or its term is unknown."""
+    if isinstance(event, Receive):
+        return event.message.term
+    return event.carried_term if isinstance(event, HarmlessMessage) else None

@@ -143,6 +143,10 @@ class Evidence:
     """The pending reads that began while it led. Likewise."""
     contact_expired: bool | None = _variable(ExpiringVariable(False, elections.contact_expired))
     """Whether a timer has ended its last contact, in any term. Only departures read it."""
+    in_possible_contact: bool | None = _variable(
+        ExpiringVariable(False, elections.in_possible_contact)
+    )
+    """Whether a response to a fetch may have begun a contact, without a visible effect."""
 
     def only(self, names: frozenset[str]) -> Evidence:
         """The evidence with only these variables, the others as at first. Unknown messages are kept

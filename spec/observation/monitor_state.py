@@ -36,6 +36,7 @@ from raft_ref.types import (
 )
 from spec.extensions.disk.evidence import after_crash, holds_base, last_common_index
 from spec.extensions.elections import evidence as elections
+from spec.extensions.pulling.messages import PullResponse
 from spec.extensions.reads.evidence import ReadStep
 from spec.observation.changed import changed
 from spec.observation.events import ObservedEvent, UnknownMessage
@@ -52,6 +53,7 @@ from spec.observation.variables import (
 from spec.observation.writes import stages
 
 _KINDS = frozenset(each.__name__ for each in get_args(BasicMessage))
+_RESPONSES = frozenset(get_args(PullResponse))
 
 
 @monitor_record
@@ -258,6 +260,9 @@ def _with_arrival(
     """The variables that messages and timers change."""
     message = event.message if isinstance(event, Receive) else None
     is_snapshot = isinstance(message, InstallSnapshot)
+    may_be_dropped = type(message) in _RESPONSES and not (
+        sent or (after.log, after.commit_index) != (before.state.log, before.state.commit_index)
+    )
     if isinstance(message, InstallSnapshot):
         message = as_append_entries(message)
         event = Receive(message)
@@ -266,7 +271,9 @@ def _with_arrival(
             event, message = Receive(replace(message, source=min(evidence.leaders))), None
     asked = before.members.peers(before.id) if isinstance(event, QuorumCheck) else ()
     removes = evidence.sent_timeout_now is not None and _removes_target(before, after, evidence)
-    election_step = elections.ElectionStep(event, message, after, sent, asked, removes, is_snapshot)
+    election_step = elections.ElectionStep(
+        event, message, after, sent, asked, removes, is_snapshot, may_be_dropped
+    )
     evidence = with_expiring(evidence, election_step)
     if evidence.silent_peers:
         evidence = _without_removed(evidence, before, after)

@@ -39,6 +39,7 @@ from raft_ref.types import (
     role_name,
 )
 from spec.extensions.disk.evidence import Released, holds_base
+from spec.extensions.pulling.messages import FetchDiverged
 from spec.extensions.reads.evidence import PendingRead
 from spec.observation.events import ObservedEvent
 from spec.observation.monitor_state import MonitorState, updated_evidence
@@ -367,6 +368,8 @@ def _with_conflict(request: AppendEntries, before: Log, after: Log) -> Receive |
     The leader may also have sent that entry, which conflicts with the receiver's (§5.3). Nothing is
     added to the log, so its contents do not matter, nor does the entry before it.
     """
+    if isinstance(request, FetchDiverged):
+        return None
     index = request.prev_log_index
     held = before.term_at(index) if after.last_index == index - 1 else None
     if held in (None, request.prev_log_term):

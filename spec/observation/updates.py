@@ -17,6 +17,7 @@ from raft_ref.types import (
     NodeState,
 )
 from spec.extensions.elections import evidence as elections
+from spec.extensions.pulling.messages import PULL_TYPES, FetchRefused
 from spec.extensions.reads.begun import begun_after
 from spec.extensions.reads.evidence import ReadStep
 from spec.observation.changed import changed
@@ -34,9 +35,11 @@ from spec.observation.variables import (
 
 _CHANGED_BY: Mapping[type, tuple[tuple[str, MessageVariable[Any, Message]], ...]] = {
     kind: tuple(
-        (name, variable) for name, variable in MESSAGE_VARIABLES.items() if variable.kind is kind
+        (name, variable)
+        for name, variable in MESSAGE_VARIABLES.items()
+        if issubclass(kind, variable.kind)
     )
-    for kind in get_args(Message)
+    for kind in (*get_args(Message), *PULL_TYPES)
 }
 _EXPIRING = tuple((name, each.updated) for name, each in EXPIRING_VARIABLES.items())
 _EVENTS = frozenset(get_args(ObservedEvent))
@@ -80,6 +83,8 @@ def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evi
         value = getattr(evidence, name)
         if (new := variable.updated(value, message, stored.log)) is not value:
             changes[name] = new
+    if isinstance(message, FetchRefused) and message.leader is not None:
+        changes["leaders"] = evidence.leaders | {message.leader}
     if evidence.highest_commit is not None and isinstance(message, AppendEntries):
         changes["highest_commit"] = max(evidence.highest_commit, message.leader_commit)
     return changed(evidence, **changes) if changes else evidence

@@ -25,6 +25,7 @@ from raft_ref.types import (
     NodeId,
 )
 from spec.extensions.elections import evidence as elections
+from spec.extensions.pulling.messages import Fetch
 from spec.observation.records import monitor_record
 from spec.observation.shared_log import differences, unshared_entries
 
@@ -93,6 +94,8 @@ class Acknowledged(MessageVariable[IndexMap, AppendEntriesReply]):
 
     def updated(self, value: IndexMap, message: AppendEntriesReply, log: Log) -> IndexMap:
         """With the index that the reply acknowledges, if it is higher."""
+        if isinstance(message, Fetch):
+            return value.raised(message.source, message.acknowledged_in(log))
         if not message.success or dict(value.pairs).get(message.source, -1) >= message.match_index:
             return value
         return value.raised(message.source, message.match_index)

@@ -6,6 +6,8 @@ from raft_ref import replication, role_name
 from raft_ref.messages import AppendEntries, AppendEntriesReply
 from raft_ref.types import Leader
 from spec.describe import entry_at, entry_text, term_text
+from spec.extensions.pulling.conditions import untrue_divergence, untrue_fetch
+from spec.extensions.pulling.messages import Fetch, FetchDiverged
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import unshared_entries
 from spec.rule_forms import Mismatch, rule
@@ -28,14 +30,14 @@ def append_leader(step: ObservedStep) -> Mismatch | None:
         if not isinstance(after.role, Leader):
             role = role_name(after.role)
             return Mismatch(
-                "the role of the server that sends AppendEntries",
+                f"the role of the server that sends {type(request).__name__}",
                 "leader",
                 role,
                 key="append-sender-role",
             )
         if request.term != after.current_term:
             return Mismatch(
-                "the term of the AppendEntries",
+                f"the term of the {type(request).__name__}",
                 current_term_text(after),
                 str(request.term),
                 key="append-term",
@@ -52,14 +54,17 @@ def append_leader(step: ObservedStep) -> Mismatch | None:
 )
 def append_truthful(step: ObservedStep) -> Mismatch | None:
     """The entries in an AppendEntries, and the entry at its prevLogIndex, are those of the sender's
-    log."""
+    log; a FetchDiverged denies no entry of that log."""
     log = step.after.state.log
     for request in step.sent(AppendEntries):
+        if isinstance(request, FetchDiverged) and (untrue := untrue_divergence(request, log)):
+            return untrue
         first = request.prev_log_index
         term = log.term_at(first) if first else 0  # every log begins there, even a compacted one
         if term != request.prev_log_term:
+            name = "end_term" if isinstance(request, FetchDiverged) else "prevLogTerm"
             return Mismatch(
-                f"prevLogTerm in the AppendEntries, the term of entry {first}",
+                f"{name} in the {type(request).__name__}, the term of entry {first}",
                 f"{term_text(term)}, as in the sender's log",
                 str(request.prev_log_term),
                 key="prev-log-term",
@@ -69,7 +74,7 @@ def append_truthful(step: ObservedStep) -> Mismatch | None:
         for index, entry in sent if is_discarded else unshared_entries(log, request):
             if log.entry_at(index) != entry:
                 return Mismatch(
-                    f"entry {index} in the AppendEntries",
+                    f"entry {index} in the {type(request).__name__}",
                     f"{entry_at(log, index)}, as in the sender's log",
                     entry_text(entry),
                     key="sent-entry",
@@ -91,7 +96,7 @@ def append_commit(step: ObservedStep) -> Mismatch | None:
         if request.leader_commit > own:
             most = f"at most {own}, the sender's commit index"
             return Mismatch(
-                "leaderCommit in the AppendEntries",
+                f"leaderCommit in the {type(request).__name__}",
                 most,
                 str(request.leader_commit),
                 key="leader-commit",
@@ -131,9 +136,14 @@ def ack_term(step: ObservedStep) -> Mismatch | None:
 )
 def ack_confirmed(step: ObservedStep) -> Mismatch | None:
     """A server acknowledges entries only up to the last index at which a request of the
-    current term has shown its log to match the leader's, even if its log is longer."""
+    current term has shown its log to match the leader's, even if its log is longer; a Fetch, which
+    the leader compares, names an entry of the sender's log."""
     confirmed = step.after.evidence.confirmed_index
     for reply in step.sent(AppendEntriesReply):
+        if isinstance(reply, Fetch):
+            if untrue := untrue_fetch(reply, step.after.state.log):
+                return untrue
+            continue
         if reply.success and reply.match_index > confirmed:
             most = f"at most {confirmed}, the last index confirmed in this term"
             return Mismatch("the index acknowledged", most, str(reply.match_index), key="ack-index")

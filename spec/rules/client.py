@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from raft_ref import replication
+from raft_ref import NotLeader, replication
 from spec.describe import servers_text
+from spec.extensions.pulling.messages import FetchRefused
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 
@@ -12,7 +13,7 @@ from spec.rule_forms import Mismatch, rule
     "client",
     cites="§5.1, §8",
     observes="current_term role redirect",
-    concerns="NotLeader",
+    concerns="NotLeader sends_FetchRefused",
     allowed_by="leaders",
     exercised_by="redirect",
     implemented_by=replication.known_leader,
@@ -20,14 +21,17 @@ from spec.rule_forms import Mismatch, rule
 def redirect_leader(step: ObservedStep) -> Mismatch | None:
     """A server redirects a client only to a leader of the current term: to itself, or to a server
     whose AppendEntries of that term it has received."""
-    # A server may always answer without naming a leader.
+    # A server may always answer without naming a leader. A FetchRefused redirects a peer, which
+    # may pass the name on.
     leaders = step.after.evidence.leaders
-    for answer in step.redirected:
+    answers: list[NotLeader | FetchRefused] = [*step.redirected, *step.sent(FetchRefused)]
+    for answer in answers:
         if answer.leader is not None and answer.leader not in leaders:
             term = step.after.state.current_term
             known = f" ({servers_text(leaders)})" if leaders else ""
             expected = f"none, or a leader of term {term}{known}"
+            asker = "a client" if isinstance(answer, NotLeader) else f"S{answer.destination}"
             return Mismatch(
-                "the leader named to a client", expected, f"S{answer.leader}", key="named-leader"
+                f"the leader named to {asker}", expected, f"S{answer.leader}", key="named-leader"
             )
     return None

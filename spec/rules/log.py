@@ -5,6 +5,8 @@ from __future__ import annotations
 from raft_ref import node, replication
 from raft_ref.messages import AppendEntries
 from spec.describe import entry_at, entry_text, term_text
+from spec.extensions.pulling.conditions import unfounded_truncation
+from spec.extensions.pulling.messages import FetchDiverged
 from spec.observation.observed_step import ObservedStep, additions, first_conflict
 from spec.observation.shared_log import differences
 from spec.rule_forms import Mismatch, rule
@@ -88,7 +90,7 @@ def follower_current_term(step: ObservedStep) -> Mismatch | None:
     if request is None or request.term == after.current_term:
         return None
     return Mismatch(
-        "the term of the AppendEntries",
+        f"the term of the {type(request).__name__}",
         current_term_text(after),
         str(request.term),
         key="append-term",
@@ -158,10 +160,13 @@ def follower_splice_source(step: ObservedStep) -> Mismatch | None:
 )
 def follower_splice_conflict(step: ObservedStep) -> Mismatch | None:
     """A non-leader that changes its log deletes the first entry that conflicts with the
-    AppendEntries and all that follow it, and no others."""
+    AppendEntries and all that follow it, and no others; on a FetchDiverged, it deletes only entries
+    that this shows the leader to lack."""
     request, before, after = step.appended_by, step.before.state.log, step.after.state.log
     if request is None:
         return None
+    if isinstance(request, FetchDiverged):
+        return unfounded_truncation(request, before, after)
     removed = next(differences(before, after, until=before.last_index), None)
     conflict = first_conflict(before, request)
     if removed is not None and removed != conflict:

@@ -20,6 +20,7 @@ from raft_ref.messages import (
 )
 from raft_ref.types import Entry, Index, Log, Term
 from raft_ref.wellformed import MalformedEvent, check_contents
+from spec.extensions.pulling.messages import Fetch, FetchDiverged, FetchRefused
 from spec.observation.long_log import LONG
 from spec.observation.observed_step import ObservedStep
 from spec.observation.sequences import (
@@ -55,6 +56,9 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
                 f"S{own} itself",
                 key="destination",
             )
+        if isinstance(message, (Fetch, FetchRefused, FetchDiverged)):
+            # A server may look for a leader in term 0. Other rules compare the entries named.
+            continue
         is_refusal = (
             isinstance(message, (PreVoteReply, RequestVoteReply)) and not message.vote_granted
         )

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from raft_ref import election
 from raft_ref.disk import WriteCompleted
-from raft_ref.events import ElectionTimeout, Receive
+from raft_ref.events import ElectionTimeout
 from raft_ref.messages import PreVote, TimeoutNow
 from raft_ref.types import Leader
+from spec.observation.events import term_received
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 
@@ -45,8 +46,7 @@ def term_adopt(step: ObservedStep) -> Mismatch | None:
         return None
     if step.received(TimeoutNow) or step.after.members.is_quorum(frozenset({step.after.id})):
         return None
-    if isinstance(step.event, Receive):
-        term = step.event.message.term
+    if (term := term_received(step.event)) is not None:
         is_senders_term = step.received(PreVote) and after == term - 1
         if after == term or is_senders_term:
             return None

@@ -72,6 +72,8 @@ def _(s):
         if each.term >= s.old.term
     ]
     is_owed = is_earlier and s.on != "RequestVote" and not s.observed.after.disk.writes
+    if s.on == "AppendEntries" and s.keeps_leading:
+        told += s.new.in_force.servers
     return is_owed and s.message.source not in told
 
 

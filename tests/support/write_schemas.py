@@ -55,7 +55,7 @@ from model_check.oracle.traces.native.lines import (
 )
 from model_check.oracle.vectors.format import VectorFile
 from model_check.oracle.vectors.paths import PathCaseFile
-from model_check.oracle.wire.messages import MESSAGE_FIELDS
+from model_check.oracle.wire.messages import ADAPTER_FIELDS, MESSAGE_FIELDS
 from model_check.present.json.check import CheckReport, ReplayReport
 from model_check.present.json.conform import (
     CampaignReport,
@@ -125,7 +125,7 @@ SCHEMAS: Mapping[str, Schema] = {
             Annotated[AnyRequest, Meta(title="A request")],
             Annotated[AnyReply, Meta(title="A reply")],
         ),
-        (*MESSAGE_FIELDS.values(), SimulatedMove),
+        (*ADAPTER_FIELDS.values(), SimulatedMove),
         f"Explained in spec/formats/adapter_protocol.md. {_FIELDS}",
     ),
     "history": Schema(

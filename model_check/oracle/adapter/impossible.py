@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 from msgspec import inspect
 
-from model_check.oracle.wire.messages import MESSAGE_FIELDS, MessagePart
+from model_check.oracle.wire.messages import ADAPTER_FIELDS, MessagePart
 from model_check.oracle.wire.parts import MOST
 
 _OF_THE_ADAPTER = ("in_reply_to", "from")
@@ -73,6 +73,6 @@ def _in_message(data: dict[str, Any], expected: inspect.StructType) -> Iterator[
     """A message is named by its kind, not by its place: the same fault is then one finding."""
     kind = str(data.get("kind"))
     found = [*_in_fields(data, expected, "")]
-    if kind in MESSAGE_FIELDS and "fields" in data:
-        found += _replace_impossible(data, "fields", _type_info(MESSAGE_FIELDS[kind]), "")
+    if kind in ADAPTER_FIELDS and "fields" in data:
+        found += _replace_impossible(data, "fields", _type_info(ADAPTER_FIELDS[kind]), "")
     return (f"in a sent {kind}, {each}" for each in found)

@@ -48,6 +48,7 @@ from model_check.oracle.wire.messages import (
     MessagePart,
     message_in,
     relayed_read,
+    term_in,
     understood,
 )
 from model_check.oracle.wire.number_sets import numbers_in
@@ -381,7 +382,9 @@ def observed_event(event: ForeignEvent, state: NodeState | None = None) -> Obser
     if message is None:
         source, kind = event.message.source, event.message.kind
         is_harmless = isinstance(state, ObservedState) and kind in state.harmless_kinds
-        return (HarmlessMessage if is_harmless else UnknownMessage)(source, kind)
+        if is_harmless:
+            return HarmlessMessage(source, kind, term_in(event.message))
+        return UnknownMessage(source, kind)
     if message.source == message.destination:  # its own read has begun already
         return HarmlessMessage(event.message.source, event.message.kind)
     return Receive(message)

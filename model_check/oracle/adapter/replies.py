@@ -36,7 +36,7 @@ from model_check.oracle.wire.events import (
     subtype,
     union_of,
 )
-from model_check.oracle.wire.messages import MESSAGE_TYPES, MessagePart
+from model_check.oracle.wire.messages import ADAPTER_TYPES, MessagePart
 from model_check.oracle.wire.values import (
     ConfigurationPart,
     EntryPart,
@@ -159,7 +159,7 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
                         f"only {', '.join(known)} there: correct the name, leave it out, or use a "
                         f"newer raft-ref"
                     )
-        if read := sorted(MESSAGE_TYPES.keys() & self.harmless_kinds):
+        if read := sorted(ADAPTER_TYPES.keys() & self.harmless_kinds):
             raise ValueError(
                 f"init_ok lists {read[0]!r} in harmless_kinds, but the rules read that kind: list "
                 "only kinds of your own"

@@ -43,8 +43,8 @@ from model_check.oracle.play.recording import ForeignMove, RecordingDriver
 from model_check.oracle.play.similarity import Similarity, most_similar, shifted
 from model_check.oracle.play.terms import TermMap
 from model_check.oracle.wire.messages import (
+    ADAPTER_TYPES,
     FIGURE_2_KINDS,
-    MESSAGE_TYPES,
     ForeignMessage,
     understood,
 )
@@ -164,7 +164,7 @@ class Translation:
     def _has_own_kinds(self, wanted: Message) -> bool:
         """Whether the implementation has sent nothing of this kind, but may have kinds for it."""
         sent = self._driver.coverage.sent
-        return kind_name(type(wanted)) not in sent and not sent.keys() <= MESSAGE_TYPES.keys()
+        return kind_name(type(wanted)) not in sent and not sent.keys() <= ADAPTER_TYPES.keys()
 
     def _snapshot(self, wanted: InstallSnapshot) -> None:
         """Messages between the two servers, until the follower has the snapshot. The last answer

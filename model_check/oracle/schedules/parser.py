@@ -26,7 +26,7 @@ from model_check.oracle.schedules.steps import (
     SettleStep,
     TextSchedule,
 )
-from model_check.oracle.wire.messages import FIGURE_2_KINDS, MESSAGE_FIELDS
+from model_check.oracle.wire.messages import ADAPTER_FIELDS, FIGURE_2_KINDS
 from model_check.oracle.wire.parts import MOST
 from model_check.oracle.wire.spelling import word_among
 from model_check.raft.age import ClusterAge
@@ -310,8 +310,8 @@ def _position(words: list[str]) -> tuple[int | None, list[str]]:
 def _tests(words: list[str], kind: str | None) -> tuple[FieldTest, ...]:
     if len(words) % 3 or not {*words[1::3]} <= {"=", "<", ">"}:
         raise ValueError("a test of a field looks like term=2, success=true or entries>0")
-    if kind is not None and kind in MESSAGE_FIELDS:
-        known = MESSAGE_FIELDS[kind].__struct_fields__
+    if kind is not None and kind in ADAPTER_FIELDS:
+        known = ADAPTER_FIELDS[kind].__struct_fields__
         for name in words[::3]:
             if name not in known:
                 raise ValueError(f"{kind} has no field {name!r}; it has {', '.join(known)}")

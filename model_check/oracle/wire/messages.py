@@ -1,9 +1,10 @@
-"""Messages as JSON. The rules can read those whose kind is one of the core."""
+"""Messages as JSON. The rules can read those whose kind is one of the core, or of pulling."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Annotated, Any, TypeVar
 
 import msgspec
 from msgspec import Struct
@@ -23,6 +24,9 @@ from raft_ref import Entry, Members, Message, NodeId
 from raft_ref.messages import BasicMessage, ReadIndex
 from raft_ref.schema import members_of
 from raft_ref.tracing import kind_name
+from spec.extensions.pulling.messages import IMPLIED_FIELDS, PULL_TYPES
+
+_T = TypeVar("_T")
 
 
 class MessagePart(
@@ -57,12 +61,36 @@ FORMAT = Format(
 
 FIGURE_2_KINDS = frozenset(map(kind_name, members_of(BasicMessage)))
 MESSAGE_TYPES: Mapping[str, type[Message]] = {kind_name(each): each for each in members_of(Message)}
-"""The messages that the rules can read, by kind."""
+"""The messages of the core, by kind."""
 MESSAGE_FIELDS: Mapping[str, type[Struct]] = {
     kind: FORMAT.message_fields(message_type) for kind, message_type in MESSAGE_TYPES.items()
 }
 """The fields of these messages, by kind. Only a rejection may have a hint, and only if the
 implementation sends hints."""
+PULL_KINDS: Mapping[str, type[Message]] = {f"raft.{each.__name__}": each for each in PULL_TYPES}
+ADAPTER_TYPES: Mapping[str, type[Message]] = {**MESSAGE_TYPES, **PULL_KINDS}
+"""The messages of an adapter that the rules can read, by kind. Traces have those of the core."""
+
+
+def _with_name(fields: type[Struct]) -> type[Struct]:
+    """``fields`` with the optional ``name`` that the library itself has for the message."""
+    name = Annotated[str, msgspec.Meta(min_length=1, max_length=60)]
+    return msgspec.defstruct(
+        fields.__name__,
+        [("name", name | msgspec.UnsetType, msgspec.UNSET)],
+        bases=(fields,),
+        namespace={"__doc__": fields.__doc__},
+        module=__name__,
+        kw_only=True,
+    )
+
+
+ADAPTER_FIELDS: Mapping[str, type[Struct]] = {
+    kind: _with_name(
+        MESSAGE_FIELDS.get(kind) or FORMAT.message_fields(it, IMPLIED_FIELDS.get(it, ()))
+    )
+    for kind, it in ADAPTER_TYPES.items()
+}
 
 
 class _WithMeaning:
@@ -140,9 +168,28 @@ def understood(message: ForeignMessage) -> Message | None:
         return message.meaning
     except AttributeError:
         fields = message.fields.encode()
-    meaning = decoded_message(message.source, message.destination, message.kind, fields)
+    meaning = _decoded(message.source, message.destination, message.kind, fields, _ADAPTER_DECODERS)
     object.__setattr__(message, "meaning", meaning)
     return meaning
+
+
+def own_name(message: object) -> str | None:
+    """The library's name for a message of a known kind, if its adapter gives one."""
+    if not isinstance(message, ForeignMessage) or message.kind not in ADAPTER_TYPES:
+        return None
+    return _field(message, "name", str)
+
+
+def term_in(message: ForeignMessage) -> int | None:
+    """The field ``term`` of a message of any kind, if that is an integer."""
+    return _field(message, "term", int)
+
+
+def _field(message: ForeignMessage, name: str, kind: type[_T]) -> _T | None:
+    try:
+        return msgspec.json.decode(_RAW_DECODER.decode(message.fields)[name], type=kind)
+    except (KeyError, msgspec.ValidationError):
+        return None
 
 
 def relayed_read(message: ForeignMessage) -> ReadIndex | None:
@@ -158,11 +205,20 @@ def relayed_read(message: ForeignMessage) -> ReadIndex | None:
 
 
 def decoded_message(source: NodeId, destination: NodeId, kind: str, text: bytes) -> Message | None:
-    """Like `understood`, for a message without a payload whose fields are the JSON ``text``."""
-    message_type = MESSAGE_TYPES.get(kind)
-    if message_type is None:
+    """Like `understood`, for a message of a trace, whose fields are the JSON ``text``."""
+    return _decoded(source, destination, kind, text, _FIELD_DECODERS)
+
+
+def _decoded(
+    source: NodeId,
+    destination: NodeId,
+    kind: str,
+    text: bytes,
+    decoders: Mapping[str, msgspec.json.Decoder[Any]],
+) -> Message | None:
+    if kind not in decoders:
         return None
-    fields = decode_strictly(text, _FIELD_DECODERS[kind])
+    message_type, fields = ADAPTER_TYPES[kind], decode_strictly(text, decoders[kind])
     known: dict[str, object] = {"source": source, "destination": destination}
     if entries := getattr(fields, "entries", None):
         known["entries"] = tuple(map(entry_in, entries))
@@ -172,3 +228,5 @@ def decoded_message(source: NodeId, destination: NodeId, kind: str, text: bytes)
 
 _RELAYED_READ_DECODER = msgspec.json.Decoder(_RelayedReadFields)
 _FIELD_DECODERS = {name: msgspec.json.Decoder(fields) for name, fields in MESSAGE_FIELDS.items()}
+_ADAPTER_DECODERS = {name: msgspec.json.Decoder(fields) for name, fields in ADAPTER_FIELDS.items()}
+_RAW_DECODER = msgspec.json.Decoder(dict[str, msgspec.Raw])

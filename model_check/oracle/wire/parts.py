@@ -56,13 +56,17 @@ class Format:
         """The type of the objects that represent values of a sum type."""
         return Union[tuple(self._part(each, self.member) for each in members)]  # noqa: UP007 - they are known only here
 
-    def message_fields(self, kind: type) -> type[Struct]:
+    def message_fields(self, kind: type, without: tuple[str, ...] = ()) -> type[Struct]:
         """The type of an object with the fields of a message, without its source and
-        destination."""
+        destination, and ``without`` these."""
         article = "an" if kind.__name__[0] in "AEIOU" else "a"
         return self._defined(
             f"{kind.__name__}Fields",
-            [each for each in fields_of(kind) if each.name not in ("source", "destination")],
+            [
+                each
+                for each in fields_of(kind)
+                if each.name not in ("source", "destination", *without)
+            ],
             self.record,
             f"The fields of {article} ``{kind.__name__}``.",
         )
@@ -128,7 +132,7 @@ class Format:
 def value_of(value_type: type, part: Struct, **others: object) -> Any:
     """The value that a part represents; ``others`` are fields that the part does not have."""
     for name, json_name, convert in _conversions(value_type):
-        if name not in others and (data := getattr(part, json_name)) is not UNSET:
+        if name not in others and (data := getattr(part, json_name, UNSET)) is not UNSET:
             others[name] = data if convert is None else convert(data)
     return value_type(**others)
 

@@ -19,6 +19,7 @@ from model_check.oracle.describe import (
     describe_output,
     event_predicate,
     server_name,
+    with_own_name,
 )
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.custom_events import as_custom
@@ -52,6 +53,15 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from raft_ref.files.text import shortened
 from spec.describe import members_text
+from spec.extensions.pulling.messages import (
+    Fetch,
+    FetchDiverged,
+    FetchRefused,
+    FetchReply,
+    FetchSnapshot,
+    FetchSnapshotReply,
+    PullMessage,
+)
 from spec.observation.answers import answers_in
 
 NOISE, MINOR, USUAL, MAJOR = 0, 2, 4, 7
@@ -130,6 +140,32 @@ def send_clause(message: AnyMessage) -> StepClause:
 
 def _message_noun(message: AnyMessage) -> StepClause:
     """Return a message as a noun phrase, such as "an ack up to entry 4 (term 2)"."""
+    known = understood(message) if isinstance(message, ForeignMessage) else message
+    noun = _pulling_noun(known) if isinstance(known, PullMessage) else _pushing_noun(message)
+    return noun._replace(text=with_own_name(noun.text, message))
+
+
+def _pulling_noun(message: PullMessage) -> StepClause:
+    match message:
+        case Fetch(last_log_index=index):
+            start = f"after entry {index}" if index else "from the start"
+            noun = StepClause(f"a fetch {start}", topics="commit")
+        case FetchReply(prev_log_index=last, entries=entries) if entries:
+            noun = StepClause(f"fetched {_entry_range(last + 1, last + len(entries))}")
+        case FetchReply():
+            noun = StepClause("an empty fetch reply", topics="contact")
+        case FetchDiverged(end_index=index):
+            noun = StepClause(f"a notice that the logs diverge by entry {index + 1}")
+        case FetchRefused():
+            noun = StepClause("a refused fetch")
+        case FetchSnapshot():
+            noun = _NOUNS[InstallSnapshot]._replace(text="a request for a snapshot")
+        case FetchSnapshotReply():
+            noun = _NOUNS[InstallSnapshot]._replace(text="a fetched snapshot")
+    return noun._replace(text=f"{noun.text} (term {message.term})")
+
+
+def _pushing_noun(message: AnyMessage) -> StepClause:
     match known := understood(message) if isinstance(message, ForeignMessage) else message:
         case RequestVote() | PreVote() | InstallSnapshot() | TimeoutNow():
             noun = _NOUNS[type(known)]

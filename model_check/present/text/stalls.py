@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.describe import AnyMessage, AnyMoment, AnyReplay
+from model_check.oracle.describe import AnyMessage, AnyMoment, AnyReplay, with_own_name
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.answer import AnswerRow
 from raft_ref import (
@@ -23,6 +23,7 @@ from raft_ref import (
     TransferRequest,
 )
 from spec.describe import members_text
+from spec.extensions.pulling.messages import PullMessage
 
 MOST_REPEATED = 6
 """The number of kinds of repeated steps that are listed."""
@@ -52,7 +53,7 @@ def _describe_cycle(moments: Sequence[AnyMoment]) -> str:
     for action in (moment.action for moment in moments):
         if isinstance(action, Deliver):
             link = f"S{action.message.source} to S{action.message.destination}"
-            places.setdefault(_kind(action.message), {})[link] = None
+            places.setdefault(with_own_name(_kind(action.message), action.message), {})[link] = None
         elif isinstance(action, Occur) and (name := _EVENTS.get(type(action.event))):
             places.setdefault(f"{name} at", {})[f"S{action.node}"] = None
     kinds = [f"{kind} {_some([*where], 2, ', ')}" for kind, where in places.items()]
@@ -66,6 +67,8 @@ def _some(parts: Sequence[str], most: int, separator: str) -> str:
 
 def _kind(sent: AnyMessage) -> str:
     message = understood(sent) if isinstance(sent, ForeignMessage) else sent
+    if isinstance(message, PullMessage):
+        return type(message).__name__
     match message:
         case AppendEntries(entries=()):
             return "heartbeat"

@@ -16,6 +16,7 @@ from raft_ref.messages import (
 )
 from raft_ref.types import Candidate, PreCandidate
 from spec.extensions.disk.evidence import ReportedState
+from spec.extensions.pulling.messages import PullResponse
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import contact_role, contact_text, majority_text, voters_text
@@ -83,7 +84,8 @@ def quorum_check(step: ObservedStep) -> Mismatch | None:
     implemented_by=replication.handle_append_entries,
 )
 def rejoin(step: ObservedStep) -> Mismatch | None:
-    """A server answers an AppendEntries or a PreVote of an earlier term with its current term."""
+    """A server answers an AppendEntries or a PreVote of an earlier term with its current term; a
+    leader need not answer the AppendEntries of a member."""
     # In Figure 2 it may stay silent, since its next election spreads its term. Pre-vote and
     # stickiness stop that election, so that the server would be left out for ever.
     request = step.received(AppendEntries) or step.received(PreVote)
@@ -95,6 +97,14 @@ def rejoin(step: ObservedStep) -> Mismatch | None:
     )
     if request is None or request.term > term or (request.term == term and not is_rival):
         return None
+    if isinstance(request, PullResponse):
+        return None
+    if (
+        isinstance(request, AppendEntries)
+        and step.leads
+        and request.source in step.after.members.servers
+    ):
+        return None  # its own heartbeats tell that member the term
     if step.after.disk is not None and step.after.disk.writes:
         return None  # the answer may be made when a write is completed, or wait for one already
     replies: list[Message] = [*step.sent(AppendEntriesReply), *step.sent(PreVoteReply)]

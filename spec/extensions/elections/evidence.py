@@ -7,6 +7,7 @@ value of one field of `spec.observation.evidence.Evidence`, and returns its valu
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from raft_ref.events import (
     ContactLost,
@@ -36,6 +37,9 @@ class ElectionStep:
     """Whether a leader commits, and puts into effect, a change that may take its target's vote."""
     is_snapshot: bool = False
     """Whether ``received`` stands for an InstallSnapshot."""
+    may_be_dropped: bool = False
+    """Whether ``received`` is a response to a fetch that has no visible effect. The server may no
+    longer have waited for it."""
 
 
 def pre_votes(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:
@@ -61,9 +65,18 @@ def in_contact(value: bool, step: ElectionStep) -> bool:
     """A request of the current leader begins the contact; a timeout or a restart ends it."""
     if not isinstance(step.after.role, Follower):
         return False
+    if step.may_be_dropped:
+        return value or step.after.role.in_contact
     if isinstance(step.received, AppendEntries):
         return value or step.received.term == step.after.current_term
     return value and not isinstance(step.event, (ContactLost, ElectionTimeout, Restart))
+
+
+def in_possible_contact(value: bool, step: ElectionStep) -> bool:
+    """As `in_contact`, but only a response that `may_be_dropped` begins it."""
+    if step.may_be_dropped:
+        return in_contact(value, replace(step, may_be_dropped=False))
+    return value and in_contact(value, step)
 
 
 def in_log_contact(value: bool, step: ElectionStep) -> bool:

@@ -303,7 +303,7 @@ def campaign_member(step: ObservedStep) -> Mismatch | None:
     serves_liveness=True,
     observes="current_term voted_for role log contact_lost",
     concerns="receives_RequestVote",
-    allowed_by="in_contact",
+    allowed_by="in_contact in_possible_contact",
     exercised_by="vote_across_configurations",
     implemented_by=election.may_grant_vote,
 )
@@ -316,6 +316,8 @@ def vote_stranger(step: ObservedStep) -> Mismatch | None:
         return None
     if isinstance(before.state.role, Follower) and before.state.role.in_contact:
         return None  # a contact that only time ends may outlast the leader's term
+    if before.evidence.in_possible_contact:
+        return None
     log = before.state.log
     theirs, own = (request.last_log_term, request.last_log_index), (log.last_term, log.last_index)
     if theirs == own and before.members.is_voter(before.id) and after.current_term == request.term:

@@ -17,6 +17,7 @@ from raft_ref.messages import AppendEntries, InstallSnapshot
 from raft_ref.types import Leader
 from spec.describe import base_text, entry_at, members_text, term_text
 from spec.extensions.disk.evidence import last_common_index
+from spec.extensions.pulling.messages import FetchDiverged
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import differences
 from spec.rule_forms import Mismatch, rule
@@ -200,11 +201,16 @@ def without_discarded_heartbeats(step: ObservedStep) -> ObservedStep:
     A leader may remember the term of that entry with the follower's progress, as openraft does. The
     two logs match up to there, so even a wrong term would confirm nothing false. The
     acknowledgements of an earlier term are forgotten; APPEND-LEADER reports such a heartbeat.
+
+    A leader may also remember where its discarded terms end, and say so in a FetchDiverged.
     """
     log, match_index = step.after.state.log, step.after.evidence.match_index
 
     def is_discarded(output: Output) -> bool:
         match output:
+            case Send(FetchDiverged() as reply):
+                is_possible = reply.prev_log_term <= log.snapshot_term > reply.last_log_term
+                return is_possible and reply.end_index < log.snapshot_index
             case Send(AppendEntries(entries=()) as sent):
                 last = log.snapshot_index - 1
                 if sent.term >= step.after.state.current_term:
