@@ -19,14 +19,14 @@ from dataclasses import replace
 from model_check.drive.consequences.causes import are_liveness_rules
 from model_check.drive.guided.variants import VariantRun
 from model_check.findings.conditions import unusual
-from model_check.findings.signature import covering
+from model_check.findings.signature import Signature, covering
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.subject import CounterexampleT, RungFinding
 from model_check.ladder.verdict import PlanResult
 
 MOST_CAUSES = 3
-"""The maximum number of variants of one rule that are shortened for a report."""
+"""The maximum number of variants of one clause of a rule that are shortened for a report."""
 MOST_ENTRIES = 8
 """The maximum number of variants of one rule that are shortened for a list of known bugs."""
 
@@ -36,22 +36,22 @@ def with_further_causes(
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with a finding for each further cause. A variant that needs fewer
     conditions than an existing finding replaces that finding."""
-    subject, tried = result.subject, Counter[str]()
+    subject, tried = result.subject, Counter[tuple[str, str]]()
     if subject.kind != "adapter":  # only findings in an external implementation have signatures
         return result
     try:
         for position, variant in _sorted_variants(result):
-            name = variant.signature.violates
+            clause = variant.signature.violates, _cause_of(variant.signature).key
             if not _may_have_own_cause(variant):
                 continue
             causes = [
-                signature.of_cause
+                _cause_of(signature)
                 for found in result.rung_findings
                 for signature in found.signatures.of_finding
             ]
-            if tried[name] == MOST_CAUSES or covering(causes, variant.signature):
+            if tried[clause] == MOST_CAUSES or covering(causes, variant.signature):
                 continue
-            tried[name] += 1
+            tried[clause] += 1
             with enforced(deadline), deadline.phase("looking for further causes"):
                 finding = subject.finding_of(variant, causes, deadline)
             result = result if finding is None else _with_finding(result, position, finding)
@@ -79,6 +79,13 @@ def other_variants(
         if (finding := result.subject.finding_of(variant, known, deadline)) is not None:
             known += (signature.at_any_step for signature in finding.signatures.of_finding)
             yield finding
+
+
+def _cause_of(signature: Signature) -> Signature:
+    """Return the signature of the variants that a finding makes redundant. Another clause of its
+    rule is never redundant: a known bug would hide a new bug there."""
+    cause = signature.of_cause
+    return replace(cause, key=cause.key or signature.key)
 
 
 def _may_have_own_cause(variant: VariantRun) -> bool:
@@ -109,7 +116,7 @@ def _with_finding(
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with ``new`` in the rung at ``position``, minus the findings that it
     covers."""
-    causes = [signature.of_cause for signature in new.signatures.of_finding]
+    causes = [*map(_cause_of, new.signatures.of_finding)]
 
     def stays(old: RungFinding[CounterexampleT]) -> bool:
         return old.names != new.names or not all(
