@@ -44,6 +44,15 @@ _ANNOUNCE = _settled("heartbeat_timeout", "any_leader")
 _CHANGE = _at_once("choose", "other") + _settled("change") + _ANNOUNCE
 _CAUGHT_UP = _FOLLOWER + _ISOLATE + _SNAPSHOT + _ANNOUNCE
 _WHILE_WRITING = _at_once("pause_disk") + _settled("custom", "chosen") + _at_once("rarest") * 2
+_DIVERGED = (
+    *_LEADER,
+    *_ISOLATE,
+    *_settled("propose", "chosen") * 2,
+    *_settled("restart", "chosen"),
+    *_REPLACE,
+    *_settled("restart"),
+    *_at_once("connect"),
+)
 _CRASH_TWICE = (
     *_settled("isolate", "chosen"),
     *_settled("restart", "chosen"),
@@ -112,12 +121,12 @@ SCRIPTS: Mapping[SimulationScript, float] = {
     _begun("change", "leader") + _at_once("change", "leader") + _settled("transfer"): 1,
     # A server that is cut off campaigns in vain, and gets ahead in terms (dissertation §9.6).
     _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3: 0.3,
-    _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3 + _CHANGE + _REPLACE: 1.5,
+    _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3 + _CHANGE + _REPLACE: 0.7,
     # An operator replaces machines, perhaps while the voter that stays is cut off.
     _begun("replace", "leader"): 0.3,
     **{
-        _FOLLOWER + _ISOLATE + timeouts + _settled("replace") + _ANNOUNCE + _REPLACE: 0.5
-        for timeouts in ((), _at_once("election_timeout") * 4)
+        _FOLLOWER + _ISOLATE + timeouts + _settled("replace") + _ANNOUNCE + _REPLACE: weight
+        for timeouts, weight in (((), 0.4), (_at_once("election_timeout") * 5, 1.2))
     },
     # A cluster shrinks to one voter, for which libraries have shortcuts.
     _begun("shrink", "leader"): 0.3,
@@ -134,6 +143,8 @@ SCRIPTS: Mapping[SimulationScript, float] = {
         for request in ("propose", "change")
         for rejoin in (_REJOIN, _SNAPSHOT)
     },
+    # A longer log meets a newer log in an election (§5.4.1).
+    **{_DIVERGED + _settled("elect", candidate): 0.5 for candidate in ("chosen", "other")},
     # A follower needs a snapshot (§7), perhaps while its earlier work is pending.
     _FOLLOWER + _ISOLATE + _COMMIT + _SNAPSHOT: 1.5,
     _FOLLOWER + _ISOLATE + _SNAPSHOT + _settled("restart", "chosen"): 0.5,
