@@ -237,7 +237,7 @@ impl Reader<'_> {
         let pre_vote = flag("pre_vote", default.pre_vote, true, true)?;
         let batch_append = flag("batch_append", default.batch_append, true, false)?;
         let skip_commit = flag("skip_bcast_commit", default.skip_bcast_commit, false, true)?;
-        let priority = field("priority", default.priority).draw([0, 0, 0, 0, -1]);
+        let priority = field("priority", default.priority).draw([0, 0, -1]);
         let priority = self.by_server(priority, &[0], 0)?;
         let reads = self.one_of(field("read_only_option", "Safe"), &["Safe", "LeaseBased"])?;
         let has_lease = reads == "LeaseBased";
