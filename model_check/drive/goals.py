@@ -13,6 +13,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import Any, Generic
 
+from model_check.drive.direction import ELECTION_MESSAGES as ELECTION_MESSAGES
 from model_check.drive.run import Run, RunMove, SentMessage, delivery_of, loss_of
 from model_check.drive.servers import MessageT
 from model_check.drive.stabilize import Stabilized, background_work, never, take_moves
@@ -29,11 +30,10 @@ from raft_ref import (
     Log,
     NodeId,
     NodeState,
-    PreVote,
     PreVoteReply,
     QuorumCheck,
     Receive,
-    RequestVote,
+    RequestTimeout,
     RequestVoteReply,
     Term,
     TimeoutNow,
@@ -48,8 +48,6 @@ MOST_TIMEOUTS = 8
 MOST_HEARTBEATS = 2
 """The maximum number of heartbeats by which a leader tries to reach a goal with one follower."""
 
-ELECTION_MESSAGES = RequestVote, RequestVoteReply, PreVote, PreVoteReply
-"""The message types of elections."""
 LOG_MESSAGES = AppendEntries, AppendEntriesReply, InstallSnapshot
 """The message types of log replication."""
 _ELECTION_TRIGGERS = ElectionTimeout, TimeoutNow
@@ -326,8 +324,8 @@ class GoalDriver(Generic[MessageT]):
     # --- logs ----------------------------------------------------------------------------------
 
     def talk(self, leader: NodeId, follower: NodeId, until: Callable[[], bool]) -> None:
-        """Let a leader replicate to a follower ``until`` a goal holds, with heartbeats if
-        needed."""
+        """Let a leader replicate to a follower ``until`` a goal holds, with heartbeats and
+        request timeouts if needed."""
 
         def is_over() -> bool:
             return until() or not self.leads(leader)
@@ -345,6 +343,10 @@ class GoalDriver(Generic[MessageT]):
             self.make_room(leader, follower)
             self.occur(leader, HeartbeatTimeout())
             self.exchange(leader, follower, since, is_over, ELECTION_MESSAGES)
+            for node in (follower, leader) if RequestTimeout in self.run.servers.events else ():
+                if not is_over():
+                    self.occur(node, RequestTimeout())
+                    self.exchange(leader, follower, since, is_over, ELECTION_MESSAGES)
             if self.state(follower).persistent == before.persistent:
                 return
 

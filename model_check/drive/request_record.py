@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import Generic
 
 from model_check.drive.configurations import last_members
+from model_check.drive.direction import ReplicationDirection
 from model_check.drive.links import SentMessage
 from model_check.drive.servers import MessageT, Servers
 from raft_ref import (
@@ -56,6 +57,8 @@ class RequestRecord(Generic[MessageT]):
         """The configurations that leaders have appended on request."""
         self.transferring: frozenset[tuple[Term, Index]] = frozenset()
         """The terms and commit indexes that leaders have had during transfers."""
+        self.direction = ReplicationDirection()
+        """Whether servers ask for their entries."""
 
     def copy(self) -> RequestRecord[MessageT]:
         """The same record, for another continuation of the run."""
@@ -80,6 +83,11 @@ class RequestRecord(Generic[MessageT]):
                 self.configurations |= {last_members(step.after.log)}
         if isinstance(role := step.before.role, Leader) and role.transferee is not None:
             self.transferring |= {(step.before.current_term, step.after.commit_index)}
+        if not self.direction.pushes:
+            is_core = servers.is_white_box
+            self.direction = (
+                ReplicationDirection(pushes=True) if is_core else self.direction.after_step(step)
+            )
         if self.unanswered:
             self._note_answers(step)
 
@@ -109,8 +117,10 @@ class RequestRecord(Generic[MessageT]):
         )
 
     def note_sent(self, sent: SentMessage[MessageT]) -> None:
-        """Record a message if it may be a snapshot, even if its link loses it."""
+        """Record a message's `direction`, and a possible snapshot, even if its link is full."""
         link, arrival = sent.link, sent.arrival
+        if not self.direction.pushes:
+            self.direction = self.direction.after_message(link, arrival)
         if isinstance(arrival, Receive):
             if isinstance(arrival.message, InstallSnapshot):
                 self.snapshots[link] = sent

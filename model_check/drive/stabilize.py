@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from enum import Enum, auto
 from typing import Any
 
+from model_check.drive.polling import only_repeats, overdue_timeout
 from model_check.drive.run import Run, RunMove, SentMessage, delivery_of
 from model_check.drive.servers import MessageT
 from raft_ref import NodeId
@@ -99,6 +100,14 @@ def stabilizing(
         yield from background_work(run, (move.node,), only_work)
 
 
+def retrying(run: Run[MessageT], among: Collection[NodeId]) -> Iterator[RunMove[MessageT]]:
+    """Yield the moves of `stabilizing`, with the timeouts by which servers repeat lost requests."""
+    yield from stabilizing(run, among)
+    while timeout := overdue_timeout(run, among):
+        yield timeout
+        yield from stabilizing(run, among)
+
+
 def background_work(
     run: Run[MessageT],
     among: Iterable[NodeId],
@@ -118,10 +127,16 @@ def deliveries(
 ) -> Iterator[RunMove[MessageT]]:
     """The deliveries among these servers, the oldest message first, and then of the answers.
 
-    ``only`` is asked once about each message. On a link that keeps the order, a rejected message
-    holds up those behind it.
+    A message that ``only`` rejects is passed over for good; on a link that keeps the order, it
+    holds up those behind it. Fetches and answers that only repeat themselves stay in flight.
     """
     links, present = run.links, frozenset(among)
+
+    def is_wanted(sent: SentMessage[MessageT]) -> bool:
+        return present.issuperset(sent.link) and only(sent)
+
     for sent in links.oldest_first():
-        if present.issuperset(sent.link) and links.ahead_of(sent) is None and only(sent):
+        if links.ahead_of(sent) is None and is_wanted(sent):
+            if only_repeats(run, filter(is_wanted, run.pending)):
+                return
             yield delivery_of(sent)

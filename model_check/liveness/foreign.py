@@ -29,6 +29,7 @@ from raft_ref import (
     ElectionTimeout,
     Leader,
     NodeId,
+    PreCandidate,
     QuorumCheck,
     RequestVoteReply,
     Term,
@@ -108,7 +109,8 @@ class TimedAdapter(TimedServers):
         is_new_vote = votes[1] is not None and votes != (before.current_term, before.voted_for)
         if is_new_vote or any(each.vote_granted for each in replies):
             return True
-        if not isinstance(moment.action, Deliver):
+        # A pre-candidate may ignore its leader until its timer fires.
+        if not isinstance(moment.action, Deliver) or isinstance(outcome.state.role, PreCandidate):
             return False
         known = understood(moment.action.message)
         if known is None:  # it may be a heartbeat

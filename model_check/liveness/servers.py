@@ -23,6 +23,7 @@ from raft_ref import (
     NodeId,
     NodeState,
     QuorumCheck,
+    RequestTimeout,
     ResetElectionTimer,
     TransferTimeout,
 )
@@ -32,12 +33,13 @@ from raft_ref.members import members
 # The core and other implementations have different events and messages; none is inspected here.
 TimedMoment: TypeAlias = Moment[Any, Any, Any, Any]
 TimedReplay: TypeAlias = Replay[Any, Any, Any, Any]
-ExtensionTimer: TypeAlias = ContactLost | QuorumCheck | TransferTimeout
+ExtensionTimer: TypeAlias = ContactLost | QuorumCheck | TransferTimeout | RequestTimeout
 
 TIMERS: dict[str, ExtensionTimer] = {
     "contact_lost": ContactLost(),
     "quorum_check": QuorumCheck(),
     "transfer_timeout": TransferTimeout(),
+    "request_timeout": RequestTimeout(),
 }
 """The timers of extensions that the timing network fires, by the names of their events."""
 

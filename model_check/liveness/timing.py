@@ -47,6 +47,7 @@ from raft_ref import (
     NodeState,
     QuorumCheck,
     ReadRequest,
+    RequestTimeout,
     TransferRequest,
     TransferTimeout,
 )
@@ -218,12 +219,17 @@ class TimingNetwork:
             for after, second in self._settle(middle, self._due(middle)).items()
         }
 
+    def _retries(self) -> list[ServerInput]:
+        """The request timeouts of all servers, if they have that timer."""
+        ids = self.topology.ids if RequestTimeout() in self.servers.timers else ()
+        return [self.servers.events[each, RequestTimeout()] for each in ids]
+
     def _due(self, state: QuietState) -> list[ServerInput]:
         """The timers of extensions that fire at the end of a tick."""
         expired = [each for each in self.topology.ids if state.expired >> each & 1]
         leaders = self.leaders[state.nodes]
         due = (ContactLost(), expired), (TransferTimeout(), leaders), (QuorumCheck(), leaders)
-        return [
+        return self._retries() + [
             self.servers.events[server, event]
             for timer, servers in due
             for server in servers
@@ -355,7 +361,7 @@ class TimingNetwork:
             ):
                 return False
             heartbeat = self.servers.events[leader, HeartbeatTimeout()]
-            state = self._in_order(state, [heartbeat], self.reliable.dead)
+            state = self._in_order(state, [heartbeat, *self._retries()], self.reliable.dead)
         return True
 
     def _is_unread(self, nodes: tuple[int, ...]) -> bool:
@@ -395,7 +401,7 @@ class TimingNetwork:
         state = QuietState(nodes, 0, True, 0, 0)
         for request in requests:
             for event in (request, *[HeartbeatTimeout()] * PROBE_HEARTBEATS):
-                inputs = [self.servers.events[leader, event]]
+                inputs = [self.servers.events[leader, event], *self._retries()]
                 state = self._in_order(state, inputs, self.reliable.dead)
                 after = self.servers.states[state.nodes[leader - 1]]
                 yield after

@@ -290,7 +290,7 @@ def event_predicate(event: AnyEvent) -> str:
             return _extension_event_predicate(event)
 
 
-def _extension_event_predicate(event: ExtensionEvent) -> str:
+def _extension_event_predicate(event: ExtensionEvent) -> str:  # noqa: C901 - one flat case for each kind
     match event:
         case ContactLost():
             return "loses contact with its leader"

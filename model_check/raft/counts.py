@@ -12,13 +12,14 @@ from raft_ref import (
     ElectionTimeout,
     HeartbeatTimeout,
     ReadRequest,
+    RequestTimeout,
     Restart,
 )
 from spec.property_forms import AtMost, Limit
 
-_LIMITED: dict[str, type] = {
+_LIMITED: dict[str, type | tuple[type, ...]] = {
     "max_election_timeouts": ElectionTimeout,
-    "max_heartbeats": HeartbeatTimeout,
+    "max_heartbeats": (HeartbeatTimeout, RequestTimeout),
     "max_client_requests": ClientRequest,
     "max_restarts": Restart,
     "max_compactions": Compact,
@@ -27,7 +28,7 @@ _LIMITED: dict[str, type] = {
 }
 
 
-def _is_of(kind: type, event: Hashable) -> bool:
+def _is_of(kind: type | tuple[type, ...], event: Hashable) -> bool:
     return isinstance(event, kind)
 
 

@@ -14,15 +14,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
-from itertools import accumulate, permutations
+from itertools import accumulate
 from random import Random
-from typing import Generic, Self
+from typing import Self
 
+from model_check.drive.choosers.network import NetworkChooser
 from model_check.drive.choosers.quorums import NEAR_QUORUM_SHARE, may_miscount, near_quorum
 from model_check.drive.choosers.rates import AimedMoment, EnvironmentActivity, Rates, Reaction
 from model_check.drive.choosers.requests import KINDS, random_event
+from model_check.drive.polling import only_repeats, overdue_timeout, poll_in
 from model_check.drive.rarity import rarest
-from model_check.drive.run import Run, RunMove, SentMessage, delivery_of, loss_of
+from model_check.drive.run import Run, RunMove, SentMessage, delivery_of
 from model_check.drive.servers import MessageT
 from model_check.drive.situation_observer import SituationObserver
 from raft_ref import (
@@ -37,6 +39,7 @@ from raft_ref import (
     QuorumCheck,
     ReadRequest,
     Receive,
+    RequestTimeout,
     Restart,
     TransferRequest,
 )
@@ -57,6 +60,10 @@ RESEND_CHANCE = 0.3
 """The probability that old messages are resent after a read begins."""
 MOST_RESENT = 6
 """The maximum number of old messages that are resent then."""
+RETRY_CHANCE = 0.6
+"""The probability that a lost request times out next, once the cluster is quiet."""
+POLL_CHANCE = 0.3
+"""The probability that servers without a leader go on fetching from each other."""
 DUE_RATES = 0.02, 0.1, 0.5
 """The probabilities that a due custom event comes next. With the lowest, it outlasts elections."""
 
@@ -64,7 +71,7 @@ _LEADER_EVENTS = "heartbeat", "read", "compact", "change", "transfer"
 """The kinds of events among which a rare step of a leader is sought."""
 
 
-class Environment(Generic[MessageT]):
+class Environment(NetworkChooser[MessageT]):
     """Chooses the moves of ``run``. The caller takes them, and reports each step to `notice`.
 
     ``frequency`` returns how often the search has seen the situation that a move would cause.
@@ -77,17 +84,14 @@ class Environment(Generic[MessageT]):
         chance: Random,
         frequency: Callable[[Run[MessageT], RunMove[MessageT]], float],
     ) -> None:
-        self.run: Run[MessageT] = run
+        super().__init__(run, chance)
         self._state_classes = run.observer(SituationObserver).state_classes
-        self._chance = chance
         self._frequency: Callable[[Run[MessageT], RunMove[MessageT]], float] = frequency
         self._features = run.servers.checks.checker.features
         events = run.servers.events
         self._kinds = {
             name: [kind for kind in kinds if kind in events] for name, kinds in KINDS.items()
         }
-        self._cut: frozenset[tuple[NodeId, NodeId]] = frozenset()
-        """The links that deliver nothing."""
         self._aimed: tuple[NodeId, Reaction] | None = None
         """The planned reaction to a critical moment, and the server at which it is aimed."""
         self._watched: NodeId | None = None
@@ -138,7 +142,7 @@ class Environment(Generic[MessageT]):
             ]
             if lagging := [node for node in lagging if RunMove(node, ApplyTurn()) != self._paused]:
                 return run.moves_for(self._chance.choice(lagging), ApplyTurn())
-        deliverable = self._deliverable()
+        deliverable = self._worth_delivering()
         if deliverable and draw() < rates.delivery:
             is_oldest = draw() >= rates.reordering
             sent = deliverable[0] if is_oldest else self._chance.choice(deliverable)
@@ -147,6 +151,9 @@ class Environment(Generic[MessageT]):
             return run.moves_for(self._chance.choice(writing), WriteCompleted())
         if not deliverable and self._leader() is None and draw() < 0.7:
             return self._elect()
+        timeout = None if deliverable else overdue_timeout(run, run.nodes, self._cut)
+        if timeout and draw() < RETRY_CHANCE:
+            return iter([timeout])
         return self._activity_moves(
             self._chance.choices(self._activities, cum_weights=self._weights)[0]
         )
@@ -240,7 +247,7 @@ class Environment(Generic[MessageT]):
             case "election":
                 yield from self._elect()
             case "partition":
-                self._partition()
+                self._partition(self._leaders())
             case "heal":
                 self._heal()
             case "old_message":
@@ -266,8 +273,9 @@ class Environment(Generic[MessageT]):
             return None
         kind = chance.choice(self._kinds[name])
         if node is None:
-            is_for_leader = (
-                name not in ("compact", "timeout", "restart") and kind is not ContactLost
+            is_for_leader = name not in ("compact", "timeout", "restart") and kind not in (
+                ContactLost,
+                RequestTimeout,
             )
             is_shared = name == "read" and "follower_reads" in self._features
             is_at_leader = chance.random() < (0.9 if is_for_leader and not is_shared else 0.25)
@@ -347,10 +355,6 @@ class Environment(Generic[MessageT]):
                 return node
         return None
 
-    def _reached_by(self, node: NodeId) -> list[NodeId]:
-        """The servers to which ``node`` can send, including itself."""
-        return [other for other in self.run.nodes if (node, other) not in self._cut]
-
     def _elect(self) -> Iterator[RunMove[MessageT]]:
         """Start an election: mostly at a server that can win, after its voters have lost contact
         with their leader. After three elections without a winner, the partition ends."""
@@ -398,34 +402,13 @@ class Environment(Generic[MessageT]):
 
     # --- the network ---------------------------------------------------------------------------
 
-    def _deliverable(self) -> list[SentMessage[MessageT]]:
-        """The messages that can be delivered. Those on a link that is cut are held back."""
-        run = self.run
-        if self._cut and run.network == "fifo":
-            return [sent for sent in run.deliverable() if sent.link not in self._cut]
-        self._hold_back_on_cut_links()
-        return run.deliverable()
-
-    def _hold_back_on_cut_links(self) -> None:
-        """Set aside the messages that a partition blocks. On FIFO links they stay queued."""
-        if self._cut and self.run.network != "fifo":
-            self.run.links.hold_back_on(self._cut)
-
-    def _delay(self, messages: list[SentMessage[MessageT]]) -> Iterator[RunMove[MessageT]]:
-        """Hold these messages back; on links that keep the order, lose them if that is allowed."""
-        for sent in messages:
-            if self.run.network != "fifo":
-                self.run.links.hold_back(sent)
-            elif self.run.servers.setup.loss:
-                yield loss_of(sent)
-
-    def _old_messages(self, count: int) -> list[RunMove[MessageT]]:
-        """Deliveries of messages that were held back or delivered before, mostly recent ones."""
-        run, chance = self.run, self._chance
-        drawn: list[SentMessage[MessageT]] = []
-        for old in filter(None, (run.delayed, run.delivered or run.deliverable())):
-            drawn += chance.choices(old[-chance.choice((6, 20, 60, len(old))) :], k=count // 2)
-        return [*map(delivery_of, drawn)]
+    def _worth_delivering(self) -> list[SentMessage[MessageT]]:
+        """The messages that can be delivered; none if they are only fetches that lead nowhere."""
+        found = self._deliverable()
+        if not found or not all(map(poll_in, found)):
+            return found
+        is_in_vain = self._leader() is None and self._chance.random() >= POLL_CHANCE
+        return [] if is_in_vain or only_repeats(self.run, found) else found
 
     def _plan_resending(self, leader: NodeId) -> None:
         """Perhaps plan to deliver a follower's ReadIndex and the messages after it again, in order.
@@ -445,28 +428,6 @@ class Environment(Generic[MessageT]):
         ]
         if starts and self._chance.random() < RESEND_CHANCE:
             self._resent = tuple(inbox[self._chance.choice(starts[-3:]) :][:MOST_RESENT])
-
-    def _draw_companion_count(self) -> int:
-        """A random number of servers to cut off along with a given server, so that the rest remain
-        a majority: 0 of three servers, 0 or 1 of five."""
-        return self._chance.randint(0, max(0, (len(self.run.states) - 3) // 2))
-
-    def _partition(self) -> None:
-        """Cut random links, or cut off a random minority, perhaps in one direction only."""
-        chance, nodes = self._chance, self.run.nodes
-        if chance.random() < 0.25:
-            self._cut = frozenset(link for link in permutations(nodes, 2) if chance.random() < 0.3)
-            return
-        first = chance.choice((chance.random() < 0.5 and self._leaders()) or nodes)
-        self._split([first, *chance.sample(nodes, self._draw_companion_count())])
-        if chance.random() < 0.35:  # it only sends, or only receives
-            end = chance.randrange(2)
-            self._cut = frozenset(link for link in self._cut if link[end] == first)
-
-    def _split(self, side: list[NodeId]) -> None:
-        """Cut exactly the links between ``side`` and the other servers."""
-        links = permutations(self.run.nodes, 2)
-        self._cut = frozenset(link for link in links if (link[0] in side) != (link[1] in side))
 
     def _heal(self) -> None:
         """End the partition, perhaps release some held-back messages, and plan a heartbeat."""

@@ -13,7 +13,7 @@ from random import Random
 from model_check.drive.configurations import last_members
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import MessageT
-from model_check.drive.stabilize import stabilizing
+from model_check.drive.stabilize import retrying
 from raft_ref import HeartbeatTimeout, Leader, NodeId, QuorumCheck
 
 NEAR_QUORUM_SHARE = 0.1
@@ -37,5 +37,5 @@ def near_quorum(run: Run[MessageT], leader: NodeId, chance: Random) -> Iterator[
             reached |= {node}
     yield from run.moves_for(leader, QuorumCheck())
     yield from run.moves_for(leader, HeartbeatTimeout())
-    yield from islice(stabilizing(run, sorted(reached)), 6 * len(reached))
+    yield from islice(retrying(run, sorted(reached)), 6 * len(reached))
     yield from run.moves_for(leader, QuorumCheck())

@@ -18,6 +18,7 @@ from model_check.drive.choosers.bursts import queued
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.sizes import draw_size
 from model_check.drive.configurations import change_towards, last_members
+from model_check.drive.polling import overdue_timeout
 from model_check.drive.run import NEW_COMMAND, RunMove, SentMessage, delivery_of
 from model_check.drive.servers import MessageT
 from model_check.drive.stabilize import background_work, never, stabilizing
@@ -265,7 +266,8 @@ class ScriptedEnvironment(Environment[MessageT]):
 
     def _moves_until_quiet(self) -> ChosenMoves[MessageT]:
         """Writes, and deliveries over the links that work. An entry is applied only when neither
-        is left: thousands of entries may wait, and would use up the limit."""
+        is left: thousands of entries may wait, and would use up the limit. Lost requests time out
+        last."""
         run = self.run
         while True:
             for move in stabilizing(run, run.nodes, self._can_arrive, self._is_unpaused_write):
@@ -274,9 +276,9 @@ class ScriptedEnvironment(Environment[MessageT]):
                 yield move
             self._hold_back_on_cut_links()
             apply_turn = next(background_work(run, run.nodes, self._is_unpaused_apply), None)
-            if apply_turn is None:
+            if (further := apply_turn or overdue_timeout(run, run.nodes, self._cut)) is None:
                 return
-            yield apply_turn
+            yield further
 
     def _can_arrive(self, sent: SentMessage[MessageT]) -> bool:
         return sent.link not in self._cut

@@ -2,8 +2,8 @@
 
 A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
 goals. `healed` chooses the runs that get such a phase, adds `disturbances`, and picks the `cluster`
-of servers that run. `phase` takes the steps, and `timers` chooses its timeouts. `goals` has the
-list, with further goals for `reads`, membership `changes` and `transfers`. If a goal is still
-`unmet` at the phase's `limits`, and none of the `exemptions` applies, `finding` describes the stall
-by its `symptoms`. `replay` repeats a run with a stall.
+of servers that run. `phase` takes the steps, and `timers` chooses its timeouts by the leaders'
+`contacts`. `goals` has the list, with further goals for `reads`, membership `changes` and
+`transfers`. If a goal is still `unmet` at the phase's `limits`, and none of the `exemptions`
+applies, `finding` describes the stall by its `symptoms`. `replay` repeats a run with a stall.
 """

@@ -24,7 +24,7 @@ from model_check.drive.configurations import change_towards, last_members
 from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.run import NEW_COMMAND, Run, RunMove, delivery_of
 from model_check.drive.servers import MessageT
-from model_check.drive.stabilize import background_work, stabilizing
+from model_check.drive.stabilize import background_work, retrying, stabilizing
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -35,6 +35,7 @@ from raft_ref import (
     Members,
     NodeId,
     ReadRequest,
+    RequestTimeout,
     Restart,
     TransferRequest,
     TransferTimeout,
@@ -136,6 +137,7 @@ class Disturbance(Generic[MessageT]):
         """A few messages between the leader and ``node``, which may crash before it writes."""
         run, chance, crashes = self._run, self._chance, self._chance.random() < 0.5
         yield from self._event(self._leader, HeartbeatTimeout(), ())
+        yield from run.moves_for(node, RequestTimeout())
         moves = stabilizing(
             run, (self._leader, node), only_work=lambda move: not crashes or move.node != node
         )
@@ -196,4 +198,4 @@ class Disturbance(Generic[MessageT]):
         yield from self._exchange(among)
 
     def _exchange(self, among: Collection[NodeId]) -> Iterator[RunMove[MessageT]]:
-        return islice(stabilizing(self._run, among), MOVES_PER_SERVER * len(among))
+        return islice(retrying(self._run, among), MOVES_PER_SERVER * len(among))

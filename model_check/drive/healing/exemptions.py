@@ -21,6 +21,7 @@ from raft_ref import (
     Message,
     NodeId,
     Receive,
+    RequestTimeout,
     Term,
     TransferRequest,
     TransferTimeout,
@@ -103,7 +104,8 @@ def _awaited_snapshot(
     if sent is None or cluster.state(node).log.term_at(log.last_index) == log.last_term:
         return None
     later = run.moves[sent.origin :]
-    is_unreported = not run.servers.is_shipped and (
+    reports_losses = run.servers.is_shipped or RequestTimeout in run.servers.events
+    is_unreported = not reports_losses and (
         sent.origin < begins or all(move.sent_message is not sent or move.is_loss for move in later)
     )
     if not isinstance(sent.arrival, Receive):  # of an unknown kind: it may be a snapshot

@@ -5,8 +5,11 @@ arrive and writes are completed before any timer fires (§5.6). Time passes in *
 which stands for an election timeout:
 
 1. Leaders send three heartbeats, abandon transfers, and check their quorum. Leases expire.
+   Requests time out.
 2. The servers that have heard from no leader lose contact, and one of them times out; see
    `timers`.
+
+Before a stall is reported, the timers that an adapter leaves uncertain fire, too; see `contacts`.
 
 This is a lucky order of timeouts, and an operator stops servers that were removed. So plain Raft is
 not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
@@ -37,6 +40,7 @@ from model_check.drive.stabilize import Stabilized, stabilize
 from model_check.findings.stall import PROGRESS, HealingWorkload, Stall
 from raft_ref import (
     Compact,
+    ElectionTimeout,
     LeaseExpired,
     NodeId,
     NodeState,
@@ -148,6 +152,10 @@ class _End(Exception):
         self.undecided = undecided
 
 
+class _Deposed(Exception):
+    """A timer that may not run at all has begun to depose the leader of a stalled cluster."""
+
+
 class _Healer(Generic[MessageT]):
     """Takes the moves of one healing phase, and raises `_End` unless progress stops."""
 
@@ -181,6 +189,10 @@ class _Healer(Generic[MessageT]):
         self._has_silent_learner = False
         self._compactions: set[tuple[NodeId, Compact]] = set()
         """The snapshots that leaders were asked to take for a new member."""
+        self._fires_uncertain = False
+        """Whether the timers fire of which it is unknown whether they run."""
+        self._stalled: tuple[NodeId, UnmetGoal] | None = None
+        """The leader that must outlast those timers, until it reaches this goal."""
 
     def result(
         self, ends_at_cycle: bool, is_reported: Callable[[Run[MessageT]], bool] | None
@@ -196,6 +208,7 @@ class _Healer(Generic[MessageT]):
                 if lucky_elections == MOST_LUCKY_ELECTIONS or not self._time_out_repeatedly():
                     break
                 self._restart_time_limit()
+            run = self._with_uncertain_timers(ends_at_cycle, is_reported) or run
         except _End as end:
             run, undecided = self._run, end.undecided
             if self._has_silent_learner and not run.violated:
@@ -232,6 +245,42 @@ class _Healer(Generic[MessageT]):
         if any(map(self._linked.issuperset, self._run.links.overflows[since:])):
             raise _End(exemptions.FULL_LINK)
         return self._with_stall()
+
+    def _with_uncertain_timers(
+        self, ends_at_cycle: bool, is_reported: Callable[[Run[MessageT]], bool] | None
+    ) -> Run[MessageT] | None:
+        """Go on after a stall, with the timers that may run. Returns the run with a later stall, or
+        None if the first stands. To depose the leader is no cure, since that ends almost any stall,
+        also where no such timer runs."""
+        leader, unmet, states = self._goals.leader(), self._unmet, [*self._run.states]
+        self._fires_uncertain, self._stalled = True, (leader, unmet) if leader else None
+        try:
+            self._fire_uncertain()
+            if self._run.states == states:
+                return None
+            self._restart_time_limit()
+            later = self._until_stall(ends_at_cycle, is_reported)
+        except _Deposed:
+            return None
+        except _End:
+            if self._run.violated and self._stalled:  # that step need not be possible
+                return None
+            raise
+        return None if self._unmet == unmet else later
+
+    def _fire_uncertain(self) -> None:
+        """Fire the election timers that may run. A follower's first messages reach only the leader,
+        so that its timeout shows what it repairs without an election."""
+        run = self._run
+        for node in self._timers.uncertain():
+            leader, start = self._goals.leader(), len(run.moves)
+            self._events += 1
+            for move in run.moves_for(node, ElectionTimeout()):
+                self._take(move)
+            if leader not in (None, node) and (run.network != "fifo" or run.servers.setup.loss):
+                new = (sent for sent in run.deliverable() if sent.origin >= start)
+                self._lose([sent for sent in new if leader not in sent.link])
+            self._stabilize()
 
     def _with_stall(self) -> Run[MessageT]:
         stall = Stall(
@@ -290,12 +339,16 @@ class _Healer(Generic[MessageT]):
         goals, leaders, first_leader = self._goals, self._goals.leaders(), self._goals.leader()
         # One timer may serve for transfers and for the quorum, so a heartbeat comes between them.
         for timers in ((), (TransferTimeout(),), (QuorumCheck(), LeaseExpired(ALL_ROUNDS))):
+            if timers:  # the next heartbeats answer the fetches that are sent again
+                self._fire(self._timers.requests(only_silent=QuorumCheck() in timers))
             self._fire(self._timers.heartbeats())
             self._request_goals()
             for timer in timers:
                 for leader in filter(goals.leaders().__contains__, leaders):
                     self._trigger(leader, timer)
         self._fire(self._timers.next_election())
+        if self._fires_uncertain:
+            self._fire_uncertain()
         goals.end_period(first_leader)
         self._request_goals()
 
@@ -309,6 +362,8 @@ class _Healer(Generic[MessageT]):
         asked = set()
         while (unmet := self._goals.unmet()) is not None:
             self._unmet = unmet
+            if self._stalled and unmet.request is not None and unmet != self._stalled[1]:
+                self._stalled = None  # a later request, such as a transfer, may change the leader
             if unmet.key in ("transfer-refused", "leader-deposed"):
                 self._outlasting = unmet
             if unmet.server is None or unmet.request is None or unmet in asked:
@@ -339,10 +394,10 @@ class _Healer(Generic[MessageT]):
             if self._limits.is_overgrown(self._events):
                 self._is_endless = True
                 raise GoalMissed(UnmetGoal("log-grows", LOGS_GROW))
-            self._periods_left -= 1
+            self._periods_left, self._is_endless = self._periods_left - 1, True
             self._lose([sent for sent in run.pending if self._linked.issuperset(sent.link)])
         elif run.network != "fifo":
-            run.links.discard(run.pending)
+            run.links.discard(it for it in run.pending if not self._linked.issuperset(it.link))
 
     def _take_unless_circular(
         self, start: int, met: dict[MessageT, deque[NodeState]], move: RunMove[MessageT]
@@ -356,13 +411,14 @@ class _Healer(Generic[MessageT]):
             states = met[sent_message.message]
             states.append(run.states[move.node - 1])
             if states.count(states[-1]) > 2:
+                self._is_endless = True
                 self._lose([sent_message])
                 return
         self._take(move)
 
     def _lose(self, messages: Iterable[SentMessage[MessageT]]) -> None:
-        """Lose messages in order to end an endless exchange."""
-        run, self._is_endless = self._run, True
+        """Lose messages. If the links lose none, an endless exchange cannot be ended."""
+        run = self._run
         for sent_message in messages:
             if run.network != "fifo":
                 run.links.discard([sent_message])
@@ -378,6 +434,8 @@ class _Healer(Generic[MessageT]):
         step = run.take(move)
         if step is None or run.violated:
             raise _End
+        if self._stalled and self._goals.leader() != self._stalled[0]:
+            raise _Deposed
         self._goals.notice(step)
         if self._limits.makes_progress(step, move.sent_message):
             self._restart_time_limit()

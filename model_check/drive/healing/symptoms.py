@@ -27,6 +27,7 @@ from raft_ref import (
     RequestVote,
     RequestVoteReply,
 )
+from spec.extensions.pulling.messages import FetchDiverged, FetchRefused, PullRequest
 
 
 class StallSymptom(NamedTuple):
@@ -105,6 +106,22 @@ def _term_not_learnt(leader: NodeId, node: NodeId) -> StallSymptom:
     return StallSymptom("term-not-learnt", words)
 
 
+def _of_fetches(
+    cluster: RunningCluster, leader: NodeId, node: NodeId, exchanged: Sequence[Message]
+) -> StallSymptom | None:
+    """Return why the fetches of ``node`` bring it nothing; None if they do, or if leaders push."""
+    if any(isinstance(sent, InstallSnapshot) for sent in exchanged):
+        return None
+    if any(isinstance(sent, FetchDiverged) for sent in exchanged):
+        return StallSymptom("fetch-diverged", f"S{node} keeps fetching from a log that diverges")
+    if any(isinstance(sent, FetchRefused) for sent in exchanged):
+        return StallSymptom("fetch-refused", f"S{leader} keeps refusing the fetches of S{node}")
+    has_fetches = any(isinstance(sent, PullRequest) for sent in arrived(cluster.run.moves))
+    if has_fetches and not any(isinstance(sent, PullRequest) for sent in exchanged):
+        return StallSymptom("no-fetch", f"S{node} does not fetch from S{leader}")
+    return None
+
+
 def _of_replication(
     cluster: RunningCluster, leader: NodeId, node: NodeId | None, messages: Sequence[Message]
 ) -> StallSymptom:
@@ -122,6 +139,8 @@ def _of_replication(
     if cluster.term(node) > cluster.term(leader):
         return _term_not_learnt(leader, node)
     exchanged = [sent for sent in messages if {sent.source, sent.destination} == {leader, node}]
+    if symptom := _of_fetches(cluster, leader, node, exchanged):
+        return symptom
     if any(isinstance(sent, InstallSnapshot) for sent in exchanged):
         return StallSymptom("snapshot-repeated", f"S{leader} keeps sending S{node} a snapshot")
     if any(isinstance(sent, AppendEntriesReply) and not sent.success for sent in exchanged):

@@ -1,9 +1,10 @@
 """Chooses the timeouts of a healing phase, the fault-free end of a test run.
 
 Time passes in *periods*, each of which stands for an election timeout. In each, the servers that
-have heard from no leader lose contact, and one of them times out. They take turns, the most
-up-to-date log first. A pre-candidate loses contact only just before its own timeout: that ends any
-lease of a leader, but not one that each timeout wrongly begins anew.
+have heard from no leader (see `contacts`) lose contact, and one of them times out. They take turns,
+the most up-to-date log first. A pre-candidate loses contact only just before its own timeout: that
+ends any lease of a leader, but not one that each timeout wrongly begins anew. Requests time out in
+every role.
 """
 
 from __future__ import annotations
@@ -12,23 +13,21 @@ from collections import Counter
 from collections.abc import Hashable, Iterator
 from typing import Generic, TypeAlias
 
+from model_check.drive.healing.contacts import LeaderContacts
 from model_check.drive.healing.goals import Goals
 from model_check.drive.healing.unmet import GoalMissed, UnmetGoal
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import MessageT
 from raft_ref import (
-    AppendEntries,
     Candidate,
     ContactLost,
     ElectionTimeout,
-    Follower,
     HeartbeatTimeout,
     Leader,
     NodeId,
     PreCandidate,
-    PreVote,
     QuorumCheck,
-    Receive,
+    RequestTimeout,
 )
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.monitor.run import MonitoredStep
@@ -55,11 +54,7 @@ class PhaseTimers(Generic[MessageT]):
         logs = {node: run.states[node - 1].log for node in sorted(linked)}
         self.turns = sorted(logs, key=lambda node: (-logs[node].last_term, -logs[node].last_index))
         """The servers in the order of their next election timeouts."""
-        self._heard: set[NodeId] = set()
-        """The followers that have heard from the leader of their term in this period."""
-        self._ignored = Counter[tuple[NodeId, NodeId]]()
-        """For each link, the AppendEntries of this period on which a candidate of their term has
-        stayed a candidate (§5.2)."""
+        self._contacts = LeaderContacts(run)
         self._in_contact = set(logs)
         """The servers that may have heard from a leader since their last `ContactLost`."""
         self._last_heartbeats = Counter[tuple[NodeId, int]]()
@@ -71,22 +66,41 @@ class PhaseTimers(Generic[MessageT]):
 
     def begin_period(self) -> None:
         """Forget who has heard from a leader."""
-        self._heard, self._ignored = set(), Counter()
+        self._contacts = LeaderContacts(self._run)
 
     def notice(self, move: RunMove[MessageT], step: MonitoredStep) -> None:
         """Record the leader contact that a server has had in a step."""
         if move.sent_message is not None:
-            sender = self._run.states[move.sent_message.link[0] - 1]
             self._in_contact.add(move.node)
-            follows = isinstance(sender.role, Leader) and isinstance(step.after.role, Follower)
-            # A leader whose transfer has failed may ask for pre-votes, which resets no timer.
-            campaigns = isinstance(step.event, Receive) and isinstance(step.event.message, PreVote)
-            if follows and not campaigns and sender.current_term == step.after.current_term:
-                self._heard.add(move.node)
-        if isinstance(step.after.role, Candidate) and isinstance(step.event, Receive):
-            request = step.event.message
-            if isinstance(request, AppendEntries) and request.term == step.after.current_term:
-                self._ignored[request.source, move.node] += 1
+        self._contacts.notice(move, step)
+
+    def requests(self, *, only_silent: bool = False) -> Iterator[Timeout]:
+        """Yield the request timeouts of each running server, with the custom events that are like
+        one. With ``only_silent``, only of those that a leader has yet to reach in this period."""
+        servers, goals = self._run.servers, self._goals
+        if RequestTimeout not in servers.events or (only_silent and not goals.leaders()):
+            return
+        spared = self._contacts.certain.union(goals.leaders()) if only_silent else set()
+        for node in sorted(goals.up - spared):
+            yield node, RequestTimeout()
+            kinds = (kind for kind in servers.custom_events.values() if not kind.listed_only)
+            plain = [(kind, None) for kind in kinds if kind.argument is None]
+            for kind, argument in (*plain, *servers.offered(goals.state(node))):
+                if kind.like == "request_timeout":
+                    yield node, kind.event(argument)
+
+    def uncertain(self) -> list[NodeId]:
+        """Return the servers whose election timer `next_election` holds back, although it may run.
+        Without an event for it, a leader may check its quorum or resend on that timer."""
+        run, leader = self._run, self._goals.leader()
+        if run.servers.is_white_box:
+            return []
+        nodes = self._contacts.heard - self._contacts.certain
+        if leader is not None and QuorumCheck not in run.servers.events:
+            nodes.add(leader)
+        if leader is not None and not run.requests.direction.pushes:
+            nodes |= self._goals.up - self._goals.members(leader).servers - self._contacts.heard
+        return sorted(nodes & self._goals.up)
 
     def heartbeats(self) -> Iterator[Timeout]:
         """Yield a heartbeat for each leader that the operator has not stopped."""
@@ -101,7 +115,7 @@ class PhaseTimers(Generic[MessageT]):
     def repeated(self) -> Iterator[Timeout]:
         """Yield several election timeouts in a row for each server, until there is a leader."""
         goals = self._goals
-        silent = goals.up - self._heard
+        silent = goals.up - self._contacts.heard
         for node in filter(silent.__contains__, self.turns):
             # A voter may ignore requests of lower terms, so timeouts that only reach its term do
             # not count. No correct server is ahead by more terms than the run has moves.
@@ -113,6 +127,8 @@ class PhaseTimers(Generic[MessageT]):
                     silent
                 )  # the last leader may have been deposed at once
                 yield from self._fire_election_timer(node)
+                if RequestTimeout in self._run.servers.events:  # a backoff may hold up its requests
+                    yield node, RequestTimeout()
                 if goals.leader() is not None or (
                     node in goals.leaders() and goals.term(node) > term
                 ):
@@ -124,20 +140,27 @@ class PhaseTimers(Generic[MessageT]):
         timeout of the next of them."""
         goals = self._goals
         leader, leaders = goals.leader(), goals.leaders()
-        silent = goals.up - self._heard - {leader}
+        silent = goals.up - self._contacts.heard - {leader}
         if leader is not None:  # the others were removed, or are yet to be added
-            silent &= goals.members(leader).servers
+            silent &= goals.members(leader).servers | self._observers()
         if QuorumCheck in self._run.servers.events:  # otherwise, this may be their check
             silent = silent.difference(leaders)
         yield from self._end_contact(silent)
         if (late := next(filter(silent.__contains__, self.turns), None)) is not None:
             self.turns.append(self.turns.pop(self.turns.index(late)))
             is_candidate = isinstance(goals.state(late).role, Candidate)
-            has_ignored = leader and is_candidate and self._ignored[leader, late] > MOST_IGNORED
+            has_ignored = (
+                leader and is_candidate and self._contacts.ignored[leader, late] > MOST_IGNORED
+            )
             yield from self._fire_election_timer(late)
             if has_ignored and leader not in goals.leaders():
                 words = f"the candidate S{late} ignores the leader S{leader}, and deposes it"
                 raise GoalMissed(UnmetGoal("leader-ignored", words))
+
+    def _observers(self) -> set[NodeId]:
+        """Return the servers that fetch without a vote. On a timeout, they look for the leader."""
+        goals, pulls = self._goals, self._run.requests.direction.pulls
+        return {node for node in goals.up if pulls and not goals.members(node).is_voter(node)}
 
     def _end_contact(self, nodes: frozenset[NodeId]) -> Iterator[Timeout]:
         for node in sorted(nodes):

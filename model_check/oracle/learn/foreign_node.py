@@ -78,7 +78,8 @@ class ForeignNode(ForeignServers):
         role = state.role
         if isinstance(role, Follower) and (role.in_contact or "in_contact" not in self._provided):
             yield ContactLost()
-        yield RequestTimeout()
+        if self._bounds.heartbeats:  # both timers resend, so they share their bounds
+            yield RequestTimeout()
         yield from self._compactions(state)
         yield from self._read_events(state)
         if not isinstance(role, Leader):

@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
 from model_check.drive.goals import RunEnded
+from model_check.drive.polling import only_repeats
 from model_check.drive.run import RunMove, SentMessage, delivery_of, loss_of
 from model_check.drive.stabilize import Stabilized, never, take_moves
 from model_check.findings.stall import Stall
@@ -284,13 +285,18 @@ class _Interpreter:
         self._deliver_oldest(is_automatic, MOST_UNKNOWN * len(self._driver.run.nodes), is_done)
 
     def _settle(self, nodes: frozenset[int]) -> None:
-        """Deliver the messages among ``nodes``, and cause their due events, until none is left."""
+        """Deliver the messages among ``nodes``, and cause their due events, until none is left.
+        Fetches and answers that only repeat themselves stay in flight."""
 
         def is_inside(message: ForeignMessage) -> bool:
             return nodes.issuperset(link_of(message))
 
+        def is_idle() -> bool:
+            waiting = map(self._in_network, filter(is_inside, self._mailbox.pending))
+            return only_repeats(self._driver.run, waiting)
+
         for _ in range(MOST_SETTLED):
-            if self._deliver_oldest(is_inside, MOST_SETTLED) is Stabilized.LIMIT:
+            if self._deliver_oldest(is_inside, MOST_SETTLED, is_idle) is Stabilized.LIMIT:
                 raise _EndOfRun(
                     "inconclusive", f"messages remain after {MOST_SETTLED:,} deliveries"
                 )

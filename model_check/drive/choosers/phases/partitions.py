@@ -20,6 +20,7 @@ from itertools import takewhile
 from typing import Generic
 
 from model_check.drive.chooser import ChosenMoves
+from model_check.drive.polling import only_repeats, overdue_timeout
 from model_check.drive.run import NEW_COMMAND, Run, RunMove, SentMessage, delivery_of, loss_of
 from model_check.drive.servers import MessageT
 from model_check.drive.stabilize import any_message, never
@@ -172,7 +173,8 @@ class PartitionChooser(Generic[MessageT]):
     def _work_until_deliverable(
         self, among: Collection[NodeId]
     ) -> Generator[RunMove[MessageT], None, list[SentMessage[MessageT]]]:
-        """Yield writes and apply turns until a message can arrive ``among`` these servers.
+        """Yield writes, apply turns and request timeouts until a message can arrive ``among`` these
+        servers.
 
         Returns the messages that can then arrive; none if the servers are quiet.
         """
@@ -183,8 +185,11 @@ class PartitionChooser(Generic[MessageT]):
                 for sent in run.deliverable()
                 if sent.link[0] in among and sent.link[1] in among
             ]
-            if found or not (work := [*run.work_left(among)]):
+            if found and not only_repeats(run, found):
                 return found
+            work = [*run.work_left(among)] or [*filter(None, [overdue_timeout(run, among)])]
+            if not work:
+                break
             if chance.random() < EARLY_HEARTBEAT and (leaders := [*filter(self._leads, among)]):
                 yield from run.moves_for(chance.choice(leaders), HeartbeatTimeout())
             elif chance.random() < EARLY_CRASH:

@@ -1,0 +1,69 @@
+"""Tells from the messages of a run whether leaders push entries, or followers pull them.
+
+That decides what resets a follower's election timer. If leaders push, any heartbeat does (§5.2). If
+followers pull, perhaps only the answer to a fetch does. Adapters report neither their timers nor
+the direction, and one may even present a fetch as an AppendEntriesReply.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    InstallSnapshot,
+    NodeId,
+    PreVote,
+    PreVoteReply,
+    Receive,
+    RequestVote,
+    RequestVoteReply,
+    Send,
+)
+from spec.extensions.pulling.messages import PullMessage, PullResponse
+from spec.monitor.run import MonitoredStep
+from spec.observation.events import ObservedEvent
+
+ELECTION_MESSAGES = RequestVote, RequestVoteReply, PreVote, PreVoteReply
+"""The message types of elections."""
+
+
+def replicates(message: object) -> bool:
+    """Whether a leader's message carries or compares a log, unlike a bare heartbeat."""
+    if isinstance(message, AppendEntries):
+        return bool(message.prev_log_index or message.entries) or isinstance(message, PullResponse)
+    return isinstance(message, InstallSnapshot)
+
+
+class ReplicationDirection(NamedTuple):
+    """What a run has shown so far. At most one of `pushes` and `pulls` holds."""
+
+    pushes: bool = False
+    """Whether a leader has replicated to a server that cannot have asked for it. This is final."""
+    pulls: bool = False
+    """Whether a server has asked for entries."""
+    asking: frozenset[tuple[NodeId, NodeId]] = frozenset()
+    """The links that may have carried a request for entries."""
+
+    def after_message(
+        self, link: tuple[NodeId, NodeId], arrival: ObservedEvent
+    ) -> ReplicationDirection:
+        """Return what is known once a message is sent on ``link``."""
+        message = arrival.message if isinstance(arrival, Receive) else None
+        if replicates(message) and link[::-1] not in self.asking:
+            return ReplicationDirection(pushes=True)
+        if isinstance(message, ELECTION_MESSAGES):
+            return self
+        pulls = self.pulls or isinstance(message, PullMessage)
+        return ReplicationDirection(pulls=pulls, asking=self.asking | {link})
+
+    def after_step(self, step: MonitoredStep) -> ReplicationDirection:
+        """Return what is known after a step. Of two acknowledgements of one bare heartbeat, only
+        one can be its answer, so the other is a fetch."""
+        request = step.event.message if isinstance(step.event, Receive) else None
+        if self.pulls or not isinstance(request, AppendEntries) or replicates(request):
+            return self
+        sent = (output.message for output in step.outputs if isinstance(output, Send))
+        count = sum(isinstance(reply, AppendEntriesReply) and reply.success for reply in sent)
+        return self._replace(pulls=count > 1)
