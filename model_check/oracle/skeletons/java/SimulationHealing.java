@@ -74,6 +74,7 @@ final class SimulationHealing extends SimulationHashes {
     for (int period = 0, idle = 0; period < 30 && !run.hasEnded; period++) {
       long symptom = symptom(), earlier = progress;
       if (symptom == 0) break;
+      if (sim.declares("request_timeout")) settle(up, "request_timeout");
       int leader = scripts.leader(), start = run.moves.size();
       if (leader != 0) heartbeats(leader, idle);
       else if (!campaign(idle)) break;
@@ -107,6 +108,11 @@ final class SimulationHealing extends SimulationHashes {
     if (idle > 0) {
       SimulationSet ahead = run.where(other -> other.term > view.term);
       settle(ahead.and(up).and(view.inForce.voting()), "election_timeout");
+    }
+    if (idle > 1 && sim.declares("request_timeout")) { // heartbeats need not reset these timers
+      SimulationSet lost =
+          run.where(other -> !other.role.equals("follower") || other.term < view.term);
+      settle(lost.and(up).without(leader), "election_timeout");
     }
   }
 

@@ -11,6 +11,8 @@ final class SimulationMessage extends SimulationHashes {
   /** A hash of the name, of whether it says yes, and of whether it has entries. */
   final long kind;
   final boolean asksForVote;
+  /** Whether it answers or fetches, so that its round is not its sender's. */
+  final boolean isAcknowledgement;
   /** The entry that it names. */
   final Protocol.Position entry;
   final List<Protocol.Entry> entries = new ArrayList<>();
@@ -25,11 +27,13 @@ final class SimulationMessage extends SimulationHashes {
     to = message.to();
     name = message.kind();
     payload = message.payload();
-    asksForVote = message.fields().containsKey("last_log_term");
+    asksForVote = message.fields().containsKey("last_log_term") && !name.startsWith("raft.Fetch");
+    isAcknowledgement = name.equals("AppendEntriesReply") || name.equals("raft.Fetch")
+        || name.equals("raft.FetchSnapshot");
     long entryIndex = 0, entryTerm = 0; // sums do not depend on the order of the map
     boolean isYes = false;
     for (var field : message.fields().entrySet()) {
-      long value = field.getValue() instanceof Number given ? given.longValue() : 0;
+      long value = numberIn(field.getValue());
       switch (field.getKey()) {
         case "term" -> term = value;
         case "leader_commit" -> commit = value;
@@ -43,8 +47,22 @@ final class SimulationMessage extends SimulationHashes {
         default -> {}
       }
     }
+    if (name.equals("raft.FetchDiverged")) { // its other entry is not its sender's
+      entryIndex = numberIn(message.fields().get("end_index"));
+      entryTerm = numberIn(message.fields().get("end_term"));
+    }
     entry = new Protocol.Position(entryIndex, entryTerm);
     kind = hash(text(name), bits(isYes, !entries.isEmpty()));
+  }
+
+  private static long numberIn(Object value) {
+    return value instanceof Number given ? given.longValue() : 0;
+  }
+
+  /** Returns whether it is a fetch, or an answer without entries. These may never come to rest. */
+  boolean isPoll() {
+    return name.equals("raft.Fetch") || name.equals("raft.FetchRefused")
+        || name.equals("raft.FetchReply") && entries.isEmpty();
   }
 
   private void addEntries(Object value) {

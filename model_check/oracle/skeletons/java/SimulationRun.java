@@ -242,7 +242,7 @@ final class SimulationRun {
     }
     if (!sim.declares("lease_expired")) return;
     SimulationMessage m = step.move.message;
-    if (m != null && m.term == step.now.term && !"AppendEntriesReply".equals(m.name)) {
+    if (m != null && m.term == step.now.term && !m.isAcknowledgement) {
       leases.add(new Lease(step.node, m.term, m.round));
     }
     leases.removeIf(lease ->

@@ -8,11 +8,14 @@ import java.util.function.Predicate;
 final class SimulationScripts {
   /** The most moves for each server that follow one action. */
   private static final int SETTLING = 20;
+  /** The polls in a row, for each server, after which further polls stay in flight. */
+  private static final int POLLING = 4;
   /** The elections without a winner after which faults end; after twice as many, the run. */
   private static final int FAILED_ELECTIONS = 3;
   /** The standard events of takeRarest. Those from "propose" on are for leaders. */
   private static final List<String> TRIED = List.of("election_timeout", "restart", "read",
-      "compact", "propose", "change", "transfer", "heartbeat_timeout", "quorum_check");
+      "compact", "request_timeout", "propose", "change", "transfer", "heartbeat_timeout",
+      "quorum_check");
 
   /** The server that the present script is about. */
   int chosen;
@@ -233,15 +236,43 @@ final class SimulationScripts {
   /** Delivers messages and completes pending work, while a draw with this probability succeeds. */
   void exchange(double probability, boolean hasFaults) {
     int most = SETTLING * run.views.length;
+    SimulationSet retried = SimulationSet.NONE;
     for (int taken = 0; taken < most && !run.hasEnded && sim.chance(probability); taken++) {
-      if (!advance(hasFaults) || hasFaults && isInterrupted) return;
+      if (!advance(hasFaults)) {
+        SimulationSet waiting = overdue().without(retried);
+        if (waiting.isEmpty()) return;
+        int node = sim.oneOf(waiting);
+        retried = retried.with(node);
+        request(node, "request_timeout");
+      }
+      if (hasFaults && isInterrupted) return;
     }
+  }
+
+  /** Returns the servers of a quiet cluster whose lost request may hold up replication. */
+  private SimulationSet overdue() {
+    int leader = sim.declares("request_timeout") && !isHealing ? leader() : 0;
+    if (leader == 0) return SimulationSet.NONE;
+    SimulationView view = run.views[leader];
+    SimulationSet linked = sim.where(id -> !run.cut[id].has(leader)).without(run.cut[leader]);
+    SimulationSet waiting = linked.without(leader).and(run.where(other ->
+        view.hasUncommitted() || other.commit < view.commit || !other.last.equals(view.last)));
+    boolean isUnannounced = run.where(other -> other.term != view.term).meets(linked);
+    return isUnannounced ? waiting.with(leader) : waiting;
+  }
+
+  /** Returns whether only polls are in flight, and nothing else has happened for long. */
+  private boolean onlyPolls() {
+    int first = run.moves.size() - POLLING * sim.everyone.size();
+    return first >= 0 && run.pending.stream().allMatch(SimulationMessage::isPoll)
+        && run.moves.subList(first, run.moves.size()).stream()
+            .allMatch(move -> move.message != null && move.message.isPoll());
   }
 
   /** Handles one message or piece of work, and returns whether any was pending. */
   private boolean advance(boolean hasFaults) {
     SimulationMessage message = nextMessage(hasFaults);
-    if (message == null) return work();
+    if (message == null || message.isPoll() && onlyPolls()) return work();
     if ((isHealing || sim.chance(mix.writing())) && work()) return true;
     if (hasFaults && sim.chance(mix.delay())) {
       run.delay(message);

@@ -249,6 +249,7 @@ pub struct OpenCall {
 }
 
 /// `Restart` includes the crash before it: the server keeps only what is on its disk.
+/// The protocol gains events, so end a `match` on them with a wildcard.
 #[rustfmt::skip]
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -265,6 +266,7 @@ pub enum Event {
     QuorumCheck,
     Transfer { target: Id },
     TransferTimeout,
+    RequestTimeout,
     Compact { index: u64 },
     Read { read: u64 },
     LeaseExpired { round: u64 },
@@ -440,7 +442,8 @@ pub enum Body {
     ReadIndex { id: u64 },
     #[serde(rename = "raft.ReadIndexReply")]
     ReadIndexReply { id: u64, index: u64 },
-    /// A kind of your own, with an object of any fields. See `About::harmless_kinds`.
+    /// `raft.Fetch` and the other kinds of a Raft that pulls, with an object of their fields; or a
+    /// kind of your own, with any fields. See `About::harmless_kinds`.
     Other { kind: String, fields: Value },
 }
 

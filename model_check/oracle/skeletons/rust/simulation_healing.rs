@@ -2,8 +2,9 @@
 //! then heals the run itself, with more time and with the exemptions that a correct Raft needs.
 
 use super::kinds::{bits, hash, membership, order, text};
+use super::protocol::{Id, Role};
 use super::run::{ByServer, Run};
-use super::{protocol::Id, view::Set, Returned};
+use super::{view::Set, Returned};
 use serde::{Deserialize, Serialize};
 
 /// What a cluster is asked to do once it has recovered.
@@ -81,6 +82,9 @@ impl Run<'_> {
         let (mut progress, mut idle) = (0, 0);
         for _ in 0..30 {
             let symptom = self.symptom(up).filter(|_| !self.has_ended)?;
+            if self.sim.declares("request_timeout") {
+                self.settle(up, "request_timeout");
+            }
             let (leader, start, earlier) = (self.leader(), self.moves.len(), progress);
             if let Some(leader) = leader {
                 self.heartbeats(leader, up, idle);
@@ -121,6 +125,11 @@ impl Run<'_> {
         if idle > 0 {
             let ahead = self.whose(|other| other.term > view.term);
             self.settle(up & view.in_force.voting() & ahead, "election_timeout");
+        }
+        if idle > 1 && self.sim.declares("request_timeout") {
+            // Heartbeats need not reset these timers.
+            let lost = self.whose(|other| other.role != Role::Follower || other.term < view.term);
+            self.settle((up & lost) - leader, "election_timeout");
         }
     }
 

@@ -87,6 +87,7 @@ pub fn type_of(event: &Event) -> &'static str {
         Event::QuorumCheck => "quorum_check",
         Event::Transfer { .. } => "transfer",
         Event::TransferTimeout => "transfer_timeout",
+        Event::RequestTimeout => "request_timeout",
         Event::Compact { .. } => "compact",
         Event::Read { .. } => "read",
         Event::LeaseExpired { .. } => "lease_expired",

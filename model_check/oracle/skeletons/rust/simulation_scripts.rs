@@ -10,6 +10,8 @@ use std::{collections::BTreeMap, rc::Rc};
 
 /// The most moves for each server that follow one action.
 const SETTLING: usize = 20;
+/// The polls in a row, for each server, after which further polls stay in flight.
+const POLLING: usize = 4;
 /// The number of elections without a winner after which faults end; after twice as many, the run.
 const FAILED_ELECTIONS: usize = 3;
 
@@ -220,7 +222,7 @@ impl Run<'_> {
     /// Takes the event or old message at a server whose situation is the least tried.
     fn take_rarest(&mut self, node: Id) {
         let (sim, view) = (self.sim, &self.views[node]);
-        let mut names = vec!["election_timeout", "restart", "read"];
+        let mut names = vec!["election_timeout", "restart", "read", "request_timeout"];
         names.extend((view.commit > view.snapshot.index).then_some("compact"));
         if view.leads {
             names.extend(["propose", "change", "transfer", "heartbeat_timeout", "quorum_check"]);
@@ -265,15 +267,24 @@ impl Run<'_> {
     /// Delivers messages and completes pending work, while a draw with this probability succeeds.
     pub fn exchange(&mut self, probability: f64, has_faults: bool) {
         let (sim, mix) = (self.sim, self.mix);
+        let mut retried = Set::default();
         for _ in 0..SETTLING * (sim.everyone.size() + 1) {
             if self.has_ended || !sim.chance(probability) {
                 return;
             }
-            let message = self.next_message(has_faults);
+            let message = self.next_message(has_faults).filter(|_| !self.only_polls());
             let may_work = message.is_none() || self.choices.is_healing || sim.chance(mix.writing);
             match message {
                 _ if may_work && self.work() => {}
-                None => return,
+                None => {
+                    let waiting = self.overdue() - retried;
+                    if waiting.is_empty() {
+                        return;
+                    }
+                    let node = sim.one_of(waiting);
+                    retried = retried | Set::of(node);
+                    self.request(node, "request_timeout");
+                }
                 Some(message) if has_faults && sim.chance(mix.delay) => self.delay(message),
                 Some(message) => {
                     self.arm(message.to);
@@ -284,6 +295,28 @@ impl Run<'_> {
                 return;
             }
         }
+    }
+
+    /// Returns the servers of a quiet cluster whose lost request may hold up replication.
+    fn overdue(&self) -> Set {
+        let retries = !self.choices.is_healing && self.sim.declares("request_timeout");
+        let Some(leader) = retries.then(|| self.leader()).flatten() else { return Set::default() };
+        let view = &self.views[leader];
+        let linked = self.sim.everyone.filter(|id| !self.cut[id].has(leader)) - self.cut[leader];
+        linked.filter(|id| {
+            if id == leader {
+                return linked.list().any(|other| self.views[other].term != view.term);
+            }
+            let other = &self.views[id];
+            view.commit < view.last.index || other.commit < view.commit || other.last != view.last
+        })
+    }
+
+    /// Returns whether only polls are in flight, and nothing else has happened for long.
+    fn only_polls(&self) -> bool {
+        let mut recent = self.moves.iter().rev().take(POLLING * self.sim.everyone.size());
+        self.pending.iter().all(|message| message.is_poll)
+            && recent.all(|each| each.input.message().is_some_and(|message| message.is_poll))
     }
 
     /// Returns a message that can arrive. It delays messages on links that are cut.
@@ -393,6 +426,7 @@ impl Run<'_> {
             "contact_lost" => Event::ContactLost,
             "quorum_check" => Event::QuorumCheck,
             "transfer_timeout" => Event::TransferTimeout,
+            "request_timeout" => Event::RequestTimeout,
             "restart" => Event::Restart,
             "propose" => Event::Propose { command: format!("v{}", self.choices.commands + 1) },
             "read" => Event::Read { read: (1..).find(|&number| !view.has_read(number))? },

@@ -271,6 +271,8 @@ pub struct Message {
     /// A hash of its kind, of whether it says yes, and of whether it has entries.
     pub kind: u64,
     pub asks_for_vote: bool,
+    /// Whether it is a fetch, or an answer without entries. These may never come to rest.
+    pub is_poll: bool,
     pub term: u64,
     pub commit: u64,
     /// The round that it announces. A reply announces none.
@@ -320,6 +322,8 @@ impl Message {
         };
         it.entry = Position { index, term };
         it.asks_for_vote = matches!(name, "RequestVote" | "PreVote");
+        it.is_poll = matches!(name, "raft.Fetch" | "raft.FetchRefused" | "raft.FetchReply")
+            && it.entries.is_empty();
         it.kind = hash([text(name), bits([is_yes, !it.entries.is_empty()])]);
         it
     }
@@ -333,11 +337,13 @@ impl Message {
     /// Takes the fields with standard names from another kind, and returns whether it says yes.
     fn read_fields(&mut self, kind: &str, fields: &serde_json::Value) -> bool {
         let mut is_yes = false;
+        let acknowledges =
+            matches!(kind, "AppendEntriesReply" | "raft.Fetch" | "raft.FetchSnapshot");
         for (name, value) in fields.as_object().into_iter().flatten() {
             let number = value.as_u64().unwrap_or(0);
             match name.as_str() {
                 "leader_commit" => self.commit = number,
-                "round" if kind != "AppendEntriesReply" => self.round = number,
+                "round" if !acknowledges => self.round = number,
                 "prev_log_index"
                 | "last_log_index"
                 | "last_included_index"
@@ -350,6 +356,11 @@ impl Message {
                 "entries" => self.entries = Vec::deserialize(value).unwrap_or_default(),
                 _ => {}
             }
+        }
+        if kind == "raft.FetchDiverged" {
+            // Its other entry is not its sender's.
+            let number = |name: &str| fields[name].as_u64().unwrap_or(0);
+            self.entry = Position { index: number("end_index"), term: number("end_term") };
         }
         is_yes
     }
