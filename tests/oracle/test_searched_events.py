@@ -45,6 +45,7 @@ from raft_ref import (
     LeaseExpired,
     QuorumCheck,
     ReadRequest,
+    RequestTimeout,
     Restart,
 )
 from raft_ref.disk import WriteCompleted
@@ -211,5 +212,6 @@ OMITTED: Mapping[Callable[[], Iterable[object]], Mapping[type, str]] = {
 
 @pytest.mark.parametrize("search", OMITTED)
 def test_a_search_omits_exactly_the_declared_events(search):
-    missing = KINDS_BY_TYPE.keys() - set(map(type, search()))
+    """The core never times out a request; see ``test_request_timeouts.py`` for that event."""
+    missing = KINDS_BY_TYPE.keys() - {RequestTimeout} - set(map(type, search()))
     assert missing == set(OMITTED[search]), "generate the event, or correct OMITTED"

@@ -30,6 +30,7 @@ PROGRAMS = {
         "membership_adapter.py",
         "core.py",
         "pulling_adapter.py",
+        "retrying_adapter.py",
         "settings_adapter.py",
         "snapshot_adapter.py",
         "custom_adapter.py",

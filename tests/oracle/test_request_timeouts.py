@@ -1,0 +1,134 @@
+"""Timers that can end a stall fire, no others do, and fetches need not come to rest."""
+
+import sys
+from contextlib import ExitStack, closing
+
+import pytest
+
+from model_check.drive.goals import GoalDriver
+from model_check.drive.guided.search import GuidedSearch
+from model_check.drive.healing.phase import heal
+from model_check.drive.run import Run, RunMove
+from model_check.drive.stabilize import Stabilized, retrying, stabilize, take_moves
+from model_check.liveness.assumptions import Assumptions
+from model_check.liveness.foreign import TimedAdapter
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.learn.foreign_node import ForeignNode
+from model_check.oracle.learn.learner import Learner
+from model_check.oracle.schedules.interpreter import play_once
+from model_check.oracle.schedules.parser import parse_text_schedule
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from raft_ref import ElectionTimeout, RequestTimeout
+from tests.oracle.test_guided import core
+from tests.oracle.test_healing import ALL, COMMAND_1, NO_RETRY, played
+from tests.oracle.test_searched_events import recorded_steps, timed_events
+from tests.support import in_process, retrying_adapter
+
+
+def setup_with(habits="", style="", **space):
+    command = sys.executable, retrying_adapter.__file__
+    options = ("habits", habits), ("style", style)
+    adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
+    return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True, **space))
+
+
+@pytest.fixture(autouse=True)
+def start(monkeypatch):
+    """A function that starts the servers of `setup_with`."""
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    with ExitStack() as stack:
+        yield lambda *words, **space: stack.enter_context(
+            closing(AdapterServers(setup_with(*words, **space)))
+        )
+
+
+def with_lost_entry(servers):
+    run = played(servers, (1, ElectionTimeout(), ALL), (1, COMMAND_1, ()))
+    run.links.discard(run.pending)
+    return run
+
+
+@pytest.mark.parametrize(
+    ("habits", "term"),
+    [
+        ("", 1),
+        ("own-timer", 1),
+        ("own-kinds", 1),
+        ("no-event", 2),
+        ("no-event,paper-kinds", 2),
+        ("no-event,own-kinds,asks-first", 1),
+    ],
+)
+def test_a_lost_answer_to_a_fetch_is_no_stall(start, habits, term):
+    healing = heal(with_lost_entry(start(habits)))
+    assert (healing.run.violated, healing.undecided) == (None, None)
+    assert {state.current_term for state in healing.run.states} == {term}
+
+
+def test_an_uncertain_timer_that_deposes_the_leader_is_no_cure(start):
+    """These messages could as well be those of a leader that pushes, and never resends."""
+    assert heal(with_lost_entry(start("no-event,own-kinds"))).stall.key == "not-committed"
+
+
+@pytest.mark.parametrize("features", [["noop"], ["noop", "pre_vote"], []])
+def test_a_library_that_pushes_must_resend(features):
+    servers = core(features, required=True, mutant=NO_RETRY)
+    servers.is_white_box = False
+    run = with_lost_entry(servers)
+    assert run.requests.direction.pushes == ("noop" in features)
+    assert heal(run).stall.key == "not-committed"
+
+
+def test_a_fetch_that_is_always_refused_is_a_stall(start):
+    healing = heal(with_lost_entry(start("refuses-3")))
+    assert healing.run.ending.key == "not-caught-up/fetch-refused"
+
+
+@pytest.mark.parametrize("space", [{}, {"network": "fifo", "loss": False, "max_in_flight": 8}])
+def test_a_cluster_that_never_stops_fetching_recovers(start, space):
+    run = Run(start("incessant", "polls", **space)).resume()
+    for node in ALL:
+        run.take(RunMove(node, RequestTimeout()))
+    assert stabilize(run, ALL, limit=40) is Stabilized.QUIET
+    assert len(run.pending) == 3
+    healing = heal(run)
+    assert (healing.run.violated, healing.undecided) == (None, None)
+
+
+def test_settle_ends_once_the_fetches_bring_nothing_new():
+    lines = "request-timeout 2", "settle", "timeout 1", "settle", "request 1 v1", "settle"
+    schedule = parse_text_schedule("\n".join(("servers 3", *lines, "expect commit 3 = 2")))
+    assert play_once(setup_with("incessant", "polls"), schedule).verdict == "played"
+
+
+def test_scripts_and_goals_repeat_a_lost_fetch(start):
+    run = with_lost_entry(start())
+    scripted = run.resume()
+    take_moves(scripted, retrying(scripted, ALL), limit=50)
+    assert [state.commit_index for state in scripted.states] == [2, 2, 2]
+    run = run.resume()
+    GoalDriver(run, run.take).commit(1, [2], 2)
+    assert run.states[0].commit_index == 2
+
+
+def test_retries_that_change_nothing_end(start):
+    run = with_lost_entry(start("refuses-3"))
+    assert take_moves(run, retrying(run, ALL), limit=50) is Stabilized.QUIET
+
+
+def test_guided_runs_commit_despite_endless_fetches(start):
+    with recorded_steps() as steps:
+        assert GuidedSearch(start("incessant", "polls"), "0").violating_run(600) is None
+    assert any(step.event == RequestTimeout() for step in steps)
+    assert sum(step.after.commit_index > step.before.commit_index for step in steps) > 20
+
+
+def test_explorations_and_liveness_checks_time_out_requests():
+    with Learner(setup_with().adapter, 1) as learner:
+        for heartbeats in (False, True):
+            node = ForeignNode(learner, Bounds(heartbeats=heartbeats))
+            assert (RequestTimeout() in node.events(1, node.initial(1))) == heartbeats
+        assert RequestTimeout() in timed_events(TimedAdapter(learner), Assumptions(servers=3))
