@@ -1,6 +1,7 @@
 """How much of a campaign could be played, and whether finding no violation means anything.
 
 It means little if no leader was elected, no entry was committed, or most deliveries were skipped.
+Nor does it if servers removed entries on messages that the rules cannot read.
 A campaign is inconclusive then, and its report says why. An exploration is inconclusive if no
 leader was elected. If it committed no entry, its report only has a warning, since the bounds may
 exclude every commit.
@@ -13,7 +14,7 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
-from model_check.oracle.wire.messages import ADAPTER_TYPES, RELAYED_READ
+from model_check.oracle.wire.messages import ADAPTER_TYPES, PULL_KINDS, RELAYED_READ
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
 from raft_ref import NodeId
 
@@ -44,6 +45,8 @@ class Coverage:
     """Messages sent, by kind."""
     undelivered: Counter[NodeId] = field(default_factory=Counter)
     """Messages to addresses outside the cluster, by address. They are not delivered."""
+    unread_truncations: Counter[str] = field(default_factory=Counter)
+    """Steps that removed entries on a message that the rules cannot read, by its kind."""
     reached: dict[str, int] = field(default_factory=dict)
     """Each milestone reached, with the fewest actions that a run took to reach it."""
     undecided: UndecidedRules = field(default_factory=dict)
@@ -125,6 +128,12 @@ def _shortfalls(cover: Coverage, hidden: frozenset[str]) -> Iterator[Shortfall |
         figures = f"{unmatched:,} of {cover.deliveries:,}"
         lack = f"most deliveries were skipped ({figures}): no message matched"
         yield Shortfall(lack, _why_no_message_matched(cover))
+    if cover.unread_truncations and "LOG-SOURCE" in cover.undecided:
+        kinds = ", ".join(sorted(cover.unread_truncations))
+        yield Shortfall(
+            f"no rule could judge the removal of entries on {kinds}",
+            "report it as AppendEntries or raft.FetchDiverged (spec/formats/adapter_pulling.md)",
+        )
 
 
 def exploration_shortfalls(
@@ -169,7 +178,10 @@ def _why_nothing_was_committed(cover: Coverage, has_led: bool) -> str:
         return (
             f"no leader appended a command: check that propose passes it to the server, or {MORE}"
         )
-    for kind in ("AppendEntries", "AppendEntriesReply"):
+    pulls = not cover.sent.keys().isdisjoint(PULL_KINDS)
+    for kind in (
+        ("raft.Fetch", "raft.FetchReply") if pulls else ("AppendEntries", "AppendEntriesReply")
+    ):
         if cover.sent and kind not in cover.sent:
             return _misnamed(kind, cover)
     return f"no entry was acknowledged by a majority: {MORE}"

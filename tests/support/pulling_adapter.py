@@ -1,6 +1,7 @@
 """A small Raft whose followers fetch, as an adapter (``spec/formats/adapter_pulling.md``).
 
 ``--option bug=NAME`` enables one of `BUGS`, and ``--option style=A,B`` some of the legal `STYLES`.
+``--option divergence_kind=NAME`` reports a divergence under a kind that the rules cannot read.
 """
 
 import json
@@ -41,6 +42,7 @@ class PullingRaft(AdapterServer):
         self.bug, self.style = options.get("bug"), options.get("style", "").split(",")
         if self.bug not in (None, *BUGS) or not {*self.style} <= {"", *STYLES}:
             raise Unsupported(f"the bugs are {[*BUGS]}, and the styles {[*STYLES]}")
+        self.divergence_kind = options.get("divergence_kind", "raft.FetchDiverged")
         self.has_disk = "disk" in self.style or self.bug == "fetches-before-flush"
         self.term, self.vote, self.leader, self.base, self.flushed = 0, None, None, 0, []
         self.restart()
@@ -152,7 +154,9 @@ class PullingRaft(AdapterServer):
         if self.bug == "understates-the-end":
             end = max(end - 1, self.base)
         fields = fetch | {"end_index": end, "end_term": self.term_at(end)}
-        return self.message(follower, "raft.FetchDiverged", **fields)
+        return self.message(follower, "raft.FetchDiverged", **fields) | {
+            "kind": self.divergence_kind
+        }
 
     def count_fetch(self, follower, index):
         """Whether the commit index rises."""

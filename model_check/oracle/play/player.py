@@ -225,7 +225,10 @@ class Player:
         finally:
             own = driver.coverage
             driver.coverage = Coverage(
-                steps=own.steps, reached=own.reached, undecided=own.undecided
+                steps=own.steps,
+                reached=own.reached,
+                undecided=own.undecided,
+                unread_truncations=own.unread_truncations,
             )
 
     def _completed(self, script: Script, driver: RecordingDriver) -> None:

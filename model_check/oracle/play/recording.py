@@ -20,15 +20,18 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
+from model_check.oracle.wire.messages import FIGURE_2_KINDS, PULL_KINDS, ForeignMessage
 from model_check.raft.custom_events import as_custom
-from raft_ref import ApplyTurn, NodeId
+from raft_ref import ApplyTurn, Log, NodeId
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.monitor.run import MonitoredStep
+from spec.observation.events import may_bring_evidence
 
 ForeignMove: TypeAlias = RunMove[ForeignMessage]
 
+SCRIPTED_KINDS = FIGURE_2_KINDS.union(PULL_KINDS)
+"""The kinds of messages whose arrival a run of the core decides."""
 MOST_WRITES = 64
 """How many writes of a server are completed in a row, since each may cause another one."""
 _EVENT_NAMES = {kind: name for name, kind in {**EVENT_TYPES, "disk": WriteCompleted}.items()}
@@ -56,7 +59,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         self.moments: list[ForeignMoment] = []
         self.coverage = Coverage(undecided=run.checker.rules.undecided)
         self.unknown: dict[ForeignMessage, int] = {}
-        """Messages outside Figure 2 that were not delivered since they were last sent, oldest
+        """Messages of other kinds that were not delivered since they were last sent, oldest
         first. Each has the number of the move that sent it."""
         self._reached_by = reached_by
         self._sendings: dict[ForeignMessage, SentMessage[ForeignMessage]] = {}
@@ -153,13 +156,19 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         coverage = self.coverage
         for milestone in self._reached_by(step):
             coverage.reached.setdefault(milestone, self.now)
+        if may_bring_evidence(step.event) and _truncates(step.before.log, step.after.log):
+            coverage.unread_truncations[step.event.kind] += 1
         for message in leaving(outcome.outputs) if outcome.outputs else ():
             if message.destination > len(self.run.states):
                 coverage.undelivered[message.destination] += 1
                 continue
             coverage.sent[message.kind] += 1
-            if message.kind not in FIGURE_2_KINDS:
+            if message.kind not in SCRIPTED_KINDS:
                 self.unknown.pop(message, None)  # sent again, it moves to the end
                 self.unknown[message] = self.now
         for sent_message in self.run.sent:
             self._sendings[sent_message.message] = sent_message
+
+
+def _truncates(before: Log, after: Log) -> bool:
+    return before.base == after.base and after.term_at(before.last_index) != before.last_term

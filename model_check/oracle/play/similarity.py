@@ -21,6 +21,7 @@ from raft_ref import (
     Term,
     TimeoutNow,
 )
+from spec.extensions.pulling.messages import Fetch, paper_type
 
 Similarity: TypeAlias = tuple[bool, int]
 """How similar two messages are; a greater one is more similar.
@@ -43,14 +44,15 @@ def most_similar(
     """The message in ``sent`` that is most similar to ``wanted``; of equally similar ones the last.
 
     Only messages of the same kind and term, between the same servers, are considered. The terms of
-    an implementation start at its ``first_term``, those of the core at 0.
+    an implementation start at its ``first_term``, those of the core at 0. A message of pulling
+    counts as the kind that it extends.
     """
     best: tuple[ForeignMessage, Similarity] | None = None
     for message in sent:
         if (message.source, message.destination) != (wanted.source, wanted.destination):
             continue
         known = understood(message)
-        if type(known) is type(wanted) and known.term == wanted.term + first_term:
+        if known and paper_type(known) is type(wanted) and known.term == wanted.term + first_term:
             similarity = _similarity(wanted, known)
             if best is None or similarity >= best[1]:
                 best = message, similarity
@@ -87,6 +89,11 @@ def _similarity(wanted: Message, known: Message) -> Similarity:
             ends = (each.prev_log_index + len(each.entries) for each in (wanted, known))
             distance = abs(next(ends) - next(ends)) + _between_rounds(wanted.round, known.round)
             return bool(wanted.entries) == bool(known.entries), -distance
+        case AppendEntriesReply(), Fetch(last_log_index=index):
+            # It also stands for a rejection: only the leader finds out whether it matches.
+            acknowledges = wanted.success and bool(wanted.match_index) == bool(index)
+            distance = abs(wanted.match_index - index) + _between_rounds(wanted.round, known.round)
+            return acknowledges, -distance
         case AppendEntriesReply(), AppendEntriesReply():
             is_same = wanted.success == known.success
             acknowledges = bool(wanted.match_index) == bool(known.match_index)

@@ -23,6 +23,8 @@ features itself is played *literally*, without either.
 A snapshot may take other steps than in the core, too: a leader may need more refusals before it
 sends one, or send it in chunks. Before a server times out, the leases expire that depend on it.
 
+If followers pull, a leader sends entries only after a fetch; see `model_check.oracle.play.pulling`.
+
 Runs of the core say nothing about asynchronous disks. A *fast* disk completes its writes after each
 action, so that the servers follow the core most closely. A *slow* one completes them only when a
 message is wanted that has not left yet, so that writes pile up, and crashes lose them. A
@@ -39,12 +41,12 @@ from model_check.drive.run import delivery_of
 from model_check.drive.stabilize import never, take_moves
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import ObservedState
-from model_check.oracle.play.recording import ForeignMove, RecordingDriver
+from model_check.oracle.play.pulling import fetch_until_sent, has_pulled
+from model_check.oracle.play.recording import SCRIPTED_KINDS, ForeignMove, RecordingDriver
 from model_check.oracle.play.similarity import Similarity, most_similar, shifted
 from model_check.oracle.play.terms import TermMap
 from model_check.oracle.wire.messages import (
     ADAPTER_TYPES,
-    FIGURE_2_KINDS,
     ForeignMessage,
     understood,
 )
@@ -65,6 +67,7 @@ from raft_ref import (
     ReadIndexReply,
     ReadRequest,
     Receive,
+    RequestTimeout,
     RequestVote,
 )
 from raft_ref.event_kinds import EnvironmentEvent
@@ -126,6 +129,7 @@ class Translation:
                 self._driver.coverage.deliveries += 1
                 start = self._driver.now
                 self._until_released(snapshot)
+                self._until_fetched(snapshot)
                 self._snapshot(snapshot)
                 if self._driver.now == start:
                     self._skip(snapshot)
@@ -205,7 +209,9 @@ class Translation:
     def _deliveries(self, wanted: Message) -> None:
         """The delivery of the most similar message, after what may cause its sender to send it."""
         self._driver.coverage.deliveries += 1
+        had_pulled = has_pulled(self._driver)
         self._until_released(wanted)
+        self._until_fetched(wanted)
         found = self._most_similar(wanted)
         if not _has_same_effect(found):
             if isinstance(wanted, AppendEntries):
@@ -219,10 +225,26 @@ class Translation:
             if isinstance(wanted, AppendEntriesReply) and wanted.match_index:
                 self._until_acknowledged(wanted)
             found = self._most_similar(wanted)
-        if found is not None:
-            self._delivery(found[0])
-        else:
+        if found is None:
             self._skip(wanted)
+            return
+        self._delivery(found[0])
+        if isinstance(wanted, AppendEntries) and not had_pulled and has_pulled(self._driver):
+            # That was only the leader's announcement, which has caused the first fetch of the run.
+            self._until_fetched(wanted)
+            if (reply := self._most_similar(wanted)) and reply[0] != found[0]:
+                self._delivery(reply[0])
+
+    def _until_fetched(self, wanted: Message) -> None:
+        """If followers pull, the fetches and timers that ``wanted`` needs."""
+        if not has_pulled(self._driver):
+            return
+        if isinstance(wanted, AppendEntries | InstallSnapshot):
+            fetch_until_sent(self._driver, wanted, wanted.term + self._first_term)
+        elif isinstance(wanted, AppendEntriesReply) and not _has_same_effect(
+            self._most_similar(wanted)
+        ):
+            self._driver.occur(wanted.source, RequestTimeout())
 
     def _delivery(self, message: ForeignMessage) -> None:
         driver, request, node = self._driver, understood(message), message.destination
@@ -319,7 +341,7 @@ class Translation:
 
 def may_wait(state: ObservedState) -> bool:
     """Whether the writes of a server can be left until one of its messages is wanted."""
-    return all(each.kind in FIGURE_2_KINDS for each in state.waiting)
+    return all(each.kind in SCRIPTED_KINDS for each in state.waiting)
 
 
 def _has_same_effect(found: tuple[ForeignMessage, Similarity] | None) -> bool:

@@ -260,18 +260,24 @@ class _Interpreter:
         link = step.source, step.destination
         if step.position is None:
             return self._mailbox.selected(step)
-        if step.verb == "deliver" and not self._mailbox.selected(step):
+        if step.verb == "deliver" and not self._selected(step):
             if step.kind == "AppendEntries" and self._driver.leads(step.source):
                 self._driver.occur(step.source, HeartbeatTimeout())
             self._deliver_other_kinds(
                 lambda message: {*link_of(message)} == {*link},
-                lambda: bool(self._mailbox.selected(step)),
+                lambda: bool(self._selected(step)),
             )
-        if found := self._mailbox.selected(step):
+        if found := self._selected(step):
             return found
         others = [message for message in self._mailbox.pending if link_of(message) == link]
         newest = "; ".join(map(describe_message, others[-3:])) or "none"
         raise _EndOfRun("inconclusive", f"no such message; the newest on that link: {newest}")
+
+    def _selected(self, step: MessageStep) -> list[ForeignMessage]:
+        """The messages of a line; without any, those that say the same in a Raft that pulls."""
+        if (found := self._mailbox.selected(step)) or not (pulled := step.pulled()):
+            return found
+        return [] if pulled.kind in self._manual else self._mailbox.selected(pulled)
 
     def _deliver_other_kinds(
         self, is_wanted: Callable[[ForeignMessage], bool], is_done: Callable[[], bool]

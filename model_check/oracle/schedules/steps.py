@@ -11,7 +11,7 @@ from typing import Literal, NamedTuple, TypeAlias
 from model_check.drive.configurations import change_towards
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
-from model_check.oracle.wire.messages import ForeignMessage
+from model_check.oracle.wire.messages import ADAPTER_TYPES, ForeignMessage
 from model_check.oracle.wire.spelling import kind_spelt
 from model_check.raft.age import ClusterAge
 from model_check.raft.custom_events import as_custom
@@ -65,6 +65,13 @@ OBSERVATIONS: Mapping[str, tuple[str, Callable[[ObservedState], object]]] = {
 """By the word after ``expect``: the field that must be observable, and the value."""
 
 
+_PULLED = {
+    "AppendEntries": "raft.FetchReply",
+    "AppendEntriesReply": "raft.Fetch",
+    "raft.InstallSnapshot": "raft.FetchSnapshotReply",
+}
+
+
 class FieldTest(NamedTuple):
     """A comparison of something named with a constant."""
 
@@ -91,7 +98,7 @@ def fields_of(message: ForeignMessage) -> dict[str, object]:
         for name, value in json.loads(message.fields).items()
         if name.isidentifier() and name.isascii() and not isinstance(value, dict)
     }
-    if message.kind in ("AppendEntries", "AppendEntriesReply"):
+    if message.kind in ("AppendEntries", "AppendEntriesReply", "raft.Fetch", "raft.FetchReply"):
         fields.setdefault("round", 0)
     return fields
 
@@ -140,9 +147,23 @@ class MessageStep:
             return False
         fields = fields_of(message) if self.tests else {}
         is_of_kind = self.kind is None or message.kind in (self.kind, kind_spelt(self.kind))
+        # Another implementation need not have names of its own.
+        optional = "name" if message.kind in ADAPTER_TYPES else None
         return is_of_kind and all(
-            each.name in fields and each.accepts(fields[each.name]) for each in self.tests
+            each.accepts(fields[each.name]) if each.name in fields else each.name == optional
+            for each in self.tests
         )
+
+    def pulled(self) -> MessageStep | None:
+        """The step for a Raft that pulls, if that has another kind of message for it."""
+        if self.kind not in _PULLED or FieldTest("success", "=", False) in self.tests:
+            return None
+        tests = (
+            each._replace(name="last_log_index") if each.name == "match_index" else each
+            for each in self.tests
+            if each.name != "success"
+        )
+        return replace(self, kind=_PULLED[self.kind], tests=tuple(tests))
 
 
 @dataclass(frozen=True)

@@ -32,7 +32,7 @@ from model_check.oracle.schedules.steps import (
     fields_of,
 )
 from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage
+from model_check.oracle.wire.messages import FIGURE_2_KINDS, ForeignMessage, own_name
 from model_check.raft.age import age_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
@@ -193,6 +193,7 @@ def _describing(
     """A step that selects the message of ``action``."""
     message, fields = action.message, fields_of(action.message)
     effect = [name for name in ("term", "vote_granted", "success") if name in fields]
+    effect += ["name"] if own_name(message) else []
     tests = (FieldTest(name, "=", fields[name]) for name in effect)
     has_entries = FieldTest("entries", ">", 0)
     is_pending = mailbox.is_pending(message)

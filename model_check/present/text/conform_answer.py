@@ -141,7 +141,13 @@ def _caveats(text: VerdictText) -> Iterator[Caveat]:
         name: describe_undecidable(lacking, text.hidden) for name, lacking in text.unjudged.items()
     }
     yield from unjudged_rows(reasons)
-    if any(unknown_kinds(lacking, text.hidden) for lacking in text.unjudged.values()):
+    unread = {name for name, it in text.unjudged.items() if unknown_kinds(it, text.hidden)}
+    if unread == {"TERM-ADOPT"}:
+        yield (
+            "hint",
+            "TERM-ADOPT reads the field term of harmless_kinds, unless they start an election",
+        )
+    elif unread:
         yield (
             "hint",
             "list a kind that cannot affect Raft in harmless_kinds, to keep those rules in force",
