@@ -8,6 +8,7 @@ from pathlib import Path
 
 import click
 
+from model_check.cli.determinism import saved_nondeterminism
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
 from model_check.cli.options.common import json_option
@@ -16,10 +17,11 @@ from model_check.cli.options.groups import (
     pass_options,
 )
 from model_check.cli.options.settings import settings_field
+from model_check.cli.options.usage import given
 from model_check.cli.output import require_writable, usable, write_json
-from model_check.oracle.self_test.checks import self_test
+from model_check.oracle.self_test.checks import self_test, with_five_servers
 from model_check.oracle.self_test.simulation import with_simulation
-from model_check.oracle.self_test.visibility import visibility
+from model_check.oracle.self_test.visibility import visibility_after
 from model_check.oracle.skeletons import SKELETONS, skeleton_files
 from model_check.present.json.self_test import self_test_report
 from model_check.present.text.self_test import describe_self_test
@@ -87,8 +89,8 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
 
     COMMAND starts the adapter. A few runs cause each event. They are repeated in a new process,
     after resets, server by server, and from other states with the same fingerprint. If the adapter
-    simulates, a short simulation is replayed and timed. The result also says what the adapter does
-    not provide, and how many known bugs that hides.
+    simulates, a short simulation is replayed and timed. Without --servers, five servers are tried
+    too. The result also says what the adapter does not provide, and how many known bugs that hides.
 
     Exit codes: 0 it passed, 2 usage error, 3 the adapter failed, 4 inconclusive: no leader was
     elected, nothing was committed, or a server failed.
@@ -98,10 +100,11 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     adapter = replace(adapter, voters=options.bounds.voters)
     result = with_simulation(self_test(adapter))
     refuse_bad_options(adapter, result.failure)
-    init = result.init
-    visible = visibility(init.provided, init.features) if init and not result.failure else None
+    result = result if given("servers") else with_five_servers(result)
+    visible = visibility_after(result)
     if write_json(self_test_report(result, visible), json_path):
-        click.echo(describe_self_test(result, visible))
+        rows = as_rows(saved_nondeterminism(result.failure))
+        click.echo("\n".join([describe_self_test(result, visible), *rows]))
     return EXIT_CODES[result.verdict]
 
 

@@ -73,7 +73,7 @@ def _coloured(line: str) -> str:
 def _with_files(answer: ShortAnswer, verbose: str) -> list[str]:
     """Save the runs and the ``verbose`` text, and return the answer that names them."""
     try:
-        directory = _saved({DETAILS: verbose, **answer.runs})
+        directory = saved_in_cache({DETAILS: verbose, **answer.runs})
         replay, details = _replay_lines(answer, directory), [_shell_path(directory / DETAILS)]
         if len(names := [*answer.runs]) > 1:
             details.append(f"to replay another cause, use its number: {names[0]} to {names[-1]}")
@@ -108,7 +108,7 @@ def _shell_path(path: Path) -> str:
     return shlex.quote(str(path))
 
 
-def _saved(files: Mapping[str, str]) -> Path:
+def saved_in_cache(files: Mapping[str, str]) -> Path:
     """A new directory with these files, which only the user can read."""
     root = user_cache() / "runs"
     root.mkdir(parents=True, exist_ok=True)

@@ -16,6 +16,7 @@ from model_check.cli.conform_shared import (
     adapter_failed,
 )
 from model_check.cli.coverage import CoverageRecorder
+from model_check.cli.determinism import show_nondeterminism
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.known_bugs import hurry_over_known_bugs, with_names
 from model_check.cli.ladder import (
@@ -133,6 +134,7 @@ def conform_command(options: _ConformOptions, /) -> int:
         )
     text = located(text, base.command if base else None)
     sinks.show(partial(foreign_ladder_report, result, text), text)
+    show_nondeterminism(failure)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
     save_findings(setup, text.findings, options.schedule_path)

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TypeVar
 
 import click
 
+from model_check.cli.determinism import saved_nondeterminism, show_nondeterminism
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
 from model_check.cli.options.groups import (
@@ -26,6 +27,9 @@ from model_check.cli.options.settings import (
 from model_check.cli.saving import prepare_saving, save_findings
 from model_check.cli.sinks import Sinks
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.foreign.determinism import (
+    diagnosed,
+)
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.learn.exploration import Conformance
 from model_check.oracle.play.campaign import Campaign
@@ -121,6 +125,7 @@ def check_and_report(
         return adapter_failed(failed, setup, sinks, github=options.github)
     text = text_of(result)
     sinks.show(partial(report_of, result), text)
+    show_nondeterminism(result.nondeterminism)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
     unconfirmed = () if result.unconfirmed is None else (result.unconfirmed,)
@@ -137,7 +142,9 @@ def adapter_failed(
         click.ClickException: if an ``--option`` is at fault instead.
     """
     refuse_bad_options(setup.adapter, failed)
+    failed = diagnosed(failed)
     text = text_of_failure(setup, failed)
+    text = replace(text, rows=(*text.rows, *saved_nondeterminism(failed)))
     command = click.get_current_context().command.name
     sinks.write(partial(failure_report, command or "", failed), text)
     show_failure(text, err=sinks.reserves_stdout)

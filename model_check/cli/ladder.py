@@ -36,13 +36,13 @@ from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.measure import CellKey, measure_cell, measure_matrix
 from model_check.ladder.plan import ladder
+from model_check.ladder.plan_table import rungs_table
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
 from model_check.ladder.subject import CounterexampleT, Subject
 from model_check.ladder.text import (
     CORE_VERDICTS,
     describe_last_rung,
     describe_progress,
-    rungs_table,
 )
 from model_check.ladder.variants import with_further_causes
 from model_check.ladder.verdict import PlanResult

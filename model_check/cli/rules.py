@@ -104,7 +104,8 @@ def profiles_command(*, json_path: Path | None) -> int:
     "path",
     type=click.Path(dir_okay=False, path_type=Path),
     help="Weaken the rules by the deviations in this file. If the properties still hold, write "
-    "FILE.lock, without which --profile FILE is refused.",
+    "FILE.lock, without which --profile FILE is refused. Deviations that do not concern "
+    "safety need neither.",
 )
 @max_seconds_option
 @pass_options(Spreading)
@@ -138,6 +139,10 @@ def _judge_departures(
         profile, lock = read_profile(path), lock_of(path)
     except ProfileError as error:
         raise click.ClickException(str(error)) from None
+    if not profile.safety_departures:
+        if write_json(departures_report(ExploredProfile(profile, ()), None), json_path):
+            click.echo(f"holds: no departure concerns safety, so {path} needs no search or lock")
+        return EXIT_CODES["holds"]
     require_writable(lock)
     explored = []
     for each in spreading.search_each(

@@ -28,12 +28,16 @@ from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.findings.promises import promise_label_in
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
-from model_check.libraries.catalogue import LibraryChoice, libraries
+from model_check.libraries.catalogue import LibraryChoice, choice_of, libraries
 from model_check.libraries.known_bugs import known_bugs_of, shipped_schedules
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.schedule import Schedule, parse_schedule
+from model_check.oracle.adapter.schedule import DETERMINISM, Schedule, parse_schedule
 from model_check.oracle.foreign.accepted import ReplayBaseline
+from model_check.oracle.foreign.determinism import (
+    RunInputs,
+    first_difference,
+)
 from model_check.oracle.foreign.fallbacks import with_fallbacks
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.foreign.saved import at_last_breach, up_to_finding
@@ -44,7 +48,7 @@ from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedu
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.decoding import AdapterProtocolError
-from model_check.present.json.conform import conform_replay_report, known_parts
+from model_check.present.json.conform import ScheduleReport, conform_replay_report, known_parts
 from model_check.present.json.report import Report
 from model_check.present.json.schedule import played_schedule_report
 from model_check.present.text.baseline import with_baseline
@@ -184,6 +188,8 @@ def _play(
         return known.without_accepted(result, saved) if entries else at_last_breach(saved, result)
 
     try:
+        if isinstance(schedule, Schedule) and saved == DETERMINISM:
+            return _compare_processes(schedule, setup, sinks)
         if isinstance(schedule, Schedule):
             replay = partial(replay_healed_schedule, schedule=schedule)
             return _show_replay(shown(result_of(replay, lambda each: each)), schedule, known, sinks)
@@ -197,6 +203,30 @@ def _play(
     text = replace(text, remarks=(*notes, *text.remarks))
     sinks.show(*_completed(report, text, known), partial(_show_played, played))
     return EXIT_CODES[played.verdict]
+
+
+def _compare_processes(schedule: Schedule, setup: ForeignSetup, sinks: Sinks) -> int:
+    """Replay a run that has shown nondeterminism, and return the exit code."""
+    if found := first_difference(RunInputs.of(setup.adapter, schedule.actions)):
+        return adapter_failed(found, setup, sinks)
+    report = ScheduleReport(
+        verdict="not_reproduced",
+        failed_step=False,
+        finding=None,
+        library=choice_of(setup.adapter),
+        actions_taken=len(schedule.actions),
+        not_enabled=None,
+    )
+    text = VerdictText(
+        setup=setup,
+        name="the adapter",
+        verdict="not reproduced",
+        otherwise="new processes take this run in the same way",
+        rows=(),
+        scope="only its determinism, on one run",
+    )
+    sinks.show(lambda: report, text)
+    return 0
 
 
 def _completed(

@@ -591,7 +591,10 @@ MOVED: dict[str, Homes] = {
     "model_check.ladder.subject": (
         "model_check.ladder.subject: F=CounterexampleT RungFault=RungFinding"
     ),
-    "model_check.ladder.text": "model_check.ladder.notes: notes_on_uncombined",
+    "model_check.ladder.text": (
+        "model_check.ladder.notes: notes_on_uncombined",
+        "model_check.ladder.plan_table: rungs_table",
+    ),
     "model_check.ladder.verdict": (
         "model_check.ladder.verdict: Climb=PlanResult MARGIN=ESTIMATE_MARGIN START=STARTUP_SECONDS"
     ),

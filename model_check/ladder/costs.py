@@ -92,6 +92,7 @@ def with_costs(
     except KeyboardInterrupt as interrupt:
         analysis.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
     except ExternalFailure as failed:
+        result.subject.stop_if_nondeterministic(failed, deadline)
         analysis.stopped_by = _adapter_failure_text(failed)
     return replace(result, costed=analysis.findings(fail_on))
 
@@ -301,6 +302,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             try:
                 self._add_worst_findings(search, searched_names, planned.steps)
             except ExternalFailure as failed:
+                self._subject.stop_if_nondeterministic(failed, self._deadline)
                 self._failed |= dict.fromkeys(searched_names, _adapter_failure_text(failed))
             finally:
                 self._steps_by_search.append((searched_names, search.steps))

@@ -21,7 +21,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Thread
-from typing import Any, Generic
+from typing import Any, Generic, NamedTuple
 
 from model_check.drive.failures import is_known
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline, OutOfTime, enforced
@@ -31,7 +31,7 @@ from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interr
 from model_check.ladder.claims import FindingClaims
 from model_check.ladder.reference import missed_situations
 from model_check.ladder.rungs import Depth, Rung
-from model_check.ladder.subject import CounterexampleT, RungResult, Subject
+from model_check.ladder.subject import NONDETERMINISM, CounterexampleT, RungResult, Subject
 from model_check.ladder.verdict import PlanResult
 
 POLL = 0.2
@@ -144,6 +144,18 @@ def _with_result(
     return replace(so_far, results=(*so_far.results, replace(result, findings=tuple(new))))
 
 
+class _WorkerResult(NamedTuple):
+    pickled: bytes | None = None
+    """None if the result holds classes of a user's file that cannot be pickled."""
+    is_deterministic: bool = True
+
+
+def _result_so_far(future: Future[_WorkerResult]) -> _WorkerResult:
+    """Return the result of ``future`` without waiting; an empty result if it has none."""
+    has_ended = future.done() and not future.cancelled() and future.exception() is None
+    return future.result() if has_ended else _WorkerResult()
+
+
 class _Queue(Generic[CounterexampleT]):
     """The rungs that are still to be run, and those that workers have begun."""
 
@@ -162,7 +174,7 @@ class _Queue(Generic[CounterexampleT]):
         self.compiler: Thread | None = None
         """The thread that is alive while the engine is being compiled."""
         self._waiting: deque[Rung] = deque()
-        self._begun: deque[tuple[Rung, Future[bytes | None]]] = deque()
+        self._begun: deque[tuple[Rung, Future[_WorkerResult]]] = deque()
 
     def begin(self, rungs: Sequence[Rung]) -> None:
         """Replace the contents of the queue with ``rungs``."""
@@ -175,12 +187,14 @@ class _Queue(Generic[CounterexampleT]):
         violation to an earlier rung that then did not report it.
 
         Raises:
-            KeyboardInterrupt: on an interrupt, or if the deadline passes before the rung begins.
+            KeyboardInterrupt: on an interrupt or nondeterminism, or if the deadline passes before
+                the rung begins.
         """
         if self._workers is None:
             self._wait_until_possible()
             return self._run_here(self._waiting.popleft(), known)
         while not (self._begun and self._begun[0][1].done()):
+            self._require_determinism()
             if not self._begun:
                 self._wait_until_possible()
             self._submit(self._workers, known)
@@ -189,9 +203,10 @@ class _Queue(Generic[CounterexampleT]):
             # Workers stop by themselves at the deadline, and report what they have done.
             with self._deadline.finishing(4 * REPLAY_GRACE):
                 self._deadline.check()
+        self._require_determinism()
         rung, future = self._begun[0]
         try:
-            pickled = future.result()
+            pickled = future.result().pickled
         except BrokenExecutor:  # killed, as for lack of memory
             raise WorkerLost(LOSS) from None
         result = None if pickled is None else self._received(pickled)
@@ -200,12 +215,17 @@ class _Queue(Generic[CounterexampleT]):
         self._begun.popleft()
         return result
 
+    def _require_determinism(self) -> None:
+        """Stop if any rung has met nondeterminism, without waiting for the rungs before it."""
+        results = (_result_so_far(future) for _, future in self._begun)
+        if not (self._subject.is_deterministic and all(it.is_deterministic for it in results)):
+            raise OutOfTime(NONDETERMINISM)
+
     def results_at_hand(self, why: str) -> Iterator[RungResult[CounterexampleT]]:
         """Yield the results of the rungs that were begun, without waiting. Unfinished rungs are
         marked as incomplete for the reason ``why``."""
         for rung, future in self._begun:
-            has_ended = future.done() and not future.cancelled() and future.exception() is None
-            pickled = future.result() if has_ended else None
+            pickled = _result_so_far(future).pickled
             result: RungResult[CounterexampleT] = (
                 self._received(pickled) if pickled else RungResult(rung=rung)
             )
@@ -261,19 +281,16 @@ def _run_on_worker(
     seconds: float | None,
     end: float | None,
     stop_at_first: bool,
-) -> bytes | None:
-    """Run a rung with a budget of ``seconds`` that ends at the wall-clock time ``end``.
-
-    Returns the pickled result, or None if it holds classes of a user's file that cannot be pickled.
-    """
+) -> _WorkerResult:
+    """Run a rung with a budget of ``seconds`` that ends at the wall-clock time ``end``."""
     started = None if seconds is None or end is None else end - seconds
     deadline = Deadline(seconds, started=started, clock=time.time)
     result = subject.complete(rung, known, deadline, stop_at_first=stop_at_first)
     try:
         pickled = pickle.dumps((result, subject, deadline.ended))
     except (pickle.PicklingError, AttributeError, TypeError):
-        return None
-    return pickled
+        return _WorkerResult()
+    return _WorkerResult(pickled, subject.is_deterministic)
 
 
 @contextmanager

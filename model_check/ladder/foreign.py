@@ -23,14 +23,19 @@ from model_check.drive.run import Run
 from model_check.drive.shorten import shortened_within
 from model_check.findings.crashes import failure_key
 from model_check.findings.signature import Signature, covering
-from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.kernel.monitor import TOTALITY
+from model_check.kernel.node import ExternalFailure
 from model_check.ladder.foreign_results import rung_finding
 from model_check.ladder.foreign_searches import AdapterSearches
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import ObservedRun, RungFinding, RungResult, Subject
+from model_check.ladder.subject import NONDETERMINISM, ObservedRun, RungFinding, RungResult, Subject
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
+from model_check.oracle.foreign.determinism import (
+    NotDeterministic,
+    diagnosed,
+)
 from model_check.oracle.foreign.fallbacks import first_breach, is_cleared
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, monitored_steps
 from model_check.oracle.foreign.signatures import signatures_of
@@ -61,7 +66,8 @@ class ForeignSubject(Subject[Finding]):
     tested: SelfTest
     """The result of the adapter's self-test, with the state fields that the adapter hides."""
     failure: AdapterFailed | None
-    """The first error of the adapter itself. After it, runs go on, but explorations are skipped."""
+    """The first error of the adapter itself. After it, runs go on, but explorations are skipped.
+    Nondeterminism replaces an earlier error, and ends the check."""
     seed: int = 0
     kind = "adapter"
     _has_old_crash_in_self_test = False
@@ -104,8 +110,21 @@ class ForeignSubject(Subject[Finding]):
     def learn_from(self, other: Self) -> None:
         """Merge what a worker's copy has learnt, including an error of the adapter."""
         super().learn_from(other)
+        if self.is_deterministic and not other.is_deterministic:
+            self.failure, self.is_deterministic = other.failure, False
         self.failure = self.failure or other.failure
         self._has_old_crash_in_self_test |= other._has_old_crash_in_self_test
+
+    def stop_if_nondeterministic(self, failed: ExternalFailure, deadline: Deadline) -> None:
+        """As for any subject. The step that differs becomes its `failure`."""
+        if not (self.is_deterministic and isinstance(failed, AdapterFailed)):
+            return
+        cause = diagnosed(failed)
+        if isinstance(cause, NotDeterministic):
+            self.failure, self.is_deterministic = cause, False
+            deadline.interrupted(OutOfTime(NONDETERMINISM))
+        elif self.failure is failed:
+            self.failure = cause  # so that it is not diagnosed again
 
     def invisible(self) -> frozenset[str]:
         """Return the catalogued bugs that the check could miss here, including those that need a
@@ -148,11 +167,19 @@ class ForeignSubject(Subject[Finding]):
         """Take or play the runs of ``rung``, or explore within its bounds."""
         if self.failure is not None and rung.is_exploration:
             return RungResult.skipped(rung, "the adapter has failed")
+        searches = self.searches
         try:
-            result = self.searches.search(rung, ignored, deadline, goes_on=goes_on)
-            return self._with_old_marked(result)
+            if self.is_deterministic:
+                result = searches.search(rung, ignored, deadline, goes_on=goes_on)
+                return self._with_old_marked(result)
         except AdapterFailed as failed:
             self.failure = self.failure or failed
+            self.stop_if_nondeterministic(failed, deadline)
+        if not self.is_deterministic:
+            findings = tuple(searches.confirmed.values())
+            return RungResult(
+                rung=rung, findings=findings, incomplete=f"stopped by {NONDETERMINISM}"
+            )
         # The runs before the adapter's failure may have had findings.
         if goes_on and not rung.is_exploration:
             first = self.search(rung, ignored, deadline)
@@ -274,6 +301,7 @@ class ForeignSubject(Subject[Finding]):
             )
         except AdapterFailed as failed:
             self.failure = self.failure or failed
+            self.stop_if_nondeterministic(failed, deadline)
             return None
         is_known = all(
             covering(setup.baseline, signature) for signature in finding.signatures.of_finding

@@ -13,6 +13,7 @@ from model_check.findings.promises import is_promise
 from model_check.findings.stall import Stall
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import RungFinding, RungResult
+from model_check.oracle.coverage import UNCONTESTED
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.learn.exploration import Conformance
 from model_check.oracle.play.campaign import Campaign
@@ -37,7 +38,8 @@ def rung_result(
     lacking = "; ".join(
         str(shortfall)
         for shortfall in checked.shortfalls
-        if needs_commit or shortfall.lack != NO_COMMIT
+        # Contested elections are left to the guided runs.
+        if shortfall != UNCONTESTED and (needs_commit or shortfall.lack != NO_COMMIT)
     )
     skipped = f"skipped: {lacking}" if lacking else None
     return RungResult(
@@ -51,6 +53,7 @@ def rung_result(
         if unconfirmed is None
         else f"no time to confirm a violation of {unconfirmed.violation.property}",
         unjudged=checked.unjudged,
+        sent=checked.sent,
     )
 
 

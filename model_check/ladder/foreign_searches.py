@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from math import ceil
 
@@ -57,6 +57,8 @@ class AdapterSearches:
     setup: ForeignSetup
     init: InitOk
     tested: SelfTest
+    confirmed: dict[str, RungFinding[Finding]] = field(default_factory=dict)
+    """The findings of its runs so far, by label. They still count if the adapter fails later."""
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool
@@ -152,7 +154,9 @@ class AdapterSearches:
         servers, setup, remark = self._servers_for(rung, ignored, shortcuts=shortcuts)
         finding_of = partial(_confirmed_finding, setup)
         with closing(servers):
-            runs = GuidedRung(self.subject, self._sized(rung), servers, finding_of, deadline)
+            runs = GuidedRung(
+                self.subject, self._sized(rung), servers, finding_of, deadline, self.confirmed
+            )
             if simulated := _simulated_steps(rung, servers):
                 search = SimulationSearch(servers, runs.seed, runs.before_each, simulated)
                 result = runs.result_of(search, goes_on=goes_on)
@@ -165,6 +169,7 @@ class AdapterSearches:
         result = replace(
             result,
             rung=rung,
+            sent=frozenset(servers.process.sent),
             inconclusive_reason=result.inconclusive_reason or servers.process.failed_start,
         )
         unobserved = unjudged(setup.space, self.tested.hidden)
@@ -197,7 +202,9 @@ class AdapterSearches:
         with closing(player_for(setup, CachingServers if shortcuts else AdapterServers)) as player:
             if player.initial_violation:  # a PlayedSearch checks only steps
                 return played_result(rung, run_campaign(setup, plan, deadline=deadline))
-            runs = GuidedRung(self.subject, rung, player.servers, finding_of, deadline)
+            runs = GuidedRung(
+                self.subject, rung, player.servers, finding_of, deadline, self.confirmed
+            )
             search = PlayedSearch(player, plan, deadline, runs.before_each)
             found = runs.result_of(search, goes_on=True)
         result = played_result(rung, search.campaign())
@@ -220,6 +227,9 @@ class AdapterSearches:
         budget = Budget(max_states=rung.max_states, deadline=deadline)
         # No table of steps is shared: the result would depend on the worker's earlier rungs.
         explored = conform(setup, budget, means, max_steps=rung.max_adapter_steps)
+        if explored.nondeterminism:
+            self.confirmed.update((it.label, rung_finding(it)) for it in explored.findings)
+            raise explored.nondeterminism
         found = explored.exploration
         cut = _describe_cut(rung, found.stopped_by)
         result = rung_result(rung, explored, deadline.ended if cut else found.stopped_by)

@@ -36,7 +36,8 @@ that, it waits for the end of the search, since a simpler witness may turn up.""
 
 class GuidedRung(Generic[CounterexampleT, MessageT]):
     """The guided runs of ``rung`` on ``servers``. ``confirmed`` repeats a run with a violation by
-    independent means."""
+    independent means. Each finding is also put into ``kept`` by its label, where it outlasts an
+    exception."""
 
     def __init__(
         self,
@@ -45,7 +46,9 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         servers: Servers[MessageT],
         confirmed: Callable[[Run[MessageT]], RungFinding[CounterexampleT]],
         deadline: Deadline,
+        kept: dict[str, RungFinding[CounterexampleT]] | None = None,
     ) -> None:
+        self._kept = {} if kept is None else kept
         self._subject, self._rung, self._deadline = subject, rung, deadline
         self._servers: Servers[MessageT] = servers
         self._confirmed: Callable[[Run[MessageT]], RungFinding[CounterexampleT]] = confirmed
@@ -109,6 +112,8 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
                 finding = self._finding_of(run, shortens=subject.kind == "core")
                 if subject.takes_fallback(finding):
                     return True
+                if search.witnesses.get(run.label) is run:
+                    self._kept.setdefault(run.label, finding)
             if labels and not goes_on:
                 break
             if subject.claims:
@@ -143,7 +148,7 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
             if claims and claims.is_taken(run.label):
                 self._deferred.add(run.label)
             else:
-                self._findings[run.label] = self._finding_of(run)
+                self._findings[run.label] = self._kept[run.label] = self._finding_of(run)
 
     def _finding_of(
         self, run: Run[MessageT], *, shortens: bool = True

@@ -17,10 +17,11 @@ from model_check.ladder.subject import CounterexampleT, Subject
 from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.message_rules import rules_without_messages
 from model_check.oracle.setup import judged_vacuously
 from model_check.present.text.causes import harmful_rules
 from model_check.present.text.departures import notes_on_departures
-from model_check.present.text.notes import HarmfulDeviationNote, Note
+from model_check.present.text.notes import HarmfulDeviationNote, Note, notes_on_unsent
 from model_check.present.text.summary import (
     describe_vacuous,
     notes_on_limits,
@@ -118,3 +119,4 @@ def implementation_notes(result: PlanResult[Finding], subject: ForeignSubject) -
         )
     vacuous = judged_vacuously(space, subject.tested.hidden, result.reached)
     yield from describe_vacuous(vacuous, "these rungs")
+    yield from notes_on_unsent(rules_without_messages(space, result.sent), vacuous, result.unjudged)

@@ -9,11 +9,20 @@ of the state, and the adapter that drives the implementation then seems to fail.
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 
 from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import RungResult
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.foreign.determinism import (
+    NotRepeated,
+    shown_nondeterminism,
+)
 from model_check.oracle.foreign.finding import Finding
+
+COMPARED_PROCESSES = 3
+"""The processes that look for nondeterminism before a search is repeated. They are few, since an
+incomplete fingerprint pays for them in every search."""
 
 
 def repeats_whole_runs(rung: Rung) -> bool:
@@ -43,6 +52,8 @@ def with_shortcuts(search: Callable[..., RungResult[Finding]]) -> RungResult[Fin
         return search(shortcuts=True)
     except AdapterFailed as failed:
         first_failure = failed
+    if shown := shown_nondeterminism(first_failure, COMPARED_PROCESSES):
+        raise shown
     exact = search(shortcuts=False)
     if exact.findings or exact.incomplete or not exact.size:
         return exact
@@ -54,4 +65,6 @@ def with_shortcuts(search: Callable[..., RungResult[Finding]]) -> RungResult[Fin
     else:
         if again.findings or again.incomplete or not again.size:
             return again
+    if isinstance(first_failure, NotRepeated):
+        raise replace(first_failure, is_certain=True)
     raise first_failure

@@ -36,6 +36,7 @@ from model_check.findings.signature import Baseline, RunSignatures, Signature, c
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
+from model_check.kernel.node import ExternalFailure
 from model_check.ladder.claims import FindingClaims
 from model_check.ladder.garbage import COLLECTOR
 from model_check.ladder.plan import ladder
@@ -52,6 +53,9 @@ from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
 
 if TYPE_CHECKING:
     from model_check.oracle.play.campaign import Campaign
+
+NONDETERMINISM = "nondeterminism"
+"""The reason why a check has ended early, as in "stopped by ..."."""
 
 CounterexampleT = TypeVar("CounterexampleT")
 """The type of a violating run with its settings, which depends on the kind of subject."""
@@ -125,6 +129,8 @@ class RungResult(Generic[CounterexampleT]):
     """The coverage of its guided runs."""
     unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The rules and properties that could not be checked, each with what was not observable."""
+    sent: frozenset[str] = frozenset()
+    """The kinds of the messages that an adapter's servers have sent."""
     known: frozenset[int] = frozenset()
     """The positions of the baseline entries that matched a violation."""
     old: OldViolations = field(default_factory=Counter)
@@ -175,6 +181,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     uncombined: tuple[tuple[str, Profile], ...] = ()
     """The violations that a profile would allow alone, but that are not known to be safe together
     with the fallbacks in force; each with that profile."""
+    is_deterministic: bool = True
+    """False once the same inputs have had different results, which ends the check."""
     _initial_profile: Profile | None = None
     """The profile before the first fallback was added; None until then."""
 
@@ -222,6 +230,10 @@ class Subject(ABC, Generic[CounterexampleT]):
         """Return the shortened and confirmed finding of ``variant``, another run to a reported
         violation; None if ``known`` covers it, or the subject has no signatures."""
         return None
+
+    def stop_if_nondeterministic(self, failed: ExternalFailure, deadline: Deadline) -> None:
+        """End ``deadline``, and so the check, if ``failed`` is due to nondeterminism."""
+        return
 
     def learn_from(self, other: Self) -> None:
         """Take over what a copy has found out about the subject while it ran a rung."""

@@ -17,19 +17,15 @@ from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter
 
-from rich.table import Table
-
 from model_check.drive.healing.exemptions import REMEDIES
 from model_check.findings.conditions import essential
 from model_check.findings.cost import Cost
 from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
-from model_check.ladder.detection import KNOWN_BUGS, detection
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.foreign import ForeignSubject
 from model_check.ladder.notes import implementation_notes, plan_notes, profile_notes
-from model_check.ladder.plan import ladder
-from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
+from model_check.ladder.rungs import DEPTHS, Rung
 from model_check.ladder.subject import CounterexampleT, RungResult
 from model_check.ladder.verdict import PlanResult, duration_text
 from model_check.libraries.catalogue import choice_of
@@ -48,7 +44,6 @@ from model_check.present.text.summary import (
     NETWORK_FAULTS,
     as_rows,
     count,
-    describe_bounds,
     describe_violation,
 )
 from model_check.present.text.verdict_text import (
@@ -59,7 +54,7 @@ from model_check.present.text.verdict_text import (
     describe_rules,
 )
 from model_check.present.text.wording import plain
-from model_check.raft.check import CheckResult, Setup
+from model_check.raft.check import CheckResult
 
 CORE_VERDICTS: dict[str, Verdict] = {
     "passed": "holds",
@@ -91,7 +86,7 @@ def describe_last_rung(so_far: PlanResult[CounterexampleT]) -> str:
     if so_far.subject.tolerated:
         line += f"; with the profile {so_far.subject.profile.name}"
     if last.is_done and len(so_far.results) < len(so_far.planned):
-        line += f"; about {duration_text(so_far.seconds_left)} left"
+        line += f"; about {duration_text(so_far.seconds_to_go)} left"
     if last.rung.simulation_seconds and _simulates_slowly(so_far):
         line += f"; {SLOW_SIMULATION}"
     return line
@@ -299,7 +294,8 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
             sizes, brief_sizes = _describe_sizes(result)
             yield "limits", f"runs had {sizes}", sizes, brief_sizes
     elif result.unfinished_rungs:
-        why = result.stopped_by or "a finding"
+        has_failed = isinstance(result.subject, ForeignSubject) and result.subject.failure
+        why = result.stopped_by or ("a failure of the adapter" if has_failed else "a finding")
         left = f"{len(result.unfinished_rungs)} of {len(result.planned)}"
         yield "limits", f"{left} searches not finished: stopped by {why}"
     reasons = (
@@ -320,7 +316,7 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
 def describe_progress(so_far: PlanResult[CounterexampleT]) -> str:
     """Return the status line: the searches that are done, their findings, and the time left."""
     found = f", {count(len(so_far.rung_findings), 'finding')}" if so_far.rung_findings else ""
-    left = f", about {duration_text(so_far.seconds_left)} left" if so_far.unfinished_rungs else ""
+    left = f", about {duration_text(seconds)} left" if (seconds := so_far.seconds_to_go) else ""
     slow = f"; {SLOW_SIMULATION}" if _simulates_slowly(so_far) else ""
     return f"{len(so_far.results)} of {len(so_far.planned)} searches done{found}{left}{slow}"
 
@@ -355,7 +351,7 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
         ("settings", _describe_drawn_settings(subject)),
         *_verbose_rows(result),
         ("network", setup.space.network),
-        ("rules", describe_rules(setup, result.unjudged)),
+        ("rules", describe_rules(setup, result.unjudged, sent=result.sent)),
     )
     advice = advice_after_stop(result.stopped_by, CHECK_ADAPTER)
     if result.stopped_by and _simulates_slowly(result):
@@ -386,44 +382,3 @@ def _describe_drawn_settings(subject: ForeignSubject) -> str:
     presets = ", ".join(preset_names(free))
     parts = names and f"drawn for each guided run: {names}", presets and f"presets: {presets}"
     return "; ".join(filter(None, parts))
-
-
-def rungs_table(kind: SubjectKind, depth: Depth) -> Table:
-    """Return the table of ``raft-ref check rungs``: each search with its bounds, and the number of
-    known bugs that the plan has found by the end of that search. For adapters, it merges the plans
-    with and without simulations."""
-    table = Table("rung", "from depth", "looks for", "within", f"of {len(KNOWN_BUGS)} bugs")
-    so_far: dict[str, tuple[str, ...]] = {}
-    usual = ladder(kind, depth, ALL_FEATURES)
-    simulating = ladder(kind, depth, ALL_FEATURES, simulates=kind == "adapter")
-    merged = *simulating, *(rung for rung in usual if rung not in simulating)
-    for rung in sorted(merged, key=lambda rung: DEPTHS.index(rung.depth)):
-        so_far[rung.name] = ()
-        condition = "" if rung in usual else ", if it simulates"
-        condition += "" if rung in simulating else ", unless it simulates"
-        found = detection(kind, so_far, features=ALL_FEATURES).found
-        table.add_row(
-            rung.name,
-            rung.depth + condition,
-            rung.looks_for,
-            _describe_rung_bounds(kind, rung),
-            str(len(found)),
-        )
-    return table
-
-
-def _describe_rung_bounds(kind: SubjectKind, rung: Rung) -> str:
-    servers = count(rung.bounds.servers, "server")
-    if rung.steps:
-        voters = f", {count(rung.bounds.voters, 'voter')} at first" if rung.bounds.voters else ""
-        largest = max((stratum.size for stratum in rung.strata), default=None)
-        sizes = "" if largest is None else f", sizes up to {largest:,}"
-        if rung.simulation_seconds:
-            work = f"the steps of {rung.simulation_seconds:g} s at the declared speed"
-            return f"{servers}{voters}, {work}, about {rung.steps:,} replayed"
-        return f"{servers}{voters}{sizes}, {rung.steps:,} steps"
-    if rung.plan is not None:
-        return f"{servers}, playing {' and '.join(rung.plan.kinds) or 'random schedules'}"
-    bounds = describe_bounds(Setup(bounds=rung.bounds), of_our_core=kind == "core")
-    steps = f" and {rung.max_adapter_steps:,} steps" if rung.max_adapter_steps else ""
-    return f"{bounds}, {rung.max_states:,} states{steps} at most" if rung.max_states else bounds

@@ -122,6 +122,11 @@ class PlanResult(Generic[CounterexampleT]):
         return total
 
     @property
+    def sent(self) -> frozenset[str]:
+        """The kinds of the messages that an adapter's servers have sent."""
+        return frozenset[str]().union(*(result.sent for result in self.results))
+
+    @property
     def steps(self) -> int:
         """The fully checked steps: of guided runs, and of the replays of simulated runs."""
         return sum(result.coverage.steps for result in self.results if result.coverage)
@@ -181,8 +186,7 @@ class PlanResult(Generic[CounterexampleT]):
         timed = [result for result in self.results if self._work_in(result)]
         simulates = bool(rung.simulation_seconds)
         timed = [it for it in timed if bool(it.rung.simulation_seconds) == simulates] or timed
-        done = sum(map(self._work_in, timed))
-        return (sum(result.seconds for result in timed) / done if done else 1) / self.workers
+        return _usual_pace([(it.seconds, self._work_in(it)) for it in timed]) / self.workers
 
     def _work_in(self, result: RungResult[CounterexampleT]) -> float:
         """Return the work that a rung has done, in `estimated_seconds`."""
@@ -200,6 +204,12 @@ class PlanResult(Generic[CounterexampleT]):
         begun = (result for result in self.results if not result.is_done)
         done = sum(self._work_in(result) * self._pace_of(result.rung) for result in begun)
         return self._seconds_for(self.unfinished_rungs) - done
+
+    @property
+    def seconds_to_go(self) -> float:
+        """An estimate of the time that this check still takes. Unlike `seconds_left`, it leaves out
+        the rungs that ended early, which are not run again."""
+        return self._seconds_for(self.planned[len(self.results) :])
 
     @property
     def fitting_depth(self) -> Depth | None:
@@ -293,6 +303,22 @@ ESTIMATE_MARGIN = 1.2
 """The safety factor on an estimated time."""
 STARTUP_SECONDS = 4.0
 """The time that an estimate adds for starting the command."""
+MOST_OVER_MEDIAN = 3
+"""The factor by which one rung may count as slower than the median in an estimate."""
+
+
+def _usual_pace(timed: Sequence[tuple[float, float]]) -> float:
+    """Return the seconds for a unit of work, given the seconds and the work of some rungs.
+
+    Outliers are capped, since the time for shortening a finding, or for a hang, does not recur.
+    """
+    total, done = sum(work for _, work in timed), 0.0
+    for pace, share in sorted((seconds / work, work / total) for seconds, work in timed):
+        done += share
+        if done >= 0.5:
+            most = MOST_OVER_MEDIAN * pace
+            return sum(min(seconds, most * work) for seconds, work in timed) / total
+    return 1
 
 
 def duration_text(seconds: float) -> str:

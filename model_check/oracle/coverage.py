@@ -1,7 +1,7 @@
 """How much of a campaign could be played, and whether finding no violation means anything.
 
 It means little if no leader was elected, no entry was committed, or most deliveries were skipped.
-Nor does it if servers removed entries on messages that the rules cannot read.
+Likewise if no election was contested, or servers removed entries on messages that no rule reads.
 A campaign is inconclusive then, and its report says why. An exploration is inconclusive if no
 leader was elected. If it committed no entry, its report only has a warning, since the bounds may
 exclude every commit.
@@ -39,6 +39,9 @@ class Coverage:
     the network had lost it, or delivered it."""
     steps: int = 0
     """Steps of the servers, all of them checked."""
+    contests: int = 0
+    """Steps that left a candidate with a rival of its term. Unlike the milestone
+    ``contested_election``, this needs no refusal, which some Rafts never send."""
     unsupported: Counter[str] = field(default_factory=Counter)
     """Events skipped because the adapter cannot cause them, by name."""
     sent: Counter[str] = field(default_factory=Counter)
@@ -85,6 +88,9 @@ class Shortfall:
 
 
 MORE = "play more runs (--schedules, --walks)"
+UNCONTESTED = Shortfall(
+    "no election was contested", f"nothing could have broken ElectionSafety, so {MORE}"
+)
 NAMES = (
     "give messages that mean the same as those of the paper the paper's names "
     "(spec/formats/adapter_protocol.md)"

@@ -223,7 +223,10 @@ class ExploredProfile:
 
     @property
     def verdict(self) -> DepartureVerdict:
-        """``holds`` only if all scopes were explored, and every departure was used."""
+        """``holds`` only if all scopes were explored, and every departure was used; or if no
+        departure concerns safety, and nothing was explored."""
+        if not (self.explored or self.profile.safety_departures):
+            return "holds"
         verdicts = [each.exploration.verdict for each in self.explored]
         if "violated" in verdicts:
             return "violated"

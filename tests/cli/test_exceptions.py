@@ -15,6 +15,10 @@ import model_check
 import raft_ref
 import spec
 from model_check.drive.healing.goals import NO_LEADER
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.foreign.determinism import (
+    RunInputs,
+)
 from model_check.oracle.traces.steps import Place
 
 SAMPLES: dict[str, object] = {
@@ -27,6 +31,7 @@ SAMPLES: dict[str, object] = {
     "FinalVerdict | None": "removed",
     "Literal['refused', 'unknown']": "unknown",
     "bool": True,
+    "RunInputs | None": RunInputs(Adapter(command=("a",), servers=5, step_timeout=1), ()),
     "UnmetGoal": NO_LEADER,
     "Place | None": Place(file="trace.ndjson", number=3),
     "Sequence[str]": ["a line"],

@@ -28,9 +28,9 @@ from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.features import ALL_FEATURES, features_in, pairs
 from model_check.ladder.measure import measure_matrix
 from model_check.ladder.plan import RUNGS, ladder
+from model_check.ladder.plan_table import rungs_table
 from model_check.ladder.rungs import DEPTHS, Rung, SubjectKind
 from model_check.ladder.subject import RungFinding, RungResult, Subject
-from model_check.ladder.text import rungs_table
 from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.bounds import Bounds
@@ -129,6 +129,19 @@ def test_the_depth_that_would_fit_follows_from_the_speed_so_far(budget, advice) 
     )
     assert result.inconclusive_reason.endswith(advice)
     assert (result.steps, replace(result, workers=2).seconds_left) == (0, result.seconds_left / 2)
+
+
+def test_neither_one_slow_rung_nor_a_failed_one_distorts_the_time_to_go() -> None:
+    rung = rung_named("core", "random-1")
+    usual = RungResult(rung=rung, size=rung.steps, seconds=1)
+
+    def to_go(*results):
+        return PlanResult(subject=Prepared(), planned=[rung] * 10, results=results).seconds_to_go
+
+    assert to_go(usual, usual) == pytest.approx(8)
+    assert to_go(usual, RungResult(rung=rung, incomplete="failed")) == pytest.approx(8)
+    assert 7 < to_go(usual, usual, replace(usual, seconds=100)) < 14
+    assert to_go(*[replace(usual, seconds=100)] * 2) == pytest.approx(800)
 
 
 def test_a_rung_that_does_not_apply_is_not_left_to_do() -> None:

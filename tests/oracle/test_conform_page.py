@@ -108,12 +108,14 @@ def test_the_page_of_an_implementation_that_conforms(
     page = judgement.page
     assert (judgement.code, judgement.report["verdict"]) == (0, "conforms")
     assert "toy: conforms" in page.words
+    rules, unsent = len(reported_rules(frozenset())), len(judgement.report["without_messages"])
+    assert bool(unsent) == (arguments == EXPLORED)  # whose script has no heartbeat
     assert all(
         text in page.words
         for text in (
             *says,
             shlex.join(TOY),
-            f"all {len(reported_rules(frozenset()))}",
+            f"{rules - unsent} of {rules}" if unsent else f"all {rules}",
             "LogMatching",
         )
     )

@@ -12,8 +12,9 @@ from jsonschema import Draft202012Validator
 from model_check.cli.main import run
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.declarations import BASIC_NAMES
-from model_check.oracle.self_test.checks import CHECKS, SelfTest, self_test
-from model_check.oracle.self_test.visibility import visibility
+from model_check.oracle.self_test.checks import CHECKS, SelfTest, self_test, with_five_servers
+from model_check.oracle.self_test.visibility import visibility, visibility_after
+from model_check.raft.mutants import MUTANTS
 from spec import formats
 from tests.support.paths import PEERS, SUPPORT
 
@@ -114,3 +115,32 @@ def test_a_skeleton_overwrites_nothing(tmp_path: Path) -> None:
     (tmp_path / "adapter.rs").write_text("mine")
     assert run(["adapter", "new", "--lang", "rust", str(tmp_path)]) == 2
     assert [each.read_text() for each in tmp_path.iterdir()] == ["mine"]
+
+
+@pytest.mark.parametrize("counter", ["heartbeat-tokens", "restart-tokens"])
+def test_a_counter_of_tokens_is_no_warning(counter: str) -> None:
+    result = result_of(CARELESS, servers=2, mistake=counter)
+    assert (result.verdict, result.warnings) == ("passed", ())
+
+
+def test_an_adapter_for_three_servers_passes_and_claims_no_bug_of_five() -> None:
+    three = result_of(CARELESS, mistake="only-three")
+    both = with_five_servers(three)
+    assert (both.verdict, both.five_servers.partition(",")[0]) == ("passed", "not supported")
+    lost = {*visibility_after(both).invisible} - {*visibility_after(three).invisible}
+    assert lost
+    assert all(MUTANTS[bug].bounds.servers > 3 for bug in lost)
+
+
+def test_a_bug_is_not_claimed_without_the_messages_of_its_run() -> None:
+    named, own = (result_of(CARELESS, servers=2, mistake=it) for it in ("none", "own-kinds"))
+    assert visibility_after(named) == visibility(named.init.provided)
+    visible = visibility_after(own)
+    assert "vote-without-log-check" in visible.costs["the message RequestVote"]
+    assert len(visible.invisible) == visible.known
+
+
+def test_the_java_skeleton_declares_its_dependencies(tmp_path: Path, capsys) -> None:
+    assert run(["adapter", "new", "--lang", "java", str(tmp_path)]) == 0
+    assert "<artifactId>gson</artifactId>" in (tmp_path / "pom.xml").read_text()
+    assert "/usr/share" not in capsys.readouterr().out

@@ -34,6 +34,8 @@ class CarelessServer(ExampleServer):
         self.heartbeats = self.restarts = 0
         super().__init__(node, nodes, options)
         SENT.clear()
+        if self.mistake == "only-three" and len(nodes) != 3:
+            raise Unsupported("three servers only")
         if self.mistake == "keeps-disk":
             self.log = LOGS.setdefault(node, [])
         if self.mistake == "prints":
@@ -41,11 +43,16 @@ class CarelessServer(ExampleServer):
             os.write(1, b"from C\n")
 
     def restart(self) -> list[Json]:
-        self.restarts += self.mistake == "counts-restarts"
+        self.restarts += self.mistake in ("counts-restarts", "restart-tokens")
         return super().restart()
 
+    def election_timeout(self) -> list[Json]:
+        if self.mistake == "random-term-at-five" and self.id == 5:
+            self.term += random.randrange(1 << 30)  # noqa: S311 - no secret
+        return super().election_timeout()
+
     def heartbeat_timeout(self) -> list[Json]:
-        self.heartbeats += self.mistake == "counts"
+        self.heartbeats += self.mistake in ("counts", "heartbeat-tokens")
         if self.mistake == "raises":
             raise RuntimeError("no heartbeat")
         return [] if self.mistake == "never-replicates" else super().heartbeat_timeout()
@@ -57,6 +64,12 @@ class CarelessServer(ExampleServer):
         message = super()._message(to, kind, **fields)
         SENT.append(to)
         token = {"random-token": TOKEN, "shared-counter": len(SENT)}.get(self.mistake)
+        if self.mistake == "random-at-five" and to == 5:
+            token = TOKEN
+        if self.mistake.endswith("-tokens"):
+            token = self.heartbeats + self.restarts
+        if self.mistake == "own-kinds":
+            message["kind"] = f"My{kind}"
         return message | {"payload": f"{message['payload']}#{token}"}
 
     def state(self) -> Json:

@@ -48,6 +48,9 @@ from raft_ref.schema import Kind
 
 ForeignAction: TypeAlias = Action[ForeignEvent, ForeignMessage]
 
+DETERMINISM = "Determinism"
+"""The finding of a schedule that shows nondeterminism. Its replay compares several processes."""
+
 
 def local_event(action: ForeignAction) -> tuple[NodeId, ForeignEvent] | None:
     """The server at which an action happens, and the event there; None if a message is lost."""
@@ -284,7 +287,7 @@ def parse_schedule(text: bytes) -> Schedule:
         AdapterProtocolError: if it is not valid; the message says where and why.
     """
     part = decode_strictly(text, _SCHEDULES)
-    if not part.actions and part.heal is UNSET:
+    if not part.actions and part.heal is UNSET and part.finding.partition(":")[0] != DETERMINISM:
         raise AdapterProtocolError("$.actions: empty, so there is nothing to play")
     actions = tuple(decode_action(action, part.servers) for action in part.actions)
     voters = None if part.voters is UNSET else part.voters

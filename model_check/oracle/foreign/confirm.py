@@ -21,10 +21,18 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.describe import describe_action, describe_event
+from model_check.oracle.foreign.determinism import (
+    NotRepeated,
+    RunInputs,
+)
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.live_servers import LiveServers
 from model_check.oracle.foreign.reader import StepReader
-from model_check.oracle.foreign.step import ForeignStep, kind_of_failure, step_in_outcome
+from model_check.oracle.foreign.step import (
+    ForeignStep,
+    kind_of_failure,
+    step_in_outcome,
+)
 from raft_ref import NodeId
 
 Histories: TypeAlias = Callable[[NodeId, ObservedState], Sequence[ForeignEvent]]
@@ -52,7 +60,10 @@ def confirm(
     with closing(adapter.start()) as cluster:
         servers = LiveServers(cluster, reader)
         if not is_learnt:
-            servers.reset()
+            try:
+                servers.reset()
+            except AdapterFailed as failed:
+                raise RunInputs(adapter, ()).not_repeated(failed, is_certain=False) from None
         done: list[tuple[NodeId, ForeignEvent]] = []
         for number, moment in enumerate(run.moments, start=1):
             before_each()
@@ -62,11 +73,14 @@ def confirm(
             node, event = happened
             outcome = servers.step(node, moment.before, event)
             if change := outcome_change(moment.outcome, outcome, is_exact=is_learnt):
+                inputs = RunInputs(adapter, (*done, happened))
                 if histories is None:
                     where = f"action {number} ({describe_action(moment.action)})"
-                    raise AdapterFailed(_not_deterministic(run, f"{where}: {change}"))
+                    reason = _not_deterministic(run, f"{where}: {change}")
+                    raise NotRepeated(reason, inputs=inputs)
                 pasts = histories(node, moment.before), [each for at, each in done if at == node]
-                raise AdapterFailed(_hidden_state(node, event, pasts, change))
+                reason = _hidden_state(node, event, pasts, change)
+                raise NotRepeated(reason, inputs=inputs, is_certain=False)
             done.append(happened)
 
 

@@ -173,3 +173,27 @@ def _describe(state: ObservedState) -> str:
         f"{role} of term {state.current_term}, voted for {state.voted_for}, "
         f"log {describe_log(state.log)}, commit {state.commit_index}{reads}{members}"
     )
+
+
+def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
+    """The step in a reply of the last exchange, without trusting its fingerprint.
+
+    Raises:
+        AdapterFailed: if the reply violates the protocol.
+    """
+    provided = cluster.init.provided
+    try:
+        return ForeignStep(
+            observed_state(
+                reply.state,
+                reply.fingerprint,
+                provided,
+                frozenset(cluster.init.harmless_kinds),
+                custom=cluster.init.custom,
+            ),
+            tuple(foreign_message(part, node) for part in reply.messages),
+            *reported_outputs(reply, provided),
+            broken=cluster.init.custom.broken(reply.broken),
+        )
+    except AdapterProtocolError as error:
+        raise cluster.failed(str(error), reply) from None

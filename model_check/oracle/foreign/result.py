@@ -6,10 +6,12 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from model_check.oracle.adapter.observed import ForeignReplay
+from model_check.oracle.adapter.observed import ForeignReplay, leaving
+from model_check.oracle.foreign.determinism import NotDeterministic
 from model_check.oracle.foreign.finding import Finding, finding_in, verdict_on
 from model_check.oracle.foreign.promises import promise_finding
 from model_check.oracle.foreign.reader import StepReader
+from model_check.oracle.message_rules import rules_without_messages
 from model_check.oracle.setup import ConformanceVerdict, ForeignSetup, judgeable, unjudged
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.run import RuleViolation
@@ -32,6 +34,10 @@ class ForeignResult(ABC):
     """Violated properties, then broken rules, then failed steps."""
     unconfirmed: Finding | None = None
     """The first finding that there was no time to confirm, so that it does not count."""
+    sent: frozenset[str] = frozenset()
+    """The kinds of the messages that were sent."""
+    nondeterminism: NotDeterministic | None = None
+    """The failure that has ended the check after its findings were confirmed."""
 
     def __post_init__(self) -> None:
         # A rule that some steps leave undecided has been judged if another one breaks it.
@@ -44,6 +50,11 @@ class ForeignResult(ABC):
     @abstractmethod
     def verdict(self) -> ConformanceVerdict | None:
         """The verdict on the implementation; None if the check is too small to give one."""
+
+    @property
+    def without_messages(self) -> tuple[str, ...]:
+        """The rules that saw no message of their kind, and so were not checked."""
+        return rules_without_messages(self.setup.space, self.sent)
 
     @property
     def milestones(self) -> tuple[RaftMilestone, ...]:
@@ -85,6 +96,12 @@ class ReplayResult(ForeignResult):
             run=run if finding is None else finding.run,
             breach=breach,
             uncut=run,
+            sent=frozenset(
+                message.kind
+                for it in run.moments
+                if it.outcome
+                for message in leaving(it.outcome.outputs)
+            ),
         )
 
     @property

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import takewhile
 from typing import TypeVar, cast
 
@@ -64,6 +65,11 @@ class ForeignStep:
     failure: str | None = None
     """How the server failed, if it did. The step has no other effect then."""
     broken: tuple[BrokenPromise, ...] = ()
+
+
+def without_fingerprint(step: ForeignStep) -> ForeignStep:
+    """``step`` with an empty fingerprint, for comparing the rest."""
+    return replace(step, state=replace(step.state, fingerprint=""))
 
 
 def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:

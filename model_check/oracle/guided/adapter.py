@@ -7,7 +7,7 @@ from copy import copy
 from dataclasses import replace
 from functools import partial
 from random import Random
-from typing import Literal, Self, cast
+from typing import Literal, Self, TypeAlias, cast
 
 from model_check.drive.ages import OLD_SHARE, draw_age, without_snapshot
 from model_check.drive.servers import Checks, Servers, Stepped
@@ -16,7 +16,7 @@ from model_check.findings.settings import SettingValue
 from model_check.kernel.actions import Action
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter import core as core_adapter
-from model_check.oracle.adapter.cluster import Cluster, StepFailed
+from model_check.oracle.adapter.cluster import RESET, Cluster, StepFailed
 from model_check.oracle.adapter.declarations import EVENT_TYPES, INITIAL_SNAPSHOT
 from model_check.oracle.adapter.observed import (
     Arrival,
@@ -31,6 +31,10 @@ from model_check.oracle.adapter.replies import EventReply, InitOk, ResetOk
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.adapter.settings import ChosenSettings, free_settings, options_for
 from model_check.oracle.adapter.states import ReadProgress
+from model_check.oracle.foreign.determinism import (
+    NotRepeated,
+    RunInputs,
+)
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.failures import failure_label, waste_of
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
@@ -57,6 +61,8 @@ MOST_DRAWS = 4
 """The number of refused ages after which a run starts from a new cluster."""
 MOST_REFUSED_SETTINGS = 12
 """The number of refused draws after which a run gets the adapter's fixed settings."""
+
+_Events: TypeAlias = Iterable[tuple[NodeId, ForeignEvent]]
 
 
 def provided_events(init: InitOk) -> frozenset[type]:
@@ -230,11 +236,22 @@ class AdapterServers(Servers[ForeignMessage]):
         try:
             last = self._cluster.repeat(len(states), events)
         except StepFailed as failed:
-            raise failed.as_adapters_fault() from None
+            raise self._new_failure(failed, events) from None
         for node, reply in last.items():
-            self._require_state(node, cast(ObservedState, states[node - 1]), reply)
+            self._require_state(node, cast(ObservedState, states[node - 1]), reply, events)
 
-    def _require_state(self, node: NodeId, expected: ObservedState, reply: EventReply) -> None:
+    def _new_failure(self, failed: StepFailed, events: _Events) -> AdapterFailed:
+        """The exception for a server that has failed while ``events`` were repeated."""
+        fault = failed.as_adapters_fault()
+        return fault if failed.position == RESET else self._not_repeated(fault, events)
+
+    def _not_repeated(self, failed: AdapterFailed, events: _Events) -> NotRepeated:
+        inputs = RunInputs(self.given.adapter, tuple(events))
+        return inputs.not_repeated(failed, is_certain=self._shortcuts is None)
+
+    def _require_state(
+        self, node: NodeId, expected: ObservedState, reply: EventReply, events: _Events
+    ) -> None:
         found = self.reader.read_from(self._cluster, node, reply).state
         if self._shortcuts is None:  # nothing else here depends on fingerprints
             found = replace(found, fingerprint=expected.fingerprint)
@@ -246,7 +263,7 @@ class AdapterServers(Servers[ForeignMessage]):
                 f"server {node} is in another state"
             )
             changed = difference(ForeignStep(expected), ForeignStep(found))
-            raise self._cluster.failed(f"{fault}: {changed}", reply)
+            raise self._not_repeated(self._cluster.failed(f"{fault}: {changed}", reply), events)
 
     def occur(
         self, node: NodeId, state: NodeState, event: EnvironmentEvent
@@ -268,6 +285,8 @@ class AdapterServers(Servers[ForeignMessage]):
             unchanged = monitored_step(node, state, event, state, ())
             return Stepped(unchanged, (), failure_label(failed.how))
         self.outcome = outcome
+        for message in outcome.messages:
+            self.process.sent.add(message.kind)
         if self._shortcuts is not None:
             self._shortcuts.add(node, state.fingerprint, event, outcome.state.fingerprint)
         return Stepped(step, outcome.messages)
@@ -352,11 +371,12 @@ class MemoizedServers(AdapterServers):
         end, missed = others.pop(node, (None, ()))
         is_near = end == state.fingerprint and len(missed) <= len(way)
         events = missed if is_near else way
+        from_start = ((node, event) for event in way)
         try:
             reply = self._cluster.catch_up(() if is_near else (node,), {node: events})[node]
         except StepFailed as failed:
-            raise failed.as_adapters_fault() from None
-        self._require_state(node, state, reply)
+            raise self._new_failure(failed, from_start) from None
+        self._require_state(node, state, reply, from_start)
         self._ahead = others
 
 

@@ -13,9 +13,12 @@ from model_check.oracle.adapter.observed import (
     ForeignReplay,
     ObservedState,
 )
-from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.reuse import start_or_reuse
 from model_check.oracle.foreign.confirm import confirm
+from model_check.oracle.foreign.determinism import (
+    NotRepeated,
+    RunInputs,
+)
 from model_check.oracle.foreign.finding import (
     Finding,
     cut_after,
@@ -57,8 +60,9 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     if run.stall is not None and finding is None and _ends_in(taken, run):
         finding = Finding(replace(taken, violation=run.stall), None)
     if finding is None or name not in (finding.violation.property, finding.label):
-        raise AdapterFailed(
-            f"the servers are not deterministic: a run violated {name}, but not on a new process"
+        raise NotRepeated(
+            f"the servers are not deterministic: a run violated {name}, but not on a new process",
+            inputs=RunInputs.of(setup.adapter, (move.action for move in run.moves)),
         )
     confirm(setup.adapter, reader, finding.run)
     if finding.is_broken_rule or is_promise(name):

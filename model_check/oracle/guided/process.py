@@ -24,6 +24,8 @@ class SharedProcess:
         """See `model_check.drive.servers.Servers.waste`."""
         self.failed_start: str | None = None
         """How the servers have first failed to begin in a way that the adapter did not refuse."""
+        self.sent: set[str] = set()
+        """The kinds of the messages that its servers have sent."""
         self.generation = 0
         """The number of times that all servers were replaced."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeAlias
 
@@ -19,6 +19,10 @@ from model_check.kernel.stop_reason import StopReason, limit_of
 from model_check.oracle.adapter.declarations import StateField
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, describe_undelivered
 from model_check.oracle.coverage import Shortfall, exploration_shortfalls
+from model_check.oracle.foreign.determinism import (
+    NotRepeated,
+    as_nondeterminism,
+)
 from model_check.oracle.foreign.failures import failure_label
 from model_check.oracle.foreign.finding import Finding, first_rule_violation, verdict_on
 from model_check.oracle.foreign.promises import PromiseKept, promise_finding
@@ -168,6 +172,15 @@ class _ConformanceCheck:
         Raises:
             AdapterFailed: if the adapter is at fault.
         """
+        try:
+            return self._searched()
+        except NotRepeated as failed:
+            if not self._confirmed:
+                raise
+            nondeterminism = as_nondeterminism(failed)
+            return replace(self._conformance(), unconfirmed=None, nondeterminism=nondeterminism)
+
+    def _searched(self) -> Conformance:
         hidden = [field for field in NEEDED if field in self._table.hidden]
         if hidden:
             self._found.stopped_by = (
@@ -320,6 +333,7 @@ class _ConformanceCheck:
             hidden=self._table.hidden,
             unjudged=self._unjudged | self._rule_check.undecided,
             exploration=self._found,
+            sent=frozenset(message.kind for message in self._table.messages),
             steps_judged=self._rule_check.steps,
             findings=findings,
             unconfirmed=next(iter(unconfirmed), None),

@@ -22,6 +22,10 @@ from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, Obs
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import EventReply, InitOk
 from model_check.oracle.foreign.confirm import confirm
+from model_check.oracle.foreign.determinism import (
+    NotRepeated,
+    RunInputs,
+)
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.step import ForeignStep
 from model_check.oracle.learn.table import LocalEvent, Table
@@ -213,20 +217,28 @@ class _RepeatingCluster:
             reply = self._perform(table, past, key)
         except StepFailed as failed:
             if not failed.is_last:  # it fails on an event on which it did not fail before
-                raise failed.as_adapters_fault() from None
+                raise self._not_repeated(failed.as_adapters_fault(), past, key) from None
             if not failed.is_alive:
                 self._start_again()
             return failed.description
         if first.is_last:
-            raise AdapterFailed(
+            fault = AdapterFailed(
                 f"server {key[0]} failed on an event, but not when a new process repeated the same "
                 f"events: {first.how}",
                 first.request,
                 stderr=first.stderr,
             )
+            raise self._not_repeated(fault, past, key)
         # The first process failed on its history, the second did not: an earlier event had damaged
         # the process, not the server.
         return reply
+
+    def _not_repeated(self, failed: AdapterFailed, past: _PastOf, key: LocalEvent) -> NotRepeated:
+        """``failed`` with its inputs. A fingerprint may be at fault: a step may have been learnt
+        after another history."""
+        node, before, event = key
+        history = *(earlier for earlier, _ in past(node, before)), event
+        return RunInputs.at(self._adapter, node, history).not_repeated(failed, is_certain=False)
 
     def _start_again(self) -> None:
         self.process.close()
@@ -254,6 +266,7 @@ class _RepeatingCluster:
                     if number
                     else f"a reset of server {node} does not restore its initial state"
                 )
-                raise self.process.failed(f"{what}: {difference(step, now)}", again)
+                fault = self.process.failed(f"{what}: {difference(step, now)}", again)
+                raise self._not_repeated(fault, past, key)
         self._states[node] = table.read_from(self.process, node, reply).state
         return reply

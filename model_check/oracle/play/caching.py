@@ -89,8 +89,9 @@ class CachingServers(AdapterServers):
     def _catch_up(self, node: NodeId, state: ObservedState) -> None:
         """Reset a server in the adapter, replay its history, and verify that it reaches
         ``state``."""
+        events = ((node, event) for event in self._histories[node].events)
         try:
             *_, reply = self._cluster.perform(node, self._histories[node].events, from_start=True)
         except StepFailed as failed:
-            raise failed.as_adapters_fault() from None
-        self._require_state(node, state, reply)
+            raise self._new_failure(failed, events) from None
+        self._require_state(node, state, reply, events)

@@ -14,10 +14,16 @@ from contextlib import ExitStack, closing
 from dataclasses import dataclass, field, replace
 from functools import partial
 
+from model_check.drive.run import delivery_of
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.coverage import Coverage, Shortfall, shortfalls
+from model_check.oracle.coverage import UNCONTESTED, Coverage, Shortfall, shortfalls
+from model_check.oracle.foreign.determinism import (
+    NotDeterministic,
+    NotRepeated,
+    as_nondeterminism,
+)
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.result import ForeignResult
@@ -25,6 +31,7 @@ from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.learn.escalation import escalation
 from model_check.oracle.play.plan import Job, Plan, ScheduleKind, jobs
 from model_check.oracle.play.player import Player
+from model_check.oracle.play.recording import RecordingDriver
 from model_check.oracle.play.shortening import confirmed_finding
 from model_check.oracle.setup import (
     ConformanceVerdict,
@@ -32,9 +39,12 @@ from model_check.oracle.setup import (
     judged_vacuously,
     unjudged,
 )
+from raft_ref import ElectionTimeout
 from spec.rules import RULES_BY_ID
 
 PLAYING = "playing runs"
+CONTEST_DELIVERIES = 24
+"""Enough for the pre-votes and votes of two candidates among three servers."""
 
 
 @dataclass(kw_only=True)
@@ -62,8 +72,10 @@ class Campaign(ForeignResult):
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:
         """Events that did not happen, so that finding no violation means little."""
-        has_finding = self.findings or self.unconfirmed is not None
-        return () if has_finding else shortfalls(self.progress, self.hidden)
+        if self.findings or self.unconfirmed is not None:
+            return ()
+        is_untested = _lacks_contest(self.setup, self.plan, self.progress)
+        return shortfalls(self.progress, self.hidden) or ((UNCONTESTED,) if is_untested else ())
 
     @property
     def vacuous(self) -> dict[str, tuple[str, ...]]:
@@ -78,6 +90,27 @@ class Campaign(ForeignResult):
         """The verdict on the implementation."""
         is_complete = self.stopped_by is None and not self.shortfalls
         return verdict_on(self.findings, conforms=is_complete)
+
+
+def _lacks_contest(setup: ForeignSetup, plan: Plan, coverage: Coverage) -> bool:
+    """Whether runs that script rival candidates have had none. Other runs only get a warning."""
+    has_three = setup.adapter.servers == len(setup.adapter.initial_voters) == 3
+    is_wanted = has_three and "mutants" in plan.kinds and "ElectionSafety" in setup.space.properties
+    return is_wanted and not coverage.contests and "contested_election" not in coverage.reached
+
+
+def _contest(driver: RecordingDriver) -> None:
+    """Let two servers time out, then deliver messages in the order of their sending.
+
+    In a translated run, pre-votes may stop the second candidate. Here both win theirs.
+    """
+    run = driver.run
+    for node in (1, 2):
+        for move in run.moves_for(node, ElectionTimeout()):
+            driver.take(move)
+    for _ in range(CONTEST_DELIVERIES):
+        for oldest in run.deliverable()[:1]:
+            driver.take(delivery_of(oldest))
 
 
 def run_campaign(
@@ -113,12 +146,19 @@ def run_campaign(
                     break
                 with deadline.phase(PLAYING):
                     pass
+            if violating is None and _lacks_contest(setup, plan, progress):
+                played = player.drive(_contest, deadline.check)
+                progress.add(played.coverage)
+                violating = played.finding
         except KeyboardInterrupt as interrupt:
             deadline.interrupted(interrupt)
-        findings = () if violating is None else _findings(setup, player, violating, deadline)
+        findings, nondeterminism = (
+            ((), None) if violating is None else _findings(setup, player, violating, deadline)
+        )
     return replace(
         campaign_of(setup, plan, player.reader, progress),
         findings=findings,
+        nondeterminism=nondeterminism,
         unconfirmed=None if findings else violating,
         stopped_by=deadline.ended,
     )
@@ -140,6 +180,7 @@ def campaign_of(
         unjudged=not_judged,
         hidden=reader.hidden,
         findings=(),
+        sent=frozenset(progress.sent),
     )
 
 
@@ -253,15 +294,20 @@ def _findings(
     player: Player,
     violating: Finding,
     deadline: Deadline,
-) -> tuple[Finding, ...]:
-    """The finding, if there is time to confirm it; before it, an escalation, if one is found."""
+) -> tuple[tuple[Finding, ...], NotDeterministic | None]:
+    """The finding, if there is time to confirm it; before it, an escalation, if one is found.
+    With them comes the nondeterminism that the search for an escalation has met, if any."""
     finding: Finding | None = None
     try:
         finding = confirmed_finding(player, violating, deadline)
         if finding.violation.property not in RULES_BY_ID or not setup.escalates:
-            return (finding,)
+            return (finding,), None
         harm = escalation(RULES_BY_ID[finding.label], finding.run, setup, deadline)
-        return (finding,) if harm is None else (harm, finding)
+        return ((finding,) if harm is None else (harm, finding)), None
+    except NotRepeated as failed:
+        if finding is None:
+            raise
+        return (finding,), as_nondeterminism(failed)
     except KeyboardInterrupt as interrupt:
         deadline.interrupted(interrupt)
-        return () if finding is None else (finding,)
+        return (() if finding is None else (finding,)), None

@@ -226,6 +226,7 @@ class Player:
             own = driver.coverage
             driver.coverage = Coverage(
                 steps=own.steps,
+                contests=own.contests,
                 reached=own.reached,
                 undecided=own.undecided,
                 unread_truncations=own.unread_truncations,

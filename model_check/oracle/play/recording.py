@@ -22,7 +22,7 @@ from model_check.oracle.coverage import Coverage
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, PULL_KINDS, ForeignMessage
 from model_check.raft.custom_events import as_custom
-from raft_ref import ApplyTurn, Log, NodeId
+from raft_ref import ApplyTurn, Candidate, Leader, Log, NodeId
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.monitor.run import MonitoredStep
@@ -154,6 +154,11 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
 
     def _count(self, step: MonitoredStep, outcome: ForeignOutcome) -> None:
         coverage = self.coverage
+        if isinstance(step.after.role, Candidate):
+            roles = (
+                it.role for it in self.run.states if it.current_term == step.after.current_term
+            )
+            coverage.contests += sum(isinstance(role, Candidate | Leader) for role in roles) > 1
         for milestone in self._reached_by(step):
             coverage.reached.setdefault(milestone, self.now)
         if may_bring_evidence(step.event) and _truncates(step.before.log, step.after.log):

@@ -11,7 +11,10 @@ from model_check.findings.promises import is_promise
 from model_check.kernel.actions import Action
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline
 from model_check.kernel.shortening import in_sweeps, omitting, shorten
-from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.foreign.determinism import (
+    NotRepeated,
+    RunInputs,
+)
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.play.player import Player
 from model_check.oracle.wire.messages import ForeignMessage
@@ -35,9 +38,10 @@ def confirmed_finding(player: Player, found: Finding, deadline: Deadline | None 
         run = Run.of(player.servers, _in_time(found, deadline), only=name)
     cost = 0.0 if began is None or deadline.left is None else began - deadline.left
     if run.violated != name:
-        raise AdapterFailed(
+        raise NotRepeated(
             "the servers are not deterministic: a run violated something, but not when it was "
-            "played again"
+            "played again",
+            inputs=RunInputs.of(player.setup.adapter, (it.action for it in found.run.moments)),
         )
     with deadline.sparing(3 * cost):
         finding = _shortened(player, run, found, deadline)

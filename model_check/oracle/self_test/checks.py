@@ -1,13 +1,9 @@
-"""The checks of the self-test.
-
-Each repeats recorded steps, and changes one thing more than the check before it: the process, then
-a reset, then the other servers, then the way to a state. So the first that fails names the cause.
-"""
+"""The self-test and its result: it records runs, says what they lack, and has them repeated."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -18,23 +14,27 @@ from model_check.drive.configurations import last_members
 from model_check.findings.conditions import CUSTOM
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, OptionsRefused, StepFailed
-from model_check.oracle.adapter.declarations import EVENT_TYPES, REPEAT
+from model_check.oracle.adapter.declarations import EVENT_TYPES
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.replies import AdapterReply, InitOk
+from model_check.oracle.adapter.replies import EventReply, InitOk
 from model_check.oracle.adapter.settings import BASE, DEFAULTS, free_settings, preset_names
-from model_check.oracle.describe import describe_event
+from model_check.oracle.foreign.determinism import (
+    NotDeterministic,
+    diagnosed,
+)
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.failures import failure_label
-from model_check.oracle.foreign.reader import StepReader
-from model_check.oracle.foreign.step import ForeignStep
-from model_check.oracle.self_test.old_cluster import try_old_start
-from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, step_in
+from model_check.oracle.foreign.reader import StepReader, step_in
+from model_check.oracle.foreign.step import ForeignStep, without_fingerprint
+from model_check.oracle.self_test.recording import RecordedStep, RunRecorder
+from model_check.oracle.self_test.repeating import AdapterCheck, StepRepeater
 from model_check.oracle.wire.messages import understood
 from model_check.raft.custom_events import as_custom
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    ElectionTimeout,
     HeartbeatTimeout,
     Leader,
     NodeId,
@@ -42,7 +42,6 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 
-AdapterCheck: TypeAlias = Literal["protocol", "determinism", "reset", "isolation", "fingerprint"]
 SelfTestVerdict: TypeAlias = Literal["passed", "adapter-failed", "inconclusive"]
 
 CHECKS: dict[AdapterCheck, str] = {
@@ -53,15 +52,6 @@ CHECKS: dict[AdapterCheck, str] = {
     "fingerprint": "the same events lead to the same fingerprint, and it determines the next step",
 }
 """The claim of each check, in their order."""
-
-_NOT_DETERMINISTIC = (
-    "a new process does not do the same: fix seeds, clocks, and the order of sets and maps"
-)
-_NOT_RESET = "a reset leaves something behind: reset the disk and global variables, too"
-_NOT_ISOLATED = "a server depends on the others in the process: let them share no variable or file"
-_NOT_REPEATED = "repeat leads to another state than its events do one by one"
-_UNSTABLE = "the same events lead to another fingerprint: leave out addresses, times and statistics"
-_INCOMPLETE = "two different states have the same fingerprint: add what distinguishes them"
 
 RANDOM_RUNS = 3
 REPETITIONS = 12
@@ -103,6 +93,10 @@ class SelfTest:
     bugs, which searches report, and a baseline may know."""
     replayed_steps: int = 0
     """The steps of simulated runs that a replay has verified."""
+    five_servers: str = ""
+    """The result with five servers, in words; empty if they were not tried as well."""
+    lacks_five: bool = False
+    """Whether the adapter does not start with five servers, or their runs tested too little."""
     low_speed: float | None = None
     """The simulated steps a second, if they were far fewer than the adapter declares."""
 
@@ -121,7 +115,7 @@ class SelfTest:
     @property
     def can_be_played(self) -> bool:
         """Whether runs can be played. Only exploration needs isolation and fingerprints."""
-        return "reset" in self.passed
+        return "reset" in self.passed and not isinstance(self.failure, NotDeterministic)
 
     @property
     def events(self) -> dict[str, int]:
@@ -139,8 +133,11 @@ class SelfTest:
         return {each.kind: understood(each) is not None for each in messages}
 
 
-def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
-    """Test ``adapter`` in two processes, one after the other, up to its first fault.
+def self_test(
+    adapter: Adapter, deadline: Deadline | None = None, *, is_brief: bool = False
+) -> SelfTest:
+    """Test ``adapter`` in two processes, one after the other, up to its first fault. A test
+    that ``is_brief`` takes only one random run.
 
     Raises:
         OutOfTime: at the deadline.
@@ -151,7 +148,7 @@ def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
             reader = StepReader.of(adapter, cluster)
             result = replace(result, init=reader.init, hidden=reader.hidden)
             refused = _refused_presets(adapter, cluster)
-            runs, failed = _record(cluster, reader.initial, check_time)
+            runs, failed = _record(cluster, reader.initial, check_time, is_brief=is_brief)
             if cluster.init.events and not failed:
                 steps, failure_text = _record_custom_events(cluster, reader.initial, check_time)
                 runs, result = [*runs, steps], replace(result, custom_failure=failure_text)
@@ -162,15 +159,32 @@ def self_test(adapter: Adapter, deadline: Deadline | None = None) -> SelfTest:
         else:
             result = replace(result, shortfalls=(*_shortfalls(result), *refused))
         with closing(adapter.start()) as cluster:
-            repeater = _Repeater(cluster, reader.initial, check_time)
-            for name in repeater.checks(adapter, runs):
+            repeater = StepRepeater(adapter, cluster, reader.initial, check_time)
+            for name in repeater.checks(runs):
                 result = replace(result, passed=(*result.passed, name))
             endless = tuple(_endless_fingerprints(cluster, result.steps))
             return replace(result, endless_fingerprints=endless)
     except AdapterFailed as failure:
-        return replace(result, failure=failure)
+        return replace(result, failure=diagnosed(failure))
     except StepFailed as failure:
         return replace(result, failure=failure.as_adapters_fault())
+
+
+def with_five_servers(result: SelfTest) -> SelfTest:
+    """Return a passed ``result`` with that of five servers, or the latter if the adapter fails
+    there. With more peers, more sets have an order. An adapter need not support five."""
+    if result.verdict != "passed":
+        return result
+    five = self_test(replace(result.adapter, servers=5), is_brief=True)
+    if five.init is None:
+        words = f"not supported, so conform misses bugs that need five: {five.failure}"
+    elif five.failure is not None:
+        return replace(five, five_servers=f"FAILED, although {result.adapter.servers} passed")
+    elif five.shortfalls:
+        words = f"tested too little: {'; '.join(five.shortfalls)}"
+    else:
+        words = f"passed too, in {len(five.steps):,} steps"
+    return replace(result, five_servers=words, lacks_five=five.verdict != "passed")
 
 
 def _refused_presets(adapter: Adapter, cluster: Cluster) -> list[str]:
@@ -194,14 +208,19 @@ def _refused_presets(adapter: Adapter, cluster: Cluster) -> list[str]:
 
 
 def _record(
-    cluster: Cluster, initial: tuple[ObservedState, ...], check_time: Callable[[], None]
+    cluster: Cluster,
+    initial: tuple[ObservedState, ...],
+    check_time: Callable[[], None],
+    *,
+    is_brief: bool,
 ) -> tuple[list[list[RecordedStep]], StepFailed | None]:
     """The runs, up to the failure of a server; and that failure."""
     runs: list[list[RecordedStep]] = []
     plans: list[Callable[[RunRecorder], Iterator[RecordedStep]]] = [RunRecorder.orderly]
     plans += [RunRecorder.lagging] if "snapshots" in cluster.init.features else []
     plans += [RunRecorder.changing] if "change" in cluster.init.provided else []
-    plans += [partial(RunRecorder.random, seed=seed + 1) for seed in range(RANDOM_RUNS)]
+    walks = [partial(RunRecorder.random, seed=seed + 1) for seed in range(RANDOM_RUNS)]
+    plans += walks[:1] if is_brief else walks
     try:
         for plan in plans:
             runs.append([])
@@ -287,101 +306,11 @@ def _idle_events(result: SelfTest) -> Iterator[str]:
         yield "reads were answered, but no AppendEntriesReply had a round to confirm them"
 
 
-class _Repeater:
-    """Repeats recorded steps on a new process, and raises `AdapterFailed` at a difference."""
-
-    def __init__(
-        self, cluster: Cluster, initial: tuple[ObservedState, ...], check_time: Callable[[], None]
-    ) -> None:
-        self._cluster, self._check_time = cluster, check_time
-        self._initial = dict(enumerate(map(ForeignStep, initial), start=1))
-        self._unstable: AdapterFailed | None = None
-        """The first difference of fingerprints alone, which only the last check reports."""
-
-    def checks(
-        self, adapter: Adapter, runs: Sequence[Sequence[RecordedStep]]
-    ) -> Iterator[AdapterCheck]:
-        """The checks as they are passed."""
-        initial = StepReader.of(adapter, self._cluster).initial
-        for node, state in enumerate(initial, start=1):
-            pair = self._initial[node], ForeignStep(state)
-            self._compare(*pair, f"{_NOT_DETERMINISTIC}. At init", self._cluster.init)
-        for run in runs:
-            self._repeat(run, _NOT_DETERMINISTIC)
-            for node in self._initial:
-                self._cluster.perform(node, [], from_start=True)
-        yield "determinism"
-        try_old_start(adapter, self._cluster, [*chain(*runs)])
-        for run in runs:
-            for node in self._initial:
-                self._reset(node)
-            self._repeat(run, _NOT_RESET)
-        yield "reset"
-        for run in runs:
-            for node in self._initial:
-                self._reset(node)
-                self._repeat([step for step in run if step.node == node], _NOT_ISOLATED)
-        if REPEAT in self._cluster.init.provided:
-            for run in runs:
-                self._repeat_at_once({step.node: step for step in run}.values())
-        yield "isolation"
-        self._exchange_histories([*chain(*runs)])
-        yield "fingerprint"
-
-    def _reset(self, node: NodeId) -> None:
-        (reply,) = self._cluster.perform(node, [], from_start=True)
-        now = ForeignStep(step_in(reply, node, self._cluster).state)
-        self._compare(self._initial[node], now, f"{_NOT_RESET}. At S{node}", reply)
-
-    def _repeat(self, steps: Sequence[RecordedStep], fault: str) -> None:
-        for step in steps:
-            (reply,) = self._cluster.perform(step.node, step.history[-1:], from_start=False)
-            now = step_in(reply, step.node, self._cluster)
-            self._compare(step.result, now, f"{fault}. {_when(step)}", reply)
-
-    def _repeat_at_once(self, last_steps: Iterable[RecordedStep]) -> None:
-        for step in last_steps:
-            reply = self._cluster.catch_up([step.node], {step.node: step.history})[step.node]
-            now = ForeignStep(step_in(reply, step.node, self._cluster).state)
-            self._compare(ForeignStep(step.result.state), now, _NOT_REPEATED, reply)
-
-    def _compare(
-        self, then: ForeignStep, now: ForeignStep, fault: str, reply: AdapterReply
-    ) -> None:
-        self._check_time()
-        if _visible(then) != _visible(now):
-            changed = difference(_visible(then), _visible(now))
-            raise self._cluster.failed(f"{fault}: {changed}", reply)
-        if then != now and self._unstable is None:
-            self._unstable = self._cluster.failed(f"{_UNSTABLE}; {difference(then, now)}", reply)
-
-    def _exchange_histories(self, steps: Sequence[RecordedStep]) -> None:
-        """Take each step again after the shortest history that leads to the same fingerprint."""
-        if self._unstable is not None:
-            raise self._unstable
-        shortest: dict[tuple[NodeId, str], tuple[tuple[ForeignEvent, ...], ObservedState]] = {
-            (node, each.state.fingerprint): ((), each.state) for node, each in self._initial.items()
-        }
-        for step in sorted(steps, key=lambda each: len(each.history)):
-            state = step.result.state
-            _, other = shortest.setdefault((step.node, state.fingerprint), (step.history, state))
-            if other != state:
-                changed = difference(ForeignStep(other), ForeignStep(state))
-                raise AdapterFailed(f"{_INCOMPLETE}. At S{step.node}: {changed}")
-        for step in steps:
-            self._check_time()
-            history = (*shortest[step.node, step.before.fingerprint][0], step.history[-1])
-            if history != step.history:
-                *_, reply = self._cluster.perform(step.node, history, from_start=True)
-                if changed := difference(step.result, step_in(reply, step.node, self._cluster)):
-                    raise self._cluster.failed(f"{_INCOMPLETE}. {_when(step)}: {changed}", reply)
-
-
 def _endless_fingerprints(
     cluster: Cluster, steps: Sequence[RecordedStep]
 ) -> Iterator[EndlessFingerprint]:
-    """A warning if a repeated event changes the fingerprint each time, and nothing that bounds
-    limit."""
+    """A warning if a repeated event changes the fingerprint each time, and neither a message nor
+    anything that bounds limit."""
     for kind in (HeartbeatTimeout, Restart):
         step = next((each for each in steps if isinstance(each.history[-1], kind)), None)
         if step is None:
@@ -390,19 +319,27 @@ def _endless_fingerprints(
         with suppress(StepFailed):  # a new step, so a matter of the Raft
             replies = cluster.perform(step.node, history, from_start=True)[-REPETITIONS:]
             states = [ForeignStep(step_in(each, step.node, cluster).state) for each in replies]
-            if len(set(states)) < REPETITIONS or len(set(map(_visible, states))) > 1:
+            if len(set(states)) < REPETITIONS or len(set(map(without_fingerprint, states))) > 1:
+                continue
+            if _counts_tokens(cluster, step.node, history, replies):
                 continue
             yield EndlessFingerprint(
-                f"{_when(step)}, the fingerprint is new each of {REPETITIONS} times, so an "
+                f"{step.when}, the fingerprint is new each of {REPETITIONS} times, so an "
                 "exploration may never end",
                 difference(*states[-2:]),
             )
         return
 
 
-def _visible(step: ForeignStep) -> ForeignStep:
-    return replace(step, state=replace(step.state, fingerprint=""))
-
-
-def _when(step: RecordedStep) -> str:
-    return f"When {describe_event(step.node, step.history[-1])}"
+def _counts_tokens(
+    cluster: Cluster, node: NodeId, history: Sequence[ForeignEvent], replies: Sequence[EventReply]
+) -> bool:
+    """Whether the last repetition in ``history`` changes the server's messages. A counter of
+    tokens does, and belongs in the fingerprint. ``replies`` are those to the repetitions."""
+    one, other = replies[-2:]
+    if not other.messages and "election_timeout" in cluster.init.provided:
+        one, other = (
+            cluster.perform(node, [*events, ElectionTimeout()], from_start=True)[-1]
+            for events in (history[:-1], history)
+        )
+    return [it.payload for it in one.messages] != [it.payload for it in other.messages]

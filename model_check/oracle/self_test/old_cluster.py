@@ -9,9 +9,9 @@ from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.difference import difference
-from model_check.oracle.foreign.reader import StepReader
+from model_check.oracle.foreign.reader import StepReader, step_in
 from model_check.oracle.foreign.step import ForeignStep
-from model_check.oracle.self_test.recording import RecordedStep, step_in
+from model_check.oracle.self_test.recording import RecordedStep
 from model_check.raft.age import ClusterAge
 from raft_ref import Restart
 

@@ -15,13 +15,10 @@ from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
     ObservedState,
-    foreign_message,
-    observed_state,
-    reported_outputs,
 )
-from model_check.oracle.adapter.replies import EventReply
+from model_check.oracle.describe import describe_event
+from model_check.oracle.foreign.reader import step_in
 from model_check.oracle.foreign.step import ForeignStep, can_occur, outcome_of
-from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
     ApplyTurn,
@@ -55,29 +52,10 @@ class RecordedStep(NamedTuple):
     """All events of the server in this run; the last one is that of this step."""
     result: ForeignStep
 
-
-def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
-    """The step in a reply of the last exchange, without trusting its fingerprint.
-
-    Raises:
-        AdapterFailed: if the reply violates the protocol.
-    """
-    provided = cluster.init.provided
-    try:
-        return ForeignStep(
-            observed_state(
-                reply.state,
-                reply.fingerprint,
-                provided,
-                frozenset(cluster.init.harmless_kinds),
-                custom=cluster.init.custom,
-            ),
-            tuple(foreign_message(part, node) for part in reply.messages),
-            *reported_outputs(reply, provided),
-            broken=cluster.init.custom.broken(reply.broken),
-        )
-    except AdapterProtocolError as error:
-        raise cluster.failed(str(error), reply) from None
+    @property
+    def when(self) -> str:
+        """The start of a sentence about this step."""
+        return f"When {describe_event(self.node, self.history[-1])}"
 
 
 class RunRecorder:

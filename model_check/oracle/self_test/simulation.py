@@ -8,6 +8,9 @@ from dataclasses import replace
 from time import perf_counter
 
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.foreign.determinism import (
+    diagnosed,
+)
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.self_test.checks import SelfTest
 from model_check.oracle.setup import ForeignSetup
@@ -58,5 +61,5 @@ def with_simulation(result: SelfTest) -> SelfTest:
                 pass  # violations concern the Raft
             low_speed = search.low_speed()
     except AdapterFailed as failure:
-        return replace(result, failure=failure)
+        return replace(result, failure=diagnosed(failure))
     return replace(result, replayed_steps=search.coverage.steps, low_speed=low_speed)

@@ -8,11 +8,11 @@ search comes upon the run is another question.
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import get_args
 
-from model_check.kernel.actions import Occur
+from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.declarations import (
     BASIC_EVENTS,
@@ -20,12 +20,15 @@ from model_check.oracle.adapter.declarations import (
     EVENT_TYPES,
     OptionalName,
 )
+from model_check.oracle.message_rules import core_kinds, kinds_read_by
+from model_check.oracle.self_test.checks import SelfTest
 from model_check.oracle.setup import JUDGED_AS_RULES, judgeable
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
 from model_check.raft.runs.stored import recorded_runs
+from raft_ref.tracing import kind_name
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.properties import ALL_PROPERTIES
 from spec.rules import RULES_BY_ID
@@ -40,7 +43,8 @@ class Visibility:
     invisible: tuple[str, ...]
     """The ids of those that their run does not show through this adapter."""
     costs: dict[str, tuple[str, ...]]
-    """For each field or event that it lacks: the bugs that this lack alone would hide."""
+    """For each field, event, kind of message or size of cluster that it lacks: the bugs that this
+    lack alone would hide."""
 
 
 def visibility(provided: Collection[str], features: Collection[str] = ()) -> Visibility:
@@ -53,6 +57,33 @@ def visibility(provided: Collection[str], features: Collection[str] = ()) -> Vis
         invisible=_invisible(bugs, lacking | (EVENT_TYPES.keys() - provided)),
         costs={name: _invisible(bugs, frozenset({name})) for name in sorted(lacking)},
     )
+
+
+def visibility_after(tested: SelfTest) -> Visibility | None:
+    """The `visibility` through a ``tested`` adapter, less the bugs whose runs need a kind of
+    message that it never sent, or more servers than it supports. None if it has failed."""
+    if tested.init is None or tested.failure:
+        return None
+    declared = visibility(tested.init.provided, tested.init.features)
+    sent, costs, invisible = core_kinds(tested.kinds), {**declared.costs}, []
+    for bug in known_bugs(tested.init.features):
+        lacks = [f"the message {kind}" for kind in _unsent_kinds(bug, sent)]
+        if tested.lacks_five and MUTANTS[bug].bounds.servers > tested.adapter.servers:
+            lacks.append("a larger cluster")
+        for lack in lacks:
+            costs[lack] = (*costs.get(lack, ()), bug)
+        if lacks or bug in declared.invisible:
+            invisible.append(bug)
+    return replace(declared, invisible=tuple(invisible), costs=costs)
+
+
+def _unsent_kinds(bug: str, sent: frozenset[str]) -> list[str]:
+    """The kinds that were not ``sent``, but that the run of ``bug`` delivers or its rule reads."""
+    run, rule = recorded_runs().get(bug, ()), MUTANTS[bug].breaks
+    needed = {kind_name(type(each.message)) for each in run if isinstance(each, Deliver)}
+    if rule and sent.isdisjoint(read := kinds_read_by(rule)):
+        needed.update(read[:1])
+    return sorted(needed - sent)
 
 
 def _invisible(bugs: Collection[str], lacking: frozenset[str]) -> tuple[str, ...]:

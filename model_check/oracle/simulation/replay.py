@@ -19,6 +19,10 @@ from model_check.oracle.adapter.requests import (
 )
 from model_check.oracle.adapter.schedule import within_cluster
 from model_check.oracle.adapter.simulation import ReturnedRun
+from model_check.oracle.foreign.determinism import (
+    NotRepeated,
+    RunInputs,
+)
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.simulation.requests import TRACED
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
@@ -59,7 +63,9 @@ def replayed_moves(
                     return
                 raise AdapterProtocolError("the protocol does not allow that event in this state")
         except AdapterProtocolError as error:
-            raise AdapterFailed(f"{_describe(number, part)} is illegal: {error}") from None
+            # In the simulation, an earlier step may have sent other messages.
+            reason = f"{_describe(number, part)} is illegal: {error}"
+            raise NotRepeated(reason, inputs=_inputs_of(run), is_certain=False) from None
         yield move
         sent += run.sent
         state = run.states[part.node - 1]
@@ -70,10 +76,16 @@ def replayed_moves(
             simulated = _RESULT.format(*part.after)
         else:
             continue
-        raise AdapterFailed(
+        raise NotRepeated(
             f"the servers are not deterministic: {_describe(number, part)} gave {simulated}, but "
-            f"its replay {_RESULT.format(*after)}; {_REMEDY}"
+            f"its replay {_RESULT.format(*after)}; {_REMEDY}",
+            inputs=_inputs_of(run),
         )
+
+
+def _inputs_of(run: Run[ForeignMessage]) -> RunInputs:
+    adapter = cast(AdapterServers, run.servers).given.adapter
+    return RunInputs.of(adapter, (move.action for move in run.moves))
 
 
 def _has_violation(run: Run[ForeignMessage]) -> bool:

@@ -18,8 +18,6 @@ class Skeleton:
     run: str
 
 
-_GSON = "/usr/share/java/gson.jar"
-
 SKELETONS = {
     "c": Skeleton(
         needs="a C compiler and Jansson (Debian: gcc libjansson-dev)",
@@ -35,10 +33,11 @@ SKELETONS = {
         run="./adapter",
     ),
     "java": Skeleton(
-        needs="Java 17 and Gson (Debian: default-jdk-headless libgoogle-gson-java)",
-        build=f"javac -cp {_GSON} Adapter.java Protocol.java Simulation*.java",
+        needs="Java 17, and Maven, which fetches Gson (Debian: default-jdk-headless maven)",
+        build="mvn -q dependency:copy-dependencies -DoutputDirectory=lib && "
+        "javac -cp 'lib/*' Adapter.java Protocol.java Simulation*.java",
         # Otherwise, an exception that simulations have often thrown loses its message.
-        run=f"java -XX:-OmitStackTraceInFastThrow -cp {_GSON}:. Adapter",
+        run="java -XX:-OmitStackTraceInFastThrow -cp 'lib/*:.' Adapter",
     ),
     "javascript": Skeleton(needs="Node.js (Debian: nodejs)", run="node adapter.mjs"),
     "python": Skeleton(needs="Python 3.11", run="python3 adapter.py"),

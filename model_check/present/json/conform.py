@@ -16,7 +16,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Annotated, Literal, TypeAlias
 
 import msgspec
-from msgspec import UNSET, Meta, UnsetType
+from msgspec import UNSET, Meta, UnsetType, structs
 
 from model_check.findings.promises import LibraryPromise, promise_of
 from model_check.findings.settings import SettingValue, changed_settings
@@ -32,6 +32,9 @@ from model_check.oracle.adapter.schedule import (
     schedule_part,
 )
 from model_check.oracle.coverage import Shortfall
+from model_check.oracle.foreign.determinism import (
+    NotDeterministic,
+)
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.learn.exploration import Conformance
@@ -178,6 +181,8 @@ class ExploredReport(ExplorationReport, frozen=True, kw_only=True):
     properties: Judged
     unjudged: Unjudged
     vacuous: Vacuous
+    without_messages: Sequence[str] = ()
+    """The rules that saw no message of their kind, and so were not checked."""
     profile: ProfileName
     departures: Mapping[str, str]
     """The tolerated departures, each with its rule."""
@@ -244,6 +249,8 @@ class CampaignReport(Report, frozen=True, kw_only=True):
     reached: Mapping[str, Positive | None]
     """Milestones, each with the fewest actions of a run to it, or null if none reached it."""
     vacuous: Vacuous
+    without_messages: Sequence[str] = ()
+    """The rules that saw no message of their kind, and so were not checked."""
     properties: Judged
     unjudged: Unjudged
     profile: ProfileName
@@ -285,6 +292,8 @@ class FailureReport(Report, frozen=True, kw_only=True):
     """The line that answered that request; may be empty."""
     stderr: Sequence[str]
     """The last lines of the adapter's standard error."""
+    schedule: SchedulePart | UnsetType = UNSET
+    """If the servers are not deterministic, the run that shows it, for `conform replay`."""
 
 
 def conform_report(result: Conformance) -> ExploredReport:
@@ -343,6 +352,7 @@ def _shared_fields(result: Conformance | Campaign) -> dict[str, object]:
         "profile": setup.profile.name if setup.space.rules else None,
         "properties": result.judged,
         "vacuous": result.vacuous,
+        "without_messages": result.without_messages,
         "unjudged": result.unjudged,
         "findings": [finding_part(setup, finding) for finding in result.findings],
         "unconfirmed": _finding_or_none(setup, result.unconfirmed),
@@ -367,7 +377,10 @@ def conform_replay_report(replay: ReplayResult) -> ScheduleReport:
 
 def failure_report(command: str, failed: AdapterFailed) -> FailureReport:
     """Return the report of ``command`` for an adapter that has failed."""
-    return part_from(FailureReport, failed, command=command)
+    report = part_from(FailureReport, failed, command=command)
+    if isinstance(failed, NotDeterministic):
+        return structs.replace(report, schedule=schedule_part(failed.saved_run))
+    return report
 
 
 def finding_part(setup: ForeignSetup, finding: Finding) -> FindingPart:

@@ -10,7 +10,8 @@ from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from model_check.libraries.catalogue import choice_of
-from model_check.oracle.self_test.checks import AdapterCheck, SelfTest, SelfTestVerdict
+from model_check.oracle.self_test.checks import SelfTest, SelfTestVerdict
+from model_check.oracle.self_test.repeating import AdapterCheck
 from model_check.oracle.self_test.visibility import Visibility
 from model_check.present.json.conform import CheckedLibrary
 from model_check.present.json.report import Count, Report, ReportPart, part_from
@@ -43,6 +44,8 @@ class SelfTestReport(Report, frozen=True, kw_only=True):
     """Which known bugs the adapter's fields and events could reveal; null if the adapter failed."""
     replayed_steps: Count = 0
     """The steps of simulated runs that a replay has verified."""
+    five_servers: str = ""
+    """The result with five servers, in words; empty if they were not tried as well."""
     library: CheckedLibrary = None
 
 

@@ -16,7 +16,7 @@ from model_check.oracle.coverage import Coverage, describe_shortfalls
 from model_check.oracle.play.campaign import Campaign, CampaignProgress
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import FIRST_ONLY
-from model_check.present.text.notes import Note
+from model_check.present.text.notes import Note, notes_on_unsent
 from model_check.present.text.summary import (
     NETWORK_FAULTS,
     count,
@@ -45,7 +45,7 @@ def text_of_campaign(campaign: Campaign) -> VerdictText:
         *coverage_rows(progress),
         ("steps", f"{progress.steps:,}, in {progress.seconds:.1f} s"),
         ("properties", ", ".join(campaign.judged)),
-        ("rules", describe_rules(setup, campaign.unjudged)),
+        ("rules", describe_rules(setup, campaign.unjudged, sent=campaign.sent)),
         *reached_rows(progress.reached, campaign.milestones),
     )
     counts, space = dict(coverage_rows(progress)), setup.space
@@ -82,6 +82,8 @@ def _notes(campaign: Campaign) -> Iterator[Note]:
     for shortfall in campaign.shortfalls:
         yield Note(str(shortfall))
     yield from describe_vacuous(campaign.vacuous, "these runs")
+    if not campaign.findings:
+        yield from notes_on_unsent(campaign.without_messages, campaign.vacuous, campaign.unjudged)
     if campaign.progress.undelivered:
         yield Note(describe_undelivered(campaign.progress.undelivered))
 

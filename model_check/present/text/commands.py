@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from model_check.libraries.catalogue import arguments_of, choice_of
+from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup
 from spec.monitor.profiles import PAPER
@@ -32,6 +33,11 @@ def replay_command(setup: ForeignSetup, file: str) -> Iterator[str]:
     if not space.rules:
         yield "--no-rules"
     yield from profile_arguments(setup)
+    yield from adapter_arguments(adapter)
+
+
+def adapter_arguments(adapter: Adapter) -> Iterator[str]:
+    """Yield the last words of a replay's command: the step timeout, and the adapter."""
     if adapter.step_timeout != STEP_TIMEOUT:
         yield from ("--step-timeout", f"{adapter.step_timeout:g}")
     yield from arguments_of(adapter)

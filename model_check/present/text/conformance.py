@@ -16,7 +16,7 @@ from model_check.oracle.coverage import describe_shortfalls
 from model_check.oracle.describe import server_name
 from model_check.oracle.learn.exploration import Conformance
 from model_check.present.text.advice import advice_after_stop
-from model_check.present.text.notes import Note
+from model_check.present.text.notes import Note, notes_on_unsent
 from model_check.present.text.summary import (
     bounds_caveat,
     count,
@@ -48,7 +48,7 @@ def text_of_conformance(result: Conformance) -> VerdictText:
         ("explored", describe_figures(found)),
         ("by", _describe_engine(result)),
         ("properties", ", ".join(result.judged)),
-        ("rules", describe_rules(setup, result.unjudged, result.steps_judged)),
+        ("rules", describe_rules(setup, result.unjudged, result.steps_judged, sent=result.sent)),
         *reached_rows(found.reached, result.milestones),
     )
     return replace(
@@ -120,3 +120,5 @@ def _notes(result: Conformance) -> Iterator[Note]:
     for shortfall in result.shortfalls:
         yield Note(str(shortfall))
     yield from warnings(result.exploration, result.vacuous)
+    if result.verdict == "conforms":
+        yield from notes_on_unsent(result.without_messages, result.vacuous, result.unjudged)

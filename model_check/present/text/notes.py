@@ -7,7 +7,7 @@ merges notes of the same kind into a single row.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from typing import Literal
 
@@ -45,6 +45,14 @@ class HarmfulDeviationNote(Note):
     rule: str
     cause: int
     """The number under which the output lists the defect that this run shows."""
+
+
+def notes_on_unsent(rules: Iterable[str], *named: Container[str]) -> Iterator[Note]:
+    """Yield a warning on the ``rules`` that saw no message of their kind, without those that other
+    warnings have ``named``."""
+    if names := [rule for rule in rules if not any(rule in each for each in named)]:
+        text = f"nothing could have broken {', '.join(names)}: no message of their kind was sent"
+        yield UntestedNote(text, "warning", names=names)
 
 
 def note_rows(notes: Iterable[Note], allowed: Mapping[str, str] | None = None) -> Iterator[Caveat]:

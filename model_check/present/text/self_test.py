@@ -47,6 +47,7 @@ def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
     unread = ", ".join(kind for kind, is_read in result.kinds.items() if not is_read)
     yield "other kinds", unread and f"{unread}: delivered, but no rule reads them"
     yield from ((name, CHECKS[name]) for name in result.passed)
+    yield "five servers", result.five_servers
     if result.verdict == "passed" and result.init:
         yield from _simulation_rows(result, result.init.simulation_speed)
     if result.failure is not None:

@@ -30,6 +30,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import server_name
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult, ReplayResult
+from model_check.oracle.message_rules import rules_without_messages
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.json.against import AgainstPart
@@ -304,13 +305,19 @@ def note_on_unconfirmed(finding: Finding | None) -> Iterator[Note]:
 
 
 def describe_rules(
-    setup: ForeignSetup, unjudged: Mapping[str, tuple[str, ...]], steps: int | None = None
+    setup: ForeignSetup,
+    unjudged: Mapping[str, tuple[str, ...]],
+    steps: int | None = None,
+    *,
+    sent: Iterable[str] | None = None,
 ) -> str:
-    """Return how many rules were checked, on how many steps, and with which allowed deviations."""
+    """Return how many rules were checked, on how many steps, and with which allowed deviations.
+    A rule about messages counts only if one of its kinds was ``sent``."""
     if not setup.space.rules:
         return ""
     rules = reported_rules(setup.features)
-    judged = sum(rule.id not in unjudged for rule in rules)
+    unsent = () if sent is None else rules_without_messages(setup.space, sent)
+    judged = sum(rule.id not in unjudged and rule.id not in unsent for rule in rules)
     which = f"all {judged}" if judged == len(rules) else f"{judged} of {len(rules)}"
     where = "" if steps is None else f", on {steps:,} steps"
     return f"{which}{where}; profile {setup.profile.name}"
@@ -331,7 +338,7 @@ def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> Verdic
         ("servers", describe_servers(setup.space)),
         *length,
         ("properties", ", ".join(replay.judged)),
-        ("rules", describe_rules(setup, replay.unjudged)),
+        ("rules", describe_rules(setup, replay.unjudged, sent=replay.sent)),
     )
     return replace(
         verdict_text(replay, reason, rows),

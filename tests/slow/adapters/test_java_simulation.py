@@ -62,7 +62,9 @@ def built(tmp_path_factory):
 
 
 def setup_of(directory, variant="none", network="replayable"):
-    command = tuple(word.replace(":.", f":{directory}") for word in shlex.split(JAVA.run))
+    command = tuple(
+        word.replace("lib/*:.", f"{directory}/lib/*:{directory}") for word in shlex.split(JAVA.run)
+    )
     adapter = Adapter(command=command, servers=3, options=(("variant", variant),), step_timeout=60)
     return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True, network=network))
 

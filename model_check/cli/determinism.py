@@ -1,0 +1,45 @@
+"""Saves the run that shows an adapter's nondeterminism, and says what to do about it."""
+
+from __future__ import annotations
+
+import shlex
+
+import click
+
+from model_check.cli.answers import DETAILS, saved_in_cache
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.schedule import write_schedule
+from model_check.oracle.foreign.determinism import NotDeterministic
+from model_check.present.text.commands import adapter_arguments
+from model_check.present.text.rows import as_line
+from model_check.present.text.summary import as_rows
+
+RUN_FILE = "nondeterminism.json"
+REMEDY = (
+    "fix seeds and clocks. If a set or map inside the library has a random order, sort what it "
+    'sends and stores: see "Remove nondeterminism" in docs/how-to/write-an-adapter.md'
+)
+
+
+def saved_nondeterminism(failed: AdapterFailed | None) -> tuple[tuple[str, str], ...]:
+    """Save the run of ``failed``, and return rows with a remedy and the command that replays it.
+    Return no rows for other failures than nondeterminism."""
+    if not isinstance(failed, NotDeterministic) or failed.inputs is None:
+        return ()
+    files = {DETAILS: f"{failed.reason}\n", RUN_FILE: write_schedule(failed.saved_run)}
+    try:
+        path = str(saved_in_cache(files) / RUN_FILE)
+    except OSError as error:
+        replay = f"not saved ({error.strerror}): set XDG_CACHE_HOME"
+    else:
+        arguments = adapter_arguments(failed.inputs.adapter)
+        replay = shlex.join(["raft-ref", "conform", "replay", path, *arguments])
+    return ("remedy", REMEDY), ("replay", replay)
+
+
+def show_nondeterminism(failed: AdapterFailed | None) -> None:
+    """Save and print nondeterminism that came after confirmed findings, which keep the verdict."""
+    if rows := saved_nondeterminism(failed):
+        click.echo(
+            "\n".join([as_line(f"the check ended early: {failed}"), *as_rows(rows)]), err=True
+        )

@@ -1,0 +1,159 @@
+"""Repeats the recorded steps of the self-test, and compares the replies.
+
+Each check changes one thing more than the check before it: the process, then a reset, then the
+other servers, then the way to a state. So the first that fails names the cause.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import chain
+from typing import Literal, TypeAlias
+
+from model_check.oracle.adapter.cluster import Adapter, Cluster, StepFailed
+from model_check.oracle.adapter.declarations import REPEAT
+from model_check.oracle.adapter.observed import ForeignEvent, ObservedState
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.replies import AdapterReply
+from model_check.oracle.foreign.determinism import (
+    NotDeterministic,
+    RunInputs,
+)
+from model_check.oracle.foreign.difference import difference
+from model_check.oracle.foreign.reader import StepReader, step_in
+from model_check.oracle.foreign.step import ForeignStep, without_fingerprint
+from model_check.oracle.self_test.old_cluster import try_old_start
+from model_check.oracle.self_test.recording import RecordedStep
+from raft_ref import (
+    NodeId,
+)
+
+AdapterCheck: TypeAlias = Literal["protocol", "determinism", "reset", "isolation", "fingerprint"]
+
+_NOT_DETERMINISTIC = (
+    "a new process does not do the same: fix seeds, clocks, and the order of sets and maps"
+)
+_NOT_RESET = "a reset leaves something behind: reset the disk and global variables, too"
+_NOT_ISOLATED = "a server depends on the others in the process: let them share no variable or file"
+_NOT_REPEATED = "repeat leads to another state than its events do one by one"
+_UNSTABLE = "the same events lead to another fingerprint: leave out addresses, times and statistics"
+_INCOMPLETE = "two different states have the same fingerprint: add what distinguishes them"
+
+
+class StepRepeater:
+    """Repeats recorded steps on a new process, and raises `AdapterFailed` at a difference."""
+
+    def __init__(
+        self,
+        adapter: Adapter,
+        cluster: Cluster,
+        initial: tuple[ObservedState, ...],
+        check_time: Callable[[], None],
+    ) -> None:
+        self._adapter, self._cluster, self._check_time = adapter, cluster, check_time
+        self._events: list[tuple[NodeId, ForeignEvent]] = []
+        """Those of the last run that was repeated, as far as it has come."""
+        self._initial = dict(enumerate(map(ForeignStep, initial), start=1))
+        self._unstable: AdapterFailed | None = None
+        """The first difference of fingerprints alone, which only the last check reports."""
+
+    def checks(self, runs: Sequence[Sequence[RecordedStep]]) -> Iterator[AdapterCheck]:
+        """The checks as they are passed."""
+        try:
+            yield from self._checks(self._adapter, runs)
+        except StepFailed as failed:
+            fault = failed.as_adapters_fault()
+            raise self._inputs.not_repeated(fault, is_certain=False) from None
+
+    @property
+    def _inputs(self) -> RunInputs:
+        return RunInputs(self._adapter, tuple(self._events))
+
+    def _checks(
+        self, adapter: Adapter, runs: Sequence[Sequence[RecordedStep]]
+    ) -> Iterator[AdapterCheck]:
+        initial = StepReader.of(adapter, self._cluster).initial
+        for node, state in enumerate(initial, start=1):
+            pair = self._initial[node], ForeignStep(state)
+            self._compare(*pair, _NOT_DETERMINISTIC, "At init", self._cluster.init)
+        for run in runs:
+            self._repeat(run, _NOT_DETERMINISTIC)
+            for node in self._initial:
+                self._cluster.perform(node, [], from_start=True)
+        yield "determinism"
+        try_old_start(adapter, self._cluster, [*chain(*runs)])
+        for run in runs:
+            for node in self._initial:
+                self._reset(node)
+            self._repeat(run, _NOT_RESET)
+        yield "reset"
+        for run in runs:
+            for node in self._initial:
+                self._reset(node)
+                self._repeat([step for step in run if step.node == node], _NOT_ISOLATED)
+        if REPEAT in self._cluster.init.provided:
+            for run in runs:
+                self._repeat_at_once({step.node: step for step in run}.values())
+        yield "isolation"
+        self._exchange_histories([*chain(*runs)])
+        yield "fingerprint"
+
+    def _reset(self, node: NodeId) -> None:
+        (reply,) = self._cluster.perform(node, [], from_start=True)
+        now = ForeignStep(step_in(reply, node, self._cluster).state)
+        self._compare(self._initial[node], now, _NOT_RESET, f"At S{node}", reply)
+
+    def _repeat(self, steps: Sequence[RecordedStep], fault: str) -> None:
+        self._events = []
+        for step in steps:
+            self._events.append((step.node, step.history[-1]))
+            (reply,) = self._cluster.perform(step.node, step.history[-1:], from_start=False)
+            now = step_in(reply, step.node, self._cluster)
+            self._compare(step.result, now, fault, step.when, reply)
+
+    def _repeat_at_once(self, last_steps: Iterable[RecordedStep]) -> None:
+        for step in last_steps:
+            self._events = [(step.node, event) for event in step.history]
+            reply = self._cluster.catch_up([step.node], {step.node: step.history})[step.node]
+            now = ForeignStep(step_in(reply, step.node, self._cluster).state)
+            self._compare(
+                ForeignStep(step.result.state), now, _NOT_REPEATED, f"At S{step.node}", reply
+            )
+
+    def _compare(
+        self, then: ForeignStep, now: ForeignStep, fault: str, where: str, reply: AdapterReply
+    ) -> None:
+        self._check_time()
+        if without_fingerprint(then) != without_fingerprint(now):
+            changed = difference(without_fingerprint(then), without_fingerprint(now))
+            size = f"in a cluster of {self._adapter.servers}"
+            failed = self._cluster.failed(f"{fault}. {where}, {size}: {changed}", reply)
+            if fault in (_NOT_DETERMINISTIC, _NOT_RESET):  # all inputs were the same
+                lines = failed.request, failed.reply, failed.stderr
+                raise NotDeterministic(failed.reason, *lines, inputs=self._inputs)
+            raise self._inputs.not_repeated(failed, is_certain=False)
+        if then != now and self._unstable is None:
+            self._unstable = self._cluster.failed(f"{_UNSTABLE}; {difference(then, now)}", reply)
+
+    def _exchange_histories(self, steps: Sequence[RecordedStep]) -> None:
+        """Take each step again after the shortest history that leads to the same fingerprint."""
+        if self._unstable is not None:
+            raise self._unstable
+        shortest: dict[tuple[NodeId, str], tuple[tuple[ForeignEvent, ...], ObservedState]] = {
+            (node, each.state.fingerprint): ((), each.state) for node, each in self._initial.items()
+        }
+        for step in sorted(steps, key=lambda each: len(each.history)):
+            state = step.result.state
+            _, other = shortest.setdefault((step.node, state.fingerprint), (step.history, state))
+            if other != state:
+                changed = difference(ForeignStep(other), ForeignStep(state))
+                raise AdapterFailed(f"{_INCOMPLETE}. At S{step.node}: {changed}")
+        for step in steps:
+            self._check_time()
+            history = (*shortest[step.node, step.before.fingerprint][0], step.history[-1])
+            if history != step.history:
+                self._events = [(step.node, event) for event in history]
+                *_, reply = self._cluster.perform(step.node, history, from_start=True)
+                if changed := difference(step.result, step_in(reply, step.node, self._cluster)):
+                    failed = self._cluster.failed(f"{_INCOMPLETE}. {step.when}: {changed}", reply)
+                    raise self._inputs.not_repeated(failed, is_certain=False)
