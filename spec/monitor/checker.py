@@ -14,12 +14,13 @@ from raft_ref.events import (
     ElectionTimeout,
     Send,
 )
-from raft_ref.messages import PreVote, PreVoteReply
+from raft_ref.messages import AppendEntriesReply, PreVote, PreVoteReply
 from raft_ref.node import restart
 from raft_ref.types import Leader, NodeState
 from spec.describe import DISCARDED
-from spec.extensions.disk.evidence import holds_base
+from spec.extensions.disk.evidence import Released, holds_base
 from spec.extensions.elections.contact import may_ignore_old_leader, rejoin
+from spec.extensions.pulling.messages import PullRequest
 from spec.extensions.snapshots.compaction import before_compaction
 from spec.extensions.snapshots.rules import (
     snapshot_truthful,
@@ -219,7 +220,7 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
     split = (
         _apart_from_compaction if before.log.base != after.log.base else split_at_reconfiguration
     )
-    if parts := split(step):
+    if parts := _apart_from_fetches(step) or split(step):
         for part in parts:
             yield from atomic_steps(part)
         return
@@ -244,6 +245,23 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
         elected = replace(elected, evidence=evidence)
     yield replace(step, after=elected, outputs=())
     yield from atomic_steps(replace(step, before=elected, event=ClientRequest("")))
+
+
+def _apart_from_fetches(step: ObservedStep) -> tuple[ObservedStep, ...]:
+    """The parts of a step that sends fetches which were due, and then enters a new term."""
+    if step.keeps_term:
+        return ()
+    before, replies = step.before, step.sent(AppendEntriesReply)
+    due = tuple(
+        Send(it)
+        for it in replies
+        if isinstance(it, PullRequest) and it.term == before.state.current_term
+    )
+    if not due:
+        return ()
+    left = step.released and Released(step.released.messages & {it.message for it in due})
+    first = ObservedStep(before, ClientRequest(""), before, due, left)
+    return first, replace(step, outputs=tuple(it for it in step.outputs if it not in due))
 
 
 def _apart_from_compaction(step: ObservedStep) -> tuple[ObservedStep, ...]:

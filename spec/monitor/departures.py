@@ -126,6 +126,7 @@ def _readable_by(rule: Rule) -> tuple[str, ...]:
         *(("vote",) if rule.group == "commit" else ()),
         *(("read.",) if rule.id == "READ-INDEX" else ()),
         *(("sent.read_is_confirmed_as_begun",) if rule.group == "read" else ()),
+        *(("candidacy",) if rule.id in ("CANDIDATE-NEW-TERM", "MEMBERS-CANDIDATE") else ()),
         *(("change",) if rule.group == "membership" else ()),
         *(("nonvoter.self",) if rule.group == "vote" else ()),
     )

@@ -20,7 +20,7 @@ from raft_ref.messages import (
 from raft_ref.types import Members, NodeState, PreCandidate
 from spec.extensions.membership.rules import is_direct_change
 from spec.extensions.snapshots.rules import snapshot_truthful
-from spec.monitor import read_quantities, redirect_quantities
+from spec.monitor import candidacy_quantities, read_quantities, redirect_quantities
 from spec.monitor.read_quantities import inherited_index, is_half
 from spec.observation.observed_step import BARE_ROLES, ObservedStep
 
@@ -386,6 +386,15 @@ QUANTITIES: Mapping[str, Quantity] = {
     **_of_claims("vote", "current_term", _received_votes),
     **_of_claims("sent", "outputs", _sent_votes),
     "sent.commit_message_term": Quantity("term", "outputs", _terms_of_claims, "commit_claims"),
+    "candidacy.is_intact": Quantity(
+        "truth", "current_term role log", candidacy_quantities.is_intact, evidence="candidacy"
+    ),
+    "candidacy.is_intact_or_lost": Quantity(
+        "truth",
+        "current_term role log",
+        candidacy_quantities.is_intact_or_lost,
+        evidence="candidacy",
+    ),
     "nonvoter.self": Quantity("truth", "log", _is_nonvoter, "configurations"),
     "nonvoter.candidate": Quantity("truth", "log", _candidate_is_nonvoter),
     "election.candidate_has_led": Quantity(

@@ -147,6 +147,10 @@ class Evidence:
         ExpiringVariable(False, elections.in_possible_contact)
     )
     """Whether a response to a fetch may have begun a contact, without a visible effect."""
+    candidacy: tuple[int, ...] | None = _variable(
+        ExpiringVariable(elections.NO_CANDIDACY, elections.candidacy)
+    )
+    """The last entry with which it has stood in this term. Only departures read it."""
 
     def only(self, names: frozenset[str]) -> Evidence:
         """The evidence with only these variables, the others as at first. Unknown messages are kept

@@ -141,7 +141,9 @@ def ack_confirmed(step: ObservedStep) -> Mismatch | None:
     confirmed = step.after.evidence.confirmed_index
     for reply in step.sent(AppendEntriesReply):
         if isinstance(reply, Fetch):
-            if untrue := untrue_fetch(reply, step.after.state.log):
+            # It may have been due before the step changed the log.
+            untrue = untrue_fetch(reply, step.after.state.log)
+            if untrue and untrue_fetch(reply, step.before.state.log):
                 return untrue
             continue
         if reply.success and reply.match_index > confirmed:

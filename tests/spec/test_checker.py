@@ -36,7 +36,7 @@ from spec.property_forms import Renaming, Step
 from spec.renaming import rename
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import RULES, RULES_BY_ID
-from tests.support.departing_steps import STEPS
+from tests.support.departing_steps import STEPS, pre_vote
 from tests.support.observed_steps import (
     BREACHES,
     CANDIDATE,
@@ -389,7 +389,7 @@ TOLERATED = {
         step(server(2, log=(A,)), append(term=2, prev=(1, 1)), server(2)),
     ),
     "pre-votes-spread-the-term": tuple(
-        step(server(2, 1, role), append(), server(2, 1, role)) for role in (CANDIDATE, LEADER)
+        step(server(2, 1, role), pre_vote(1), server(2, 1, role)) for role in (CANDIDATE, LEADER)
     ),
     "half-commits": tuple(
         observe(

@@ -21,6 +21,7 @@ from raft_ref import (
     ReadReady,
     TimeoutNow,
 )
+from spec.extensions.elections.evidence import LOST_CANDIDACY
 from spec.extensions.reads.begun import BegunRead
 from spec.extensions.reads.evidence import PendingRead, ReadEvidence
 from spec.observation.evidence import Evidence
@@ -34,6 +35,7 @@ from tests.support.observed_steps import (
     snapshot,
     step,
     success,
+    writing,
 )
 
 ASKING = PreCandidate(frozenset({1}))
@@ -62,6 +64,11 @@ def hand_over(term: int = 1, source: int = 1) -> TimeoutNow:
 
 def stays(state, event, *sent, **evidence):
     return step(state, event, state, *sent, evidence=Evidence(**evidence))
+
+
+def standing_again(candidacy):
+    evidence = Evidence(candidacy=candidacy)
+    return step(server(1, 1), HeartbeatTimeout(), server(1, 1, CANDIDATE), evidence=evidence)
 
 
 def after_joint(members: Members, term: int = 1):
@@ -245,6 +252,13 @@ STEPS = {
     "pre-votes-for-its-former-leader": [
         stays(server(), pre_vote(), answer(2, granted=True), in_contact=True, leaders=led)
         for led in (S2, S3)
+    ],
+    "resumes-its-candidacy": [
+        writing(standing_again(it), server(1, 1)) for it in (LOST_CANDIDACY, (1, 1))
+    ],
+    "resumes-its-candidacy-with-the-same-log": [
+        standing_again((0, 0)),
+        standing_again(LOST_CANDIDACY),
     ],
     "votes-after-a-snapshot": [
         step(

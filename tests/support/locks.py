@@ -25,9 +25,11 @@ LOCKED = [profile for profile in PROFILES.values() if profile.safety_departures]
 
 def can_apply(departure: Departure, scope: SearchScope) -> bool:
     """Whether a step within ``scope`` may use the departure: its rule binds the servers, and the
-    scope has the changes or the messages that its conditions are about."""
+    scope has the disks, the changes or the messages that its conditions are about."""
     needs = departure.keeps.needs
     lacks_changes = needs & {"configurations", "joint"} and not scope.configurations
+    if departure.rule.group == "disk" and not scope.asynchronous_disks:
+        return False
     lacks_replies = "read_commits" in needs and not scope.requests
     return matters(departure.rule, scope) and not (lacks_changes or lacks_replies)
 

@@ -29,6 +29,7 @@ _LATE_READ = "finishing a read by the term and voters of its start"
 _OLD_TERM = "replies that carry an old term"
 _OLD_VOTE = "keeping a vote into a new term"
 _LOSER = "a defeated candidate clearing its vote"
+_RESUMES = "standing again in the same term"
 _FORMER_LEADER = "voting at once for the former leader"
 _NON_MEMBERS = "refusing candidates that are no voters"
 _AFTER_SNAPSHOT = "voting right after a snapshot"
@@ -85,6 +86,8 @@ ALLOWED: Mapping[str, str] = {
     "refuses-strangers": _NON_MEMBERS,
     "removed-leader-stays": "leading after removal",
     "removed-leader-wakes-a-successor": _SUCCESSOR,
+    "resumes-its-candidacy": _RESUMES,
+    "resumes-its-candidacy-with-the-same-log": _RESUMES,
     "retries-without-pre-vote": "retrying an election without pre-vote",
     "rolls-back-a-joint-configuration": "rolling back a joint configuration",
     "sole-voter-commits-older-entries": "a sole voter committing old entries",

@@ -9,7 +9,7 @@ to decide which steps of a long run are shown.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple
+from typing import NamedTuple, assert_never
 
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.describe import (
@@ -162,6 +162,8 @@ def _pulling_noun(message: PullMessage) -> StepClause:
             noun = _NOUNS[InstallSnapshot]._replace(text="a request for a snapshot")
         case FetchSnapshotReply():
             noun = _NOUNS[InstallSnapshot]._replace(text="a fetched snapshot")
+        case _:
+            assert_never(message)
     return noun._replace(text=f"{noun.text} (term {message.term})")
 
 

@@ -18,7 +18,7 @@ from raft_ref.events import (
     TransferTimeout,
 )
 from raft_ref.messages import AppendEntries, Message, PreVoteReply, TimeoutNow
-from raft_ref.types import Follower, Leader, NodeId, NodeState, PreCandidate, Term
+from raft_ref.types import Candidate, Follower, Leader, NodeId, NodeState, PreCandidate, Term
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.records import monitor_record
 
@@ -91,6 +91,23 @@ def contact_expired(value: bool, step: ElectionStep) -> bool:
     if isinstance(step.received, AppendEntries):
         return value and step.received.term != step.after.current_term
     return value or isinstance(step.event, (ContactLost, ElectionTimeout))
+
+
+NO_CANDIDACY: tuple[int, ...] = ()
+LOST_CANDIDACY: tuple[int, ...] = (0,)
+
+
+def candidacy(value: tuple[int, ...], step: ElectionStep) -> tuple[int, ...]:
+    """The term and index of the last entry with which the server has stood, until it leads, or
+    another leader changes its log."""
+    role, last = step.after.role, (step.after.log.last_term, step.after.log.last_index)
+    if isinstance(role, Leader):
+        return NO_CANDIDACY
+    if value == NO_CANDIDACY:
+        return last if isinstance(role, Candidate) else value
+    request = step.received
+    has_leader = isinstance(request, AppendEntries) and request.term == step.after.current_term
+    return LOST_CANDIDACY if has_leader and last != value else value
 
 
 def silent_peers(value: frozenset[NodeId], step: ElectionStep) -> frozenset[NodeId]:

@@ -68,8 +68,8 @@ def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
         return False
     if evidence.begun_reads or (evidence.begun_reads is not None and belief.role == "leader"):
         return False  # routine steps do not record these
-    if evidence.reported_commit is not None:
-        return False  # nor this
+    if evidence.reported_commit is not None or evidence.candidacy:
+        return False  # nor these
     if (effective := evidence.effective_index) is not None:
         is_in_effect = log.configuration_index <= min(effective, evidence.last_applied)
         if not is_in_effect or effective > belief.commit_index:

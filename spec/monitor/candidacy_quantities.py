@@ -1,0 +1,20 @@
+"""The quantities about a server that stands again in its current term."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from spec.extensions.elections.evidence import LOST_CANDIDACY
+from spec.observation.observed_step import ObservedStep
+
+
+def is_intact(step: ObservedStep) -> Iterator[bool]:
+    """Whether it has stood in this term with the log that it has now, and has not led since."""
+    ends = {(it.state.log.last_term, it.state.log.last_index) for it in (step.before, step.after)}
+    yield step.keeps_term and ends == {step.before.evidence.candidacy}
+
+
+def is_intact_or_lost(step: ObservedStep) -> Iterator[bool]:
+    """Whether that holds, or another leader of the term has changed its log since."""
+    is_lost = step.keeps_term and step.before.evidence.candidacy == LOST_CANDIDACY
+    yield is_lost or all(is_intact(step))

@@ -1,0 +1,40 @@
+"""When a server may stand again in its term, by the evidence that a monitor collects."""
+
+import pytest
+
+from raft_ref import ElectionTimeout, HeartbeatTimeout, Restart
+from raft_ref.disk import AsyncDisk
+from spec.extensions.disk.evidence import with_disk
+from spec.monitor.checker import RuleChecker
+from spec.monitor.profiles import PROFILES
+from tests.spec.test_feature_rules import violations
+from tests.support.observed_steps import CANDIDATE, FOLLOWER, LEADER, A, C, append, server, vote
+
+CHECKER = RuleChecker(PROFILES["resumed-candidacy"], features=frozenset({"single_server_changes"}))
+BOTH = ["CANDIDATE-NEW-TERM", "MEMBERS-CANDIDATE"]
+
+
+def state(role, *log, flushed=2):
+    return with_disk(server(2, 1, role, log), AsyncDisk(server(2, 1, log=log[:flushed]).persistent))
+
+
+STANDING = server(log=(A,)), ElectionTimeout(), state(CANDIDATE, A)
+
+
+@pytest.mark.parametrize(
+    ("history", "log", "broken"),
+    [
+        ((*STANDING, append(term=2), state(FOLLOWER, A)), (A,), []),
+        ((*STANDING, append(A, C, term=2), state(FOLLOWER, A, C)), (A, C), BOTH[1:]),
+        (
+            (*STANDING, vote(2), state(LEADER, A), HeartbeatTimeout(), state(FOLLOWER, A)),
+            (A,),
+            BOTH,
+        ),
+        ((*STANDING[:2], state(CANDIDATE, A, flushed=0)), (), BOTH),
+    ],
+    ids=["with the same log", "with the winner's log", "after leading", "after losing an entry"],
+)
+def test_a_restart_as_candidate(history, log, broken):
+    found = violations((*history, Restart(), state(CANDIDATE, *log)), CHECKER)
+    assert [each.rule.id for each in found] == broken
