@@ -21,6 +21,7 @@ from model_check.findings.promises import OpenCall
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Baseline
 from model_check.kernel.actions import Action
+from model_check.kernel.node import ExternalFailure
 from model_check.raft.age import ClusterAge
 from model_check.raft.check import Setup
 from model_check.raft.custom_events import EventDeclaration
@@ -117,6 +118,10 @@ class Scale(NamedTuple):
     """The features to turn on."""
     off: frozenset[str]
     """The features to turn off."""
+
+
+class ServersUnusable(ExternalFailure):
+    """A failure that no cache has caused, and after which no run on the servers means anything."""
 
 
 class Servers(ABC, Generic[MessageT]):

@@ -25,7 +25,7 @@ from model_check.drive.bursts import Burst, units
 from model_check.drive.failures import HANG_COST
 from model_check.drive.move_removal import MoveRemoval, moves_before_healing
 from model_check.drive.run import Run
-from model_check.drive.servers import MessageT, Servers
+from model_check.drive.servers import MessageT, Servers, ServersUnusable
 from model_check.drive.settings_reduction import SettingsReduction
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import ExternalFailure
@@ -143,6 +143,8 @@ def _shortened_with_cache(
         start.servers = memoized
         shortener = _Shortener(start, deadline, trusts_fingerprints=True)
         shortest, is_minimal = shortener.result(order)
+    except ServersUnusable:
+        raise
     except ExternalFailure:  # a lasting failure recurs, and is reported, without the cache
         return None
     except KeyboardInterrupt as interrupt:

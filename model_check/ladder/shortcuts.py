@@ -15,14 +15,11 @@ from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import RungResult
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.determinism import (
+    FEW_PROCESSES,
     NotRepeated,
     shown_nondeterminism,
 )
 from model_check.oracle.foreign.finding import Finding
-
-COMPARED_PROCESSES = 3
-"""The processes that look for nondeterminism before a search is repeated. They are few, since an
-incomplete fingerprint pays for them in every search."""
 
 
 def repeats_whole_runs(rung: Rung) -> bool:
@@ -52,7 +49,7 @@ def with_shortcuts(search: Callable[..., RungResult[Finding]]) -> RungResult[Fin
         return search(shortcuts=True)
     except AdapterFailed as failed:
         first_failure = failed
-    if shown := shown_nondeterminism(first_failure, COMPARED_PROCESSES):
+    if shown := shown_nondeterminism(first_failure, FEW_PROCESSES):
         raise shown
     exact = search(shortcuts=False)
     if exact.findings or exact.incomplete or not exact.size:

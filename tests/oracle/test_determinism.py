@@ -6,13 +6,18 @@ import json
 import shlex
 import sys
 from concurrent.futures import Executor, Future
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from model_check.cli.main import run
 from model_check.drive.consequences.search import ConsequenceSearch
+from model_check.drive.run import Run
+from model_check.drive.shorten import shortened
+from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline
 from model_check.ladder import foreign_searches
 from model_check.ladder.costs import with_costs
@@ -27,10 +32,13 @@ from model_check.oracle.foreign.determinism import (
     diagnosed,
     first_difference,
 )
+from model_check.oracle.guided.adapter import AdapterServers, MemoizedServers
+from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.learn import exploration
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.play import campaign
 from model_check.oracle.play.plan import Plan
+from model_check.oracle.simulation.replay import replayed_moves
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
 from raft_ref import ElectionTimeout, Restart
@@ -123,7 +131,6 @@ def test_a_finding_that_the_same_search_has_confirmed_is_kept(monkeypatch):
         monkeypatch.setattr(foreign_searches, "confirmed", meet_nondeterminism)
         return confirmed(*arguments)
 
-    confirmed = foreign_searches.confirmed
     monkeypatch.setattr(foreign_searches, "confirmed", once)
     result = checked("toy bug=forgets-vote", [THREE, THREE])
     assert (result.stopped_by, len(result.results), len(result.findings)) == (
@@ -152,3 +159,26 @@ def test_a_single_search_keeps_its_confirmed_finding(module, monkeypatch):
     else:
         result = exploration.conform(setup, means=Means(engine="reference", workers=1))
     assert (result.verdict, type(result.nondeterminism)) == ("violates", NotDeterministic)
+
+
+def test_a_confirmation_and_a_simulation_have_the_inputs_of_their_runs():
+    setup = setup_of("careless mistake=random-term-at-five", Bounds(servers=5))
+    moves = b'[{"node": 5, "event": {"type": "election_timeout"}, "after": [0, 0, 0, 4]}]'
+    with closing(AdapterServers(setup)) as servers:
+        taken = Run(servers).resume()
+        with pytest.raises(NotRepeated) as simulated:
+            [*map(taken.take, replayed_moves(SimpleNamespace(moves=moves, surprise=0), taken))]
+    taken.violated = "ElectionSafety"
+    with pytest.raises(NotRepeated) as unconfirmed:
+        confirmed(setup, taken)
+    for failed in (simulated, unconfirmed):
+        assert "cluster of 5, step 1 (S5 times out) differs" in diagnosed(failed.value).reason
+
+
+def test_shortening_does_not_blame_its_cache(monkeypatch):
+    monkeypatch.setattr(MemoizedServers, "_catch_up", meet_nondeterminism)
+    actions = [Occur(2, Restart()), Occur(1, ElectionTimeout()), Occur(1, Restart())]
+    with closing(AdapterServers(setup_of("toy bug=forgets-vote", Bounds()))) as servers:
+        violating = Run.of(servers, actions, only="VoteOncePerTerm")
+        with pytest.raises(NotDeterministic):
+            shortened(violating, Deadline())

@@ -12,6 +12,7 @@ from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
+from model_check.drive.servers import ServersUnusable
 from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.cluster import Adapter, Cluster, StepFailed
 from model_check.oracle.adapter.observed import ForeignEvent
@@ -31,6 +32,9 @@ from raft_ref import NodeId
 
 PROCESSES = 8
 """The most processes that are compared. They miss a choice between two orders once in 128 times."""
+FEW_PROCESSES = 2
+"""Those that are compared before work is repeated without trust in fingerprints. An incomplete
+fingerprint pays for them in every search."""
 PASSES = 3
 """How often each process takes the run, with resets in between."""
 
@@ -71,7 +75,7 @@ class NotRepeated(AdapterFailed):
 
 
 @dataclass(eq=False)
-class NotDeterministic(AdapterFailed):
+class NotDeterministic(AdapterFailed, ServersUnusable):
     """The same inputs have had different results, so no search can go on."""
 
     inputs: RunInputs | None = None
@@ -120,6 +124,8 @@ def shown_nondeterminism(
     failed: AdapterFailed, processes: int = PROCESSES
 ) -> NotDeterministic | None:
     """Return the `first_difference` in the inputs of ``failed``, if it has any."""
+    if isinstance(failed, NotDeterministic):
+        return failed
     if isinstance(failed, NotRepeated) and failed.inputs is not None:
         with suppress(AdapterFailed):  # a further fault must not hide the first
             return first_difference(failed.inputs, processes)

@@ -32,8 +32,10 @@ from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.adapter.settings import ChosenSettings, free_settings, options_for
 from model_check.oracle.adapter.states import ReadProgress
 from model_check.oracle.foreign.determinism import (
+    FEW_PROCESSES,
     NotRepeated,
     RunInputs,
+    shown_nondeterminism,
 )
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.failures import failure_label, waste_of
@@ -356,8 +358,10 @@ class MemoizedServers(AdapterServers):
             if self._ahead.get(node) != (before, ()):
                 self._resetting(partial(self._catch_up, node, state))
             stepped = self._known[key] = super()._step(node, state, event)
-        except AdapterFailed:
+        except AdapterFailed as failed:
             self.is_misled = True
+            if shown := shown_nondeterminism(failed, FEW_PROCESSES):
+                raise shown from None
             raise
         if stepped.failure is None:
             self._ahead[node] = _fingerprint_after(stepped), ()
