@@ -41,9 +41,8 @@ def test_scripted_deliveries_match():
     assert result.progress.sent["raft.FetchDiverged"]
 
 
-@pytest.mark.usefixtures("all_recorded_runs")
 def test_the_known_runs_find_a_truncation_to_the_commit_index():
-    result = campaign(bug="truncates-to-commit")
+    result = campaign(bug="truncates-to-commit", style="batches")
     (finding,) = result.findings
     text = schedule_text(result.setup, finding.run)
     assert finding.label == "FOLLOWER-SPLICE-CONFLICT"

@@ -19,7 +19,6 @@ BUGS = {
     "commits-old-terms": "COMMIT-CURRENT-TERM",
     "takes-stale-replies": "FOLLOWER-CURRENT-TERM",
     "fetches-before-flush": "ACK-DURABLE",
-    "never-fetches-again": "Progress",
 }
 """Each with what it breaks first."""
 STYLES = {
@@ -70,7 +69,7 @@ class PullingRaft(AdapterServer):
         return news + self.end_polls()
 
     def request_timeout(self):
-        return [] if self.bug == "never-fetches-again" else self.fetch()
+        return self.fetch()
 
     def propose(self, command):
         if self.role != "leader":

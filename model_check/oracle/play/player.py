@@ -33,6 +33,7 @@ from model_check.oracle.foreign.recheck import Rechecked, recheck
 from model_check.oracle.foreign.step import can_occur
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.play.plan import PlannedRun
+from model_check.oracle.play.pulling import cause_divergence, has_pulled
 from model_check.oracle.play.recording import RecordingDriver
 from model_check.oracle.play.translation import Translation, may_wait
 from model_check.oracle.setup import ForeignSetup
@@ -299,6 +300,8 @@ def _follow(actions: Sequence[RaftAction], driver: RecordingDriver) -> None:
     guide_follower = GuideFollower(driver, driver.others, is_literal=guide.is_literal)
     for guide_step in guide.steps:
         guide_follower.take(guide_step)
+    if has_pulled(driver):
+        cause_divergence(driver)
 
 
 def _is_of_election_feature(action: RaftAction) -> bool:

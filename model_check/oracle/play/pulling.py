@@ -1,6 +1,7 @@
-"""Making a leader whose followers pull send what a leader of the core sends unasked.
+"""The further moves that a run of the core needs on a Raft that pulls.
 
-The follower must first learn of the leader, fetch, and perhaps truncate its log and fetch again.
+A leader of the core sends entries unasked. Here, the follower must first learn of the leader,
+fetch, and perhaps truncate its log and fetch again.
 """
 
 from __future__ import annotations
@@ -8,7 +9,15 @@ from __future__ import annotations
 from model_check.drive.goals import ELECTION_MESSAGES, content
 from model_check.oracle.play.recording import RecordingDriver
 from model_check.oracle.wire.messages import PULL_KINDS
-from raft_ref import AppendEntries, HeartbeatTimeout, InstallSnapshot, RequestTimeout, Term
+from raft_ref import (
+    AppendEntries,
+    ClientRequest,
+    HeartbeatTimeout,
+    InstallSnapshot,
+    RequestTimeout,
+    Restart,
+    Term,
+)
 from raft_ref.messages import LeaderRequest
 from spec.extensions.pulling.messages import FetchReply
 
@@ -41,6 +50,28 @@ def fetch_until_sent(driver: RecordingDriver, wanted: LeaderRequest, term: Term)
         if not is_over():
             driver.occur(node, timer)
             driver.exchange(leader, follower, since, is_over, ELECTION_MESSAGES)
+
+
+def cause_divergence(driver: RecordingDriver) -> None:
+    """Let the leader commit one entry, keep the next to itself, restart, and follow a successor.
+
+    It must then remove some of the entries beyond its commit index, and keep the rest. The known
+    runs seldom get there by themselves, since the core has no separate step of truncation.
+    """
+    leaders = filter(driver.leads, driver.run.nodes)
+    old = max(leaders, key=lambda node: driver.state(node).current_term, default=None)
+    if old is None or not (others := driver.others(old)):
+        return
+    driver.occur(old, ClientRequest("v1"))
+    driver.commit(old, others, driver.state(old).log.last_index)
+    driver.occur(old, ClientRequest("v2"))
+    driver.occur(old, Restart())
+    new, *voters = others
+    driver.start_election(new, voters, driver.state(old).current_term + 1)
+    driver.ask(new, voters)
+    if driver.leads(new):
+        driver.occur(new, ClientRequest("v3"))
+        driver.replicate(new, old, driver.state(new).log.last_index)
 
 
 def _brings(sent: object, wanted: LeaderRequest, term: Term) -> bool:

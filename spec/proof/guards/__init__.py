@@ -7,7 +7,8 @@ server without a vote never stands for election nor leads: the proof does not ne
 allow messages about an initial entry of term 0: in the proof, all logs begin empty. They allow
 every refusal to have term 0, which is more than the rules do, and so proves more.
 A guard equals its rule only while the members are fixed: all servers count the same majorities.
-Those of reads equal their rules only where no `ReadIndexReply` has arrived.
+Those of reads equal their rules only where no `ReadIndexReply` has arrived. No guard has
+the conditions of `spec.extensions.pulling`: in the proof, no server fetches.
 
 The rules on asynchronous disks and on membership changes have their guards in
 `spec.proof.extended.guards`. The others without a guard are never assumed: see `WITHOUT_GUARD`.

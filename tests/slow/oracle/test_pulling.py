@@ -6,7 +6,7 @@ from tests.oracle.test_pulling import campaign
 from tests.support.pulling_adapter import BUGS, STYLES
 
 
-@pytest.mark.parametrize("bug", [name for name in BUGS if BUGS[name] != "Progress"])
+@pytest.mark.parametrize("bug", BUGS)
 def test_the_known_runs_find_each_bug(bug):
     assert [finding.label for finding in campaign(bug=bug).findings] == [BUGS[bug]]
 
