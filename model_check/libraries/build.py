@@ -24,13 +24,13 @@ from model_check.libraries import go_runtime, source_code
 from model_check.libraries.build_errors import build_error, declared_version, is_in_adapter
 from model_check.libraries.cache import BuildCache, cache_directory
 from model_check.libraries.cargo import Cargo
-from model_check.libraries.catalogue import MANIFEST, Library, LibraryChoice, LibraryError
+from model_check.libraries.catalogue import MANIFEST, SHIPPED, Library, LibraryChoice, LibraryError
 from model_check.libraries.checkout import Checkout, Files, mirror, read_files
 from model_check.libraries.go import Go
 from model_check.libraries.maven import Maven
 from model_check.libraries.probes.braces import library_sources, with_probes
 from model_check.libraries.probes.table import RUNTIMES, ProbeTable
-from model_check.libraries.toolchain import CompileError, Instrumentation, Toolchain
+from model_check.libraries.toolchain import CompileError, Instrumentation, MissingSources, Toolchain
 from model_check.oracle.skeletons import skeleton_files
 
 TOOLCHAINS: Mapping[str, type[Toolchain]] = {"go": Go, "rust": Cargo, "java": Maven}
@@ -79,8 +79,8 @@ def adapter_variants(library: Library, version: str | None = None) -> list[Files
     A variant has the files at the top of the library's folder, and those in one ``api/VERSION/``.
     A folder such as ``0.10.0-alpha`` has only the files that differ from those in ``0.10``.
     Shared code is added: the protocol file, or for a library with its own threads, the code that
-    injects faults. So is ``patches/``, with replacements for dependencies. Other subfolders, such
-    as ``findings/``, are no part of a build.
+    injects faults; in Java, also the folder ``java/``. So is ``patches/``, with replacements for
+    dependencies. Other subfolders, such as ``findings/``, are no part of a build.
     """
     protocol_file = TOOLCHAINS[library.language].protocol_file
     common = {
@@ -95,6 +95,8 @@ def adapter_variants(library: Library, version: str | None = None) -> list[Files
         for name, code in skeleton_files(library.language).items():
             if name == protocol_file or name.lower().startswith("simulation"):
                 common[name] = code.encode()
+    if library.language == "java":
+        common = read_files(SHIPPED / "java") | common
     del common[MANIFEST]
     apis = sorted(
         library.directory.glob("api/[0-9]*/"),
@@ -193,7 +195,11 @@ def _with_sources(toolchain: Toolchain, files: Files, output: Path) -> Toolchain
     checkout, language, origin = toolchain.checkout, toolchain.choice.library.language, ""
     if language != "go" and toolchain.instrumentation != "none":
         if checkout is None:
-            origin = str(toolchain.download_release(files))
+            try:
+                origin = str(toolchain.download_release(files))
+            except MissingSources as missing:
+                toolchain.say(f"{missing}, so findings will not be located in the code")
+                return toolchain
             checkout = Checkout(read_files(Path(origin)), Path())
         table = ProbeTable(library_sources(checkout, language))
         if toolchain.instrumentation == "probes":

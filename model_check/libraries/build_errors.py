@@ -44,7 +44,15 @@ def build_error(failures: Sequence[CompileError], toolchain: Toolchain) -> Libra
     nearest = min(mismatches or broken or others or failures, key=lambda it: len(it.output))
     log.write_text(nearest.output, "utf-8")
     message = str(nearest)
-    if choice.source is not None and (mismatches or not others):
+    if choice.source is not None and broken and not mismatches and choice.library.generated:
+        package = toolchain.find_package(choice.library, Path(choice.source).resolve())
+        message = (
+            f"{choice} ({_version_of(package)}) does not compile by itself ({nearest.line}). Only "
+            "this module is compiled, against the other modules of release "
+            f"{' or '.join(choice.library.versions)}: correct the checkout, or apply its change to "
+            "such a release"
+        )
+    elif choice.source is not None and (mismatches or not others):
         package = toolchain.find_package(choice.library, Path(choice.source).resolve())
         message = (
             f"{choice} ({_version_of(package)}) has an API that raft-ref does not support: the "

@@ -55,6 +55,9 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """The name under which a series of releases, such as ``3.5``, was published instead."""
     marker: str = ""
     """A file of the package, by which it is found in a checkout that gives it another name."""
+    generated: str = ""
+    """For a module of a larger Java project: the folder of the classes that the project's own build
+    generates. A checkout gets these, and the other modules, from the tested release of its API."""
     versions: tuple[str, ...]
     """The tested releases, the default first."""
     needs: str = ""

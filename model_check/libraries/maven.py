@@ -8,6 +8,7 @@ or Gradle, and nothing is installed into the user's local repository.
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 from collections.abc import Mapping, Sequence
@@ -16,9 +17,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from zipfile import ZipFile
 
-from model_check.libraries.checkout import Files, mirror
-from model_check.libraries.probes.table import RUNTIMES
-from model_check.libraries.toolchain import OutputPatterns, Toolchain
+from model_check.libraries.catalogue import Library, LibraryError
+from model_check.libraries.checkout import Checkout, Files, mirror, read_files
+from model_check.libraries.probes.table import RUNTIMES, ProbeTable
+from model_check.libraries.toolchain import CompileError, MissingSources, OutputPatterns, Toolchain
 
 _PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
 """The Maven plugin that downloads jars into a directory."""
@@ -32,6 +34,8 @@ CLASS_ARCHIVE = "classes.jsa"
 """A build's archive of loaded classes, which fits only one JVM and one directory."""
 _JVM_OPTIONS = "jvm.options"
 """An adapter's file with arguments for ``java``."""
+_RELEASE = "release.txt"
+"""The file of an earlier API that names the release whose dependencies a checkout gets."""
 _WARM_UP = "warm-up.jsonl"
 """An adapter's file with requests that load most of its classes."""
 
@@ -63,6 +67,19 @@ class Maven(Toolchain):
     def root_of(cls, package: Path, source: Path) -> Path:
         """Return the module's directory: no other part of the checkout is compiled."""
         return package
+
+    @classmethod
+    def find_package(cls, library: Library, source: Path) -> Path:
+        """Return the module's directory, or ``source`` if that is an unpacked jar of sources."""
+        return source if _is_unpacked(library, source) else super().find_package(library, source)
+
+    @classmethod
+    def read_checkout(cls, library: Library, source: Path) -> Checkout:
+        """Return the module's files, in Maven's standard layout."""
+        if not _is_unpacked(library, source):
+            return super().read_checkout(library, source)
+        files = read_files(source)
+        return Checkout({f"{SOURCES}/{name}": text for name, text in files.items()}, Path())
 
     @classmethod
     def find_tool(cls, name: str) -> str:
@@ -102,12 +119,13 @@ class Maven(Toolchain):
         for name in (_JVM_OPTIONS, _WARM_UP):
             (output / name).write_bytes(files.get(name, b""))
         sources = [Path(name) for name in files if name.endswith(".java")]
-        settings = [
-            f"-Dlibrary.version={self.choice.version or library.versions[0]}",
-            f"-DoutputDirectory={output / 'jars'}",
-        ]
+        of_api = files.get(_RELEASE, b"").decode().strip() or library.versions[0]
+        version, jars = self.choice.version or of_api, output / "jars"
+        self._fetch(
+            "copy-dependencies", f"-Dlibrary.version={version}", f"-DoutputDirectory={jars}"
+        )
+        released = jars / f"{library.package.partition(':')[2]}-{version}.jar"
         if self.checkout is not None:
-            settings.append(f"-DexcludeArtifactIds={library.package.partition(':')[2]}")
             sources += (
                 source
                 for source in (module / SOURCES).rglob("*.java")
@@ -115,16 +133,28 @@ class Maven(Toolchain):
             )
             if (module / _RESOURCES).is_dir():
                 shutil.copytree(module / _RESOURCES, classes)
-        self._fetch("copy-dependencies", *settings)
+            if library.generated and not (module / SOURCES / library.generated).is_dir():
+                _copy_generated(released, library.generated, classes)
+            released.unlink(missing_ok=True)
+        elif self.instrumentation == "coverage":
+            _unpack_for_coverage(released, classes).write(output)
         options = ["--release", "17", "-encoding", "UTF-8", "-proc:none", "-nowarn"]
         options.append("-J-XX:TieredStopAtLevel=1")  # javac ends before optimising it pays off
         options.append("-XDstringConcat=inline")  # otherwise, each start generates code for it
-        paths = os.pathsep.join(str(output / jar) for jar in ("jars/*", JACOCO_AGENT))
+        paths = os.pathsep.join(str(output / jar) for jar in ("classes", "jars/*", JACOCO_AGENT))
         self.run("javac", *options, "-cp", paths, "-d", classes, *sources)
         with ZipFile(output / self.program, "w") as jar:  # the JVM archives no loose classes
             for path in sorted(classes.rglob("*")):
                 jar.write(path, path.relative_to(classes))
         shutil.rmtree(classes)
+        if library.generated and self.choice.source:
+            self.say(f"only {library.name} is from the checkout; other modules are from {version}")
+
+    def failure(self, tool: str, output: str) -> LibraryError:
+        """Return the error for a failed tool. A release need not have a jar of sources."""
+        if re.search(r"(Could not find artifact|Failure to find) \S+:jar:sources:", output):
+            return MissingSources(f"{tool} finds no sources of {self.choice}")
+        return super().failure(tool, output)
 
     def download_release(self, files: Files) -> Path:
         """Unpack the release's jar of sources as a module, and return its directory."""
@@ -154,6 +184,35 @@ class Maven(Toolchain):
 
     def _fetch(self, goal: str, *settings: str) -> None:
         self.run("mvn", "--batch-mode", "--update-snapshots", f"{_PLUGIN}:{goal}", *settings)
+
+
+def _is_unpacked(library: Library, source: Path) -> bool:
+    return (source / library.marker.removeprefix(f"{SOURCES}/")).is_file()
+
+
+def _copy_generated(released: Path, folder: str, classes: Path) -> None:
+    """Add a release's generated classes to a directory that has the checkout's resources.
+
+    Raises:
+        LibraryError: if the checkout has changed a schema from which they are generated.
+    """
+    with ZipFile(released) as jar:
+        for schema in classes.rglob("*.json"):
+            name = schema.relative_to(classes).as_posix()
+            if name not in jar.namelist() or jar.read(name).split() != schema.read_bytes().split():
+                raise CompileError(
+                    f"the checkout's schema {name} is not that of {released.stem}: generate its "
+                    f"classes with the project's own build, and copy them to {SOURCES}/{folder}"
+                )
+        jar.extractall(classes, [name for name in jar.namelist() if name.startswith(folder)])
+
+
+def _unpack_for_coverage(released: Path, classes: Path) -> ProbeTable:
+    """Add the classes of a release without sources to a build, and return its files' names."""
+    with ZipFile(released) as jar:
+        names = [name for name in jar.namelist() if name.endswith(".class")]
+        jar.extractall(classes, names)
+    return ProbeTable({f"{SOURCES}/{re.split('[$.]', name)[0]}.java": "" for name in names})
 
 
 def _archive_classes(java: Sequence[str], archive: Path) -> None:

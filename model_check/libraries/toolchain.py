@@ -42,6 +42,10 @@ class CompileError(LibraryError):
         """The first error in the output."""
 
 
+class MissingSources(LibraryError):
+    """The registry has no sources of a release. It may still have the compiled library."""
+
+
 @dataclass(frozen=True, kw_only=True)
 class OutputPatterns:
     """Regular expressions for lines that the tools of a language print."""

@@ -28,11 +28,11 @@ EDITED = b"edited in the fork"
 
 
 def fork_of(name: str) -> dict[str, bytes]:
-    """The source of the default release, with another name and one edited message."""
+    """The source of a release, with another name and one edited message."""
     library = choose(name).library
-    package, version = library.package, library.versions[0]
-    settings = (LIBRARIES / library.directory.name / "fork.toml").read_text("utf-8")
-    message = tomllib.loads(settings)["message"].encode()
+    settings = tomllib.loads((LIBRARIES / library.directory.name / "fork.toml").read_text("utf-8"))
+    package, version = library.package, settings.get("version", library.versions[0])
+    message = settings["message"].encode()
     require_tools(name)
     old, new = {
         "go": (f'(?<=[ "]){package}', "example.test/fork"),  # not in protobuf's descriptors
@@ -64,7 +64,8 @@ def lint(name: str) -> None:
                 tools.run("go", "get", f"{release.package}@v{release.version}")
                 tools.run("go", "vet", ".")
             elif library.language == "java":
-                tools.run("mvn", f"{PLUGIN}:copy-dependencies", "-DoutputDirectory=jars")
+                version = f"-Dlibrary.version={library.versions[api]}"
+                tools.run("mvn", f"{PLUGIN}:copy-dependencies", version, "-DoutputDirectory=jars")
                 sources = (each for each in files if each.endswith(".java"))
                 tools.run("javac", "-Xlint:all", "-Werror", "-cp", "jars/*", *sources)
             else:

@@ -108,7 +108,7 @@ class FindingLocator:
     def _table(self) -> ProbeTable:
         table = probe_table_of(self.library, self.setup.adapter.command)
         if table is None or not table.probes:
-            raise LibraryError("the library does not compile with raft-ref's probes")
+            raise LibraryError("the library has no sources that compile with raft-ref's probes")
         return table
 
     @cached_property

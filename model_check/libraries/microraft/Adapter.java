@@ -72,7 +72,7 @@ final class Adapter implements Protocol.Server {
   @Override
   public void handle(Protocol.Event event, Protocol.Outputs out) {
     this.out = out;
-    out.broken.addAll(Promise.brokenBy(() -> TaskFailures.rethrowAfter(() -> step(event))));
+    out.broken.addAll(Guarantee.brokenBy(() -> TaskFailures.rethrowAfter(() -> step(event))));
   }
 
   private void step(Protocol.Event event) {
@@ -304,7 +304,7 @@ final class Adapter implements Protocol.Server {
 
   @Override
   public String fingerprint() {
-    return fingerprint.with(queries.fingerprint(), futures.fingerprint(), store.isDirty(),
+    return fingerprint.of(node, queries.fingerprint(), futures.fingerprint(), store.isDirty(),
         transport.unreachable);
   }
 }

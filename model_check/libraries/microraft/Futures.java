@@ -91,7 +91,7 @@ final class Futures {
   /** Returns one open call, if there is any. A burst has thousands, and one shows a stall. */
   List<Protocol.OpenCall> openCalls() {
     if (open.isEmpty()) return List.of();
-    return List.of(new Protocol.OpenCall(Promise.FUTURES_END.declaration.name(), open.firstKey()));
+    return List.of(new Protocol.OpenCall(Promise.FUTURES_END.key(), open.firstKey()));
   }
 
   void checkAllEnded() {

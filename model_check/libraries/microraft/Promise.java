@@ -1,14 +1,9 @@
-import java.util.EnumMap;
-import java.util.List;
-import java.util.Locale;
-import java.util.Map;
-
 /**
  * The guarantees of MicroRaft's Javadoc that go beyond the rules of Raft. The adapter checks them,
  * and reports the first breach of each in a step to the checker raft-ref. Baselines store the
  * names.
  */
-enum Promise {
+enum Promise implements Guarantee {
   FUTURES_END("progress", "RaftNode, the returned futures",
       "Every future completes, at the latest when its node terminates."),
   RESULTS("safety", "Ordered; RaftNode.replicate, query and changeMembership",
@@ -68,33 +63,18 @@ enum Promise {
   VALIDATION("RaftConfigBuilder; RaftNodeBuilder; RaftNode.handle",
       "Valid settings are kept, and invalid settings and messages are refused.");
 
-  private static final Map<Promise, Protocol.BrokenPromise> BREACHES = new EnumMap<>(Promise.class);
-
-  final Protocol.Promise declaration;
+  private final Protocol.Promise declaration;
 
   Promise(String source, String text) {
     this("minor", source, text);
   }
 
   Promise(String harm, String source, String text) {
-    String key = name().toLowerCase(Locale.ROOT).replace('_', '-');
-    declaration = new Protocol.Promise(key, text, source, harm);
+    declaration = new Protocol.Promise(key(), text, source, harm);
   }
 
-  /** Runs a step, and returns its breaches. */
-  static List<Protocol.BrokenPromise> brokenBy(Runnable step) {
-    BREACHES.clear();
-    step.run();
-    return List.copyOf(BREACHES.values());
-  }
-
-  /** Records a breach unless the condition holds. The details are a format with %s. */
-  void check(boolean holds, String details, Object... values) {
-    if (holds || BREACHES.containsKey(this)) return;
-    BREACHES.put(this, new Protocol.BrokenPromise(declaration.name(), details.formatted(values)));
-  }
-
-  void checkEqual(String what, Object actual, Object expected) {
-    check(expected.equals(actual), "%s is %s, not %s", what, actual, expected);
+  @Override
+  public Protocol.Promise declaration() {
+    return declaration;
   }
 }

@@ -5,14 +5,13 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.BiFunction;
 
 /**
  * The options of the adapter, the program through which the checker raft-ref drives MicroRaft one
  * event at a time. From them follow each server's RaftConfig, and the capabilities that the adapter
  * declares. Settings are the options that raft-ref draws for each run; library.toml has the others.
  */
-final class Settings {
+final class Settings extends Options {
   private static final RaftConfig DEFAULTS = RaftConfig.DEFAULT_RAFT_CONFIG;
   /** A limit of pending entries that leaves room in the log for any short run. */
   private static final int AMPLE_PENDING = 500;
@@ -22,17 +21,12 @@ final class Settings {
   final boolean membership, slowDisk, assertions;
   final int snapshotChunks;
   private final boolean transfer, snapshots, reads;
-  private final Protocol.Cluster cluster;
-  private final List<Protocol.Setting> declared = new ArrayList<>();
   private final Map<Integer, RaftConfig> configs = new TreeMap<>();
-  /** The given options that have not been read yet. Any that remain are unknown. */
-  private final Map<String, String> unread;
 
   Settings(Protocol.Cluster cluster) {
-    this.cluster = cluster;
+    super(cluster);
     nodes = cluster.nodes();
     for (int id : cluster.voters()) voters.add(new Endpoint(id));
-    unread = new TreeMap<>(cluster.options());
     transfer = flag("transfer", true);
     snapshots = flag("snapshots", true);
     membership = flag("membership", true);
@@ -44,8 +38,7 @@ final class Settings {
     snapshotChunks = common(setting("snapshot_chunks", 2).draw(1, 2, 2, 3)
         .about("the number of chunks in a snapshot"), Settings::parseNumber);
     readConfigs(flag("wide_limits", false));
-    unread.remove("settings");
-    if (!unread.isEmpty()) throw refusal("unknown options: " + String.join(", ", unread.keySet()));
+    refuseUnread();
   }
 
   /** Builds each server's RaftConfig. Only thousands of commands reach wide limits. */
@@ -105,7 +98,7 @@ final class Settings {
     adapter.simulationSpeed = 18_000; // half the real speed: its many findings need the rest
     adapter.settings.addAll(declared);
     for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
-    for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);
+    for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration());
     Collections.addAll(adapter.features, "noop", "pre_vote", "sticky", "check_quorum");
     Collections.addAll(
         adapter.reports, "applied", "redirect", "contact_lost", "in_contact", "quorum_check");
@@ -120,49 +113,7 @@ final class Settings {
     }
   }
 
-  private static void declare(Protocol.Description adapter, String feature, String... reports) {
-    adapter.features.add(feature);
-    Collections.addAll(adapter.reports, reports);
-  }
-
   RaftConfig config(int id) {
     return configs.get(id);
-  }
-
-  private Protocol.Setting setting(String option, Object defaultValue) {
-    var setting = new Protocol.Setting(option, defaultValue);
-    declared.add(setting);
-    unread.remove(option);
-    return setting;
-  }
-
-  /** Returns the value of a setting in which the servers cannot differ. */
-  private <T> T common(Protocol.Setting setting, BiFunction<String, String, T> parse) {
-    var values = nodes.stream().map(id -> cluster.value(setting, id)).distinct().toList();
-    if (values.size() == 1) return parse.apply(setting.option, values.get(0));
-    throw refusal("option " + setting.option + " must be the same at all servers");
-  }
-
-  private int number(Protocol.Setting setting, int id) {
-    return parseNumber(setting.option, cluster.value(setting, id));
-  }
-
-  private boolean flag(String name, boolean otherwise) {
-    String value = unread.remove(name);
-    return value == null ? otherwise : parseFlag(name, value);
-  }
-
-  private static boolean parseFlag(String name, String value) {
-    if (value.equals("true") || value.equals("false")) return value.equals("true");
-    throw refusal("option " + name + " must be true or false, not " + value);
-  }
-
-  private static int parseNumber(String name, String value) {
-    if (value.matches("[1-9][0-9]{0,5}")) return Integer.parseInt(value);
-    throw refusal("option " + name + " must be a number from 1 to 999999, not " + value);
-  }
-
-  private static Protocol.Failure refusal(String text) {
-    return new Protocol.Failure(Protocol.Failure.NOT_SUPPORTED, text);
   }
 }

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Lists and reads the fields of objects by reflection. Codec serializes MicroRaft's messages with
- * it, and Fingerprint hashes a node's state, so both cover fields that a fork of the library adds.
+ * Lists and reads the fields of objects by reflection. An adapter that encodes messages or hashes
+ * a state in this way also covers the fields that a fork of its library adds.
  */
 final class Fields {
   private static final Map<Class<?>, Field[]> BY_CLASS = new HashMap<>();

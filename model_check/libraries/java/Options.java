@@ -1,0 +1,69 @@
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.BiFunction;
+
+/**
+ * Reads and validates an adapter's options. Settings are the options that the checker raft-ref
+ * draws for each run. A subclass declares those of its library.
+ */
+abstract class Options {
+  final Protocol.Cluster cluster;
+  final List<Protocol.Setting> declared = new ArrayList<>();
+  /** The given options that have not been read yet. Any that remain are unknown. */
+  private final Map<String, String> unread;
+
+  Options(Protocol.Cluster cluster) {
+    this.cluster = cluster;
+    unread = new TreeMap<>(cluster.options());
+  }
+
+  void refuseUnread() {
+    unread.remove("settings");
+    if (!unread.isEmpty()) throw refusal("unknown options: " + String.join(", ", unread.keySet()));
+  }
+
+  static void declare(Protocol.Description adapter, String feature, String... reports) {
+    adapter.features.add(feature);
+    Collections.addAll(adapter.reports, reports);
+  }
+
+  Protocol.Setting setting(String option, Object defaultValue) {
+    var setting = new Protocol.Setting(option, defaultValue);
+    declared.add(setting);
+    unread.remove(option);
+    return setting;
+  }
+
+  /** Returns the value of a setting in which the servers cannot differ. */
+  <T> T common(Protocol.Setting setting, BiFunction<String, String, T> parse) {
+    var values = cluster.nodes().stream().map(id -> cluster.value(setting, id)).distinct().toList();
+    if (values.size() == 1) return parse.apply(setting.option, values.get(0));
+    throw refusal("option " + setting.option + " must be the same at all servers");
+  }
+
+  int number(Protocol.Setting setting, int id) {
+    return parseNumber(setting.option, cluster.value(setting, id));
+  }
+
+  boolean flag(String name, boolean otherwise) {
+    String value = unread.remove(name);
+    return value == null ? otherwise : parseFlag(name, value);
+  }
+
+  static boolean parseFlag(String name, String value) {
+    if (value.equals("true") || value.equals("false")) return value.equals("true");
+    throw refusal("option " + name + " must be true or false, not " + value);
+  }
+
+  static int parseNumber(String name, String value) {
+    if (value.matches("[1-9][0-9]{0,6}")) return Integer.parseInt(value);
+    throw refusal("option " + name + " must be a number from 1 to 9999999, not " + value);
+  }
+
+  static Protocol.Failure refusal(String text) {
+    return new Protocol.Failure(Protocol.Failure.NOT_SUPPORTED, text);
+  }
+}

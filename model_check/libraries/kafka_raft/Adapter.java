@@ -1,0 +1,162 @@
+import java.io.IOException;
+import java.util.List;
+import org.apache.kafka.raft.QuorumState;
+
+/**
+ * The adapter for Kafka's KRaft: the program through which the checker raft-ref drives the library
+ * and compares it with the rules of Raft. An instance is one server: its disk, and the process
+ * that currently runs on it.
+ *
+ * <p>raft-ref sends one event at a time, such as a timeout, a message or a restart, and gets back
+ * the server's outputs and its new state. {@code Protocol}, which the build adds, implements this
+ * exchange. Kafka's epochs are terms, and the record at offset n has the index n + 1.
+ */
+final class Adapter implements Protocol.Server {
+  public static void main(String[] arguments) throws IOException {
+    Internals.fixIterationOrder();
+    Protocol.serve(cluster -> {
+      var settings = new Settings(cluster);
+      var adapter = new Protocol.Description(
+          "kafka-raft", (id, snapshot) -> new Adapter(new Host(id, settings, snapshot)));
+      settings.declare(adapter);
+      return adapter;
+    });
+  }
+
+  private final Host host;
+  private Driver driver;
+  private Timers timers;
+  private Appends appends;
+  private Admin admin;
+  private StepChecks checks;
+
+  private Adapter(Host host) {
+    this.host = host;
+    start();
+  }
+
+  private void start() {
+    driver = new Driver(host);
+    timers = new Timers(driver);
+    appends = new Appends(driver, timers);
+    admin = new Admin(driver);
+    checks = new StepChecks(driver);
+  }
+
+  @Override
+  public void handle(Protocol.Event event, Protocol.Outputs out) {
+    host.out = out;
+    out.broken.addAll(Guarantee.brokenBy(() -> step(event)));
+  }
+
+  private void step(Protocol.Event event) {
+    if ((event.like == null ? event : event.like).type.equals("restart")) {
+      restart(event);
+    } else if (event.type.equals("persist")) {
+      host.log.sync();
+    } else if (driver.client.isRunning()) {
+      host.log.finishFlush();
+      dispatch(event);
+    }
+    if (!host.settings.slowDisk) host.log.finishFlush();
+    if (!driver.hasPolled() || !driver.client.isRunning()) return;
+    admin.afterStep();
+    checks.afterStep();
+    timers.afterStep();
+  }
+
+  private void restart(Protocol.Event event) {
+    if (OwnEvent.close.name().equals(event.name)) {
+      timers.endShutdown();
+      driver.close();
+    }
+    host.hasSecondListener ^= OwnEvent.changeListeners.name().equals(event.name);
+    host.log.recover();
+    start();
+    driver.run();
+    host.out.restored = null; // a restart implies it
+  }
+
+  private void dispatch(Protocol.Event event) {
+    switch (event.type) {
+      case "deliver" -> deliver(event.from, Packet.decode(event.payload));
+      case "custom" -> cause(OwnEvent.valueOf(event.name), (int) event.argument, event.like);
+      case "propose" -> appends.append(event.command);
+      case "change" -> admin.change(event.members);
+      case "compact" -> driver.machine.takeSnapshot(event.index, true);
+      case "apply_turn" -> driver.machine.runNext();
+      case "election_timeout" -> timers.electionTimeout();
+      case "heartbeat_timeout" -> timers.heartbeatTimeout();
+      case "quorum_check" -> timers.quorumCheck();
+      case "request_timeout" -> timers.requestTimeout(!appends.isWaiting());
+      default -> throw new Protocol.Failure(
+          Protocol.Failure.NOT_SUPPORTED, "no request " + event.type);
+    }
+    driver.runIfWoken();
+  }
+
+  private void deliver(int from, Packet packet) {
+    checks.aroundDelivery(packet, () -> {
+      driver.network.deliver(from, packet);
+      driver.runIfWoken();
+    });
+    timers.afterDelivery(from, packet);
+  }
+
+  private void cause(OwnEvent event, int argument, Protocol.Event like) {
+    switch (event) {
+      case start -> driver.run();
+      case prepareAppend -> appends.prepare(like.command);
+      case appendAndLinger -> appends.linger(like.command);
+      case finishAppends -> appends.finish();
+      case resign -> driver.resign();
+      case shutdown -> driver.shutdown();
+      case register -> driver.replaceSecondListener();
+      case createSnapshot -> driver.machine.takeSnapshot(Long.MAX_VALUE, false);
+      case upgradeKRaftVersion -> admin.upgrade();
+      case voterPeriodEnds -> timers.voterPeriodEnds();
+      case disconnect -> driver.network.disconnect();
+      case describeQuorum -> {
+        if (argument == 1) timers.observerSessionsEnd();
+        admin.describeQuorum();
+      }
+      case fetchFromNewDisk -> new InvalidCalls(driver).fetchFromNewDisk(argument);
+      case invalidCalls -> new InvalidCalls(driver).makeAll();
+      case close, changeListeners -> throw new Protocol.Failure(
+          Protocol.Failure.MALFORMED, event + " must be like restart");
+    }
+  }
+
+  @Override
+  public Protocol.State state() {
+    QuorumState quorum = driver.quorum;
+    String role = quorum.isLeader() ? "leader" : quorum.isCandidate() ? "candidate"
+        : quorum.isProspective() ? "pre_candidate" : "follower";
+    var stored = host.view(driver.role().election(), host.log.entries());
+    var state = new Protocol.State(stored, role, host.log.committed());
+    if (host.settings.membership) state.members = host.members(driver.voters().voterIds());
+    if (host.settings.slowDisk) state.disk = host.disk();
+    state.shutDown = !driver.client.isRunning();
+    state.backlog = state.shutDown ? 0 : driver.machine.backlog();
+    if (driver.isStopping()) state.due = List.of(OwnEvent.close.listed());
+    else listWork(state);
+    return state;
+  }
+
+  private void listWork(Protocol.State state) {
+    // Nobody sends to an observer, so no other event may ever start its thread.
+    if (!driver.hasPolled() && driver.quorum.isObserver()) {
+      state.due = List.of(OwnEvent.start.listed());
+    }
+    if (appends.isWaiting()) state.due = List.of(OwnEvent.finishAppends.listed());
+    if (driver.mayUpdateVoters()) state.offered = List.of(OwnEvent.voterPeriodEnds.listed());
+    state.openCalls = checks.isLostObserver()
+        ? List.of(new Protocol.OpenCall(Promise.OBSERVES.key(), "Fetch")) : admin.openCalls();
+  }
+
+  @Override
+  public String fingerprint() {
+    return new Fingerprint().of(host, driver, driver.role(), timers, appends, admin, checks,
+        Internals.listenerContext(driver.client, driver.machine));
+  }
+}

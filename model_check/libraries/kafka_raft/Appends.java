@@ -1,0 +1,65 @@
+import java.util.List;
+import org.apache.kafka.raft.errors.NotLeaderException;
+
+/** The application's writes. Each is prepared, is scheduled, and lingers until it is appended. */
+final class Appends {
+  /** The library refuses a write while ten batches wait. */
+  private static final int MOST_WAITING = 4;
+
+  private final Driver driver;
+  private final Timers timers;
+  /** The epoch and index of the last accepted write. */
+  private int epoch;
+  private long index;
+
+  Appends(Driver driver, Timers timers) {
+    this.driver = driver;
+    this.timers = timers;
+  }
+
+  void append(String command) {
+    submit(command);
+    finish();
+  }
+
+  void prepare(String command) {
+    if (!submit(command)) return;
+    driver.runIfWoken();
+    Promise.APPENDS.check(driver.host.log.end() < index, "a prepared record is in the log");
+    if (index - driver.host.log.end() >= MOST_WAITING) finish();
+  }
+
+  void linger(String command) {
+    if (submit(command)) driver.client.schedulePreparedAppend();
+  }
+
+  /** Schedules the waiting writes, and lets their linger time pass. */
+  void finish() {
+    if (!isWaiting()) return;
+    driver.client.schedulePreparedAppend();
+    driver.runIfWoken();
+    if (isWaiting()) timers.lingerEnds();
+    Promise.APPENDS.check(!isWaiting(), "a scheduled record outlasts its linger time");
+    index = epoch = 0;
+  }
+
+  boolean isWaiting() {
+    return driver.quorum.isLeader() && driver.quorum.epoch() == epoch
+        && driver.host.log.end() < index;
+  }
+
+  private boolean submit(String command) {
+    driver.runIfWoken();
+    var answers = driver.host.out.answers;
+    try {
+      int current = driver.client.leaderAndEpoch().epoch();
+      index = driver.client.prepareAppend(current, List.of(command)) + 1;
+      epoch = current;
+      answers.add(new Protocol.Answer(command, "accepted", index, (long) epoch));
+      return true;
+    } catch (NotLeaderException refusal) {
+      answers.add(new Protocol.Answer(command, "refused", null, null));
+      return false;
+    }
+  }
+}

@@ -1,0 +1,165 @@
+import java.util.List;
+import java.util.OptionalInt;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import org.apache.kafka.common.metrics.Metrics;
+import org.apache.kafka.common.protocol.ApiMessage;
+import org.apache.kafka.raft.EpochState;
+import org.apache.kafka.raft.KafkaRaftClient;
+import org.apache.kafka.raft.QuorumConfig;
+import org.apache.kafka.raft.QuorumState;
+import org.apache.kafka.raft.RequestManager;
+import org.apache.kafka.raft.VoterSet;
+import org.apache.kafka.raft.internals.KRaftControlRecordStateMachine;
+import org.apache.kafka.raft.internals.StringSerde;
+
+/**
+ * One process with a KafkaRaftClient. Like KafkaRaftClientDriver, it only calls poll in a loop, and
+ * an exception from there is fatal. Where Kafka's thread would sleep, the step ends.
+ */
+final class Driver {
+  static final int SHUTDOWN_TIMEOUT_MS = 5000;
+  /** A client with an expired timer and nothing to do never sleeps. These polls end its step. */
+  private static final int IDLE_POLLS = 3;
+
+  final Host host;
+  final transient QuorumConfig config;
+  final transient StoppedClock clock = new StoppedClock();
+  final transient Metrics metrics = new Metrics(clock);
+  final transient Buffers buffers = new Buffers();
+  final transient Api.Inbox inbox = new Api.Inbox();
+  final transient KafkaRaftClient<String> client;
+  final transient QuorumState quorum;
+  final RequestManager requests;
+  final Network network;
+  final Machine machine;
+  private final KRaftControlRecordStateMachine controlRecords;
+  private Machine secondListener;
+  private CompletableFuture<Void> shutdown;
+  private boolean hasPolled;
+
+  /** Chooses the shortest election timeout, and the bootstrap servers in turn. */
+  private static final class Choices extends Random {
+    private static final long serialVersionUID = 1;
+    private final int servers;
+    private int turn;
+
+    Choices(int servers, int first) {
+      this.servers = servers;
+      turn = first - 1;
+    }
+
+    @Override
+    public int nextInt(int bound) {
+      return bound == servers ? turn = (turn + 1) % servers : 0;
+    }
+  }
+
+  Driver(Host host) {
+    this.host = host;
+    Settings settings = host.settings;
+    config = settings.config(host.id);
+    network = new Network(this);
+    client = Internals.newClient(OptionalInt.of(host.id), Addresses.directory(host.id),
+        new StringSerde(), network, inbox, host.log, buffers, clock, clock,
+        StoppedClock.FETCH_WAIT_MS, true, Addresses.CLUSTER, settings.bootstrapServers,
+        Addresses.endpoints(host.id, host.hasSecondListener), Addresses.VERSIONS, Api.LOG_CONTEXT,
+        new Choices(settings.cluster.nodes().size(), host.id), config);
+    machine = new Machine(this, true);
+    client.register(machine);
+    client.initialize(settings.staticVoters, host, metrics, ignored -> {});
+    quorum = Internals.quorum(client);
+    requests = Internals.requests(client);
+    controlRecords = Internals.controlRecords(client);
+  }
+
+  /** Polls until the thread would sleep. */
+  void run() {
+    hasPolled = true;
+    network.beginRun();
+    for (int idle = 0; idle < IDLE_POLLS && client.isRunning();) {
+      client.poll();
+      network.sendAll();
+      if (!host.settings.slowListener) machine.runAll();
+      if (secondListener != null) secondListener.runAll();
+      if (inbox.hasWoken() || inbox.hasWork()) idle = 0;
+      else if (inbox.timeoutMs() > 0) return;
+      else idle++;
+    }
+  }
+
+  /** Polls only if the thread would, so that a missing wakeup shows. */
+  void runIfWoken() {
+    if (inbox.hasWork()) run();
+  }
+
+  /** Hands the client a request of a tool, and returns the response, which may come later. */
+  CompletableFuture<ApiMessage> call(ApiMessage request) {
+    var response = network.handle(new Packet(true, 0, request));
+    run();
+    return response;
+  }
+
+  void resign() {
+    runIfWoken();
+    if (!quorum.isLeader()) return;
+    client.resign(quorum.epoch());
+    runIfWoken();
+    Promise.RESIGNS.check(!quorum.isLeader(), "it still leads after resign");
+  }
+
+  void shutdown() {
+    if (isStopping()) return;
+    boolean handsOver = quorum.isLeader() && quorum.isVoter() && !quorum.isOnlyVoter();
+    shutdown = client.shutdown(SHUTDOWN_TIMEOUT_MS).toCompletableFuture();
+    runIfWoken();
+    Promise.RESIGNS.check(!handsOver || quorum.isResigned(), "it does not resign on shutdown");
+  }
+
+  void close() {
+    Promise.SHUTS_DOWN.check(shutdown == null || shutdown.isDone(), "its timeout does not end it");
+    client.close();
+    host.log.finishFlush();
+    Promise.SHUTS_DOWN.check(host.log.isFlushed(), "close leaves unflushed records");
+  }
+
+  void replaceSecondListener() {
+    Machine former = secondListener;
+    if (former != null) client.unregister(former);
+    client.register(secondListener = new Machine(this, false));
+    runIfWoken();
+    if (former != null) former.expectNoMoreCalls();
+  }
+
+  List<Machine> listeners() {
+    return secondListener == null ? List.of(machine) : List.of(machine, secondListener);
+  }
+
+  /** Returns whether a follower has a reason to ask the leader for a change of the voters. */
+  boolean mayUpdateVoters() {
+    if (!quorum.isFollower()) return false;
+    if (quorum.isObserver()) return config.autoJoin();
+    return voters().voterNodeNeedsUpdate(quorum.localVoterNodeOrThrow());
+  }
+
+  boolean hasPolled() {
+    return hasPolled;
+  }
+
+  boolean isStopping() {
+    return shutdown != null;
+  }
+
+  EpochState role() {
+    return Internals.role(quorum);
+  }
+
+  VoterSet voters() {
+    return controlRecords.lastVoterSet();
+  }
+
+  /** Returns the time until the server gives up its leader or its election; 0 at a leader. */
+  long electionTimerMs() {
+    return Internals.electionTimerMs(role());
+  }
+}

@@ -1,0 +1,290 @@
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.errors.OffsetOutOfRangeException;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.record.internal.RecordBatch;
+import org.apache.kafka.common.record.internal.Records;
+import org.apache.kafka.raft.Isolation;
+import org.apache.kafka.raft.LogAppendInfo;
+import org.apache.kafka.raft.LogFetchInfo;
+import org.apache.kafka.raft.LogOffsetMetadata;
+import org.apache.kafka.raft.RaftLog;
+import org.apache.kafka.server.common.OffsetAndEpoch;
+import org.apache.kafka.snapshot.RawSnapshotReader;
+import org.apache.kafka.snapshot.RawSnapshotWriter;
+
+/**
+ * A log with snapshots in memory, in place of KafkaRaftLog's files. The comparison of logs and the
+ * choice of where to truncate are the library's default methods. A crash loses unflushed records.
+ */
+final class MemoryLog implements RaftLog {
+  /** A batch with the offsets from start to before end. */
+  private record StoredBatch(long start, long end, int epoch, byte[] bytes) {}
+
+  int openWriters;
+  private final boolean withMembers;
+  private final List<StoredBatch> batches = new ArrayList<>();
+  private final TreeMap<OffsetAndEpoch, MemorySnapshot> snapshots = new TreeMap<>();
+  /** The records as raft-ref sees them. States share the list, so a change replaces it. */
+  private transient List<Protocol.Entry> entries = List.of();
+  private OffsetAndEpoch base = new OffsetAndEpoch(0, 0);
+  private long highWatermark;
+  private long flushed;
+  private boolean isFlushing;
+
+  MemoryLog(boolean withMembers) {
+    this.withMembers = withMembers;
+  }
+
+  OffsetAndEpoch base() {
+    return base;
+  }
+
+  long end() {
+    return base.offset() + entries.size();
+  }
+
+  /** Returns the commit index. The client itself forgets it whenever it leads or resigns. */
+  long committed() {
+    return Math.max(highWatermark, snapshots.isEmpty() ? 0 : snapshots.lastKey().offset());
+  }
+
+  List<Protocol.Entry> entries() {
+    return entries;
+  }
+
+  List<Protocol.Entry> flushedEntries() {
+    return entries.subList(0, (int) (flushed - base.offset()));
+  }
+
+  /** Returns the entry with this index, or null if the log does not have it. */
+  Protocol.Entry entry(long index) {
+    boolean isHeld = index > base.offset() && index <= end();
+    return isHeld ? entries.get((int) (index - base.offset() - 1)) : null;
+  }
+
+  /** Returns the end of the last batch that ends at or before the offset, or else the base. */
+  OffsetAndEpoch batchEndUpTo(long offset) {
+    return endOfLast(batch -> batch.end <= offset);
+  }
+
+  private OffsetAndEpoch endOfLast(Predicate<StoredBatch> fits) {
+    for (int i = batches.size() - 1; i >= 0; i--) {
+      StoredBatch batch = batches.get(i);
+      if (fits.test(batch)) return new OffsetAndEpoch(batch.end, batch.epoch);
+    }
+    return base;
+  }
+
+  @Override
+  public LogAppendInfo appendAsLeader(Records records, int epoch) {
+    return appendAsFollower(records, epoch);
+  }
+
+  @Override
+  public LogAppendInfo appendAsFollower(Records records, int epoch) {
+    if (records.sizeInBytes() == 0) throw new IllegalArgumentException("an append of no records");
+    finishFlush();
+    long first = end();
+    entries = new ArrayList<>(entries);
+    for (RecordBatch batch : records.batches()) {
+      if (batch.partitionLeaderEpoch() > epoch) break;
+      if (batch.baseOffset() != end()) throw new IllegalStateException("an append not at the end");
+      var bytes = ByteBuffer.allocate(batch.sizeInBytes());
+      batch.writeTo(bytes);
+      batches.add(
+          new StoredBatch(end(), batch.nextOffset(), batch.partitionLeaderEpoch(), bytes.array()));
+      entries.addAll(Entries.of(batch, withMembers));
+    }
+    return new LogAppendInfo(first, end() - 1);
+  }
+
+  @Override
+  public LogFetchInfo read(long offset, Isolation isolation, int maxBytes) {
+    if (offset < base.offset() || offset > end()) {
+      throw new OffsetOutOfRangeException("a read outside the log, at offset " + offset);
+    }
+    long limit = isolation == Isolation.COMMITTED ? highWatermark : end();
+    int first = batches.size();
+    while (first > 0 && batches.get(first - 1).end > offset) first--;
+    var bytes = new ByteArrayOutputStream();
+    for (StoredBatch batch : batches.subList(first, batches.size())) {
+      boolean isFull = bytes.size() > 0 && bytes.size() + batch.bytes.length > maxBytes;
+      if (isFull || batch.end > limit) break;
+      bytes.writeBytes(batch.bytes);
+    }
+    return new LogFetchInfo(MemoryRecords.readableRecords(ByteBuffer.wrap(bytes.toByteArray())),
+        new LogOffsetMetadata(first < batches.size() ? batches.get(first).start : offset));
+  }
+
+  @Override
+  public void truncateTo(long offset) {
+    if (offset < highWatermark) {
+      throw new IllegalArgumentException("a truncation below the high watermark");
+    }
+    batches.removeIf(batch -> batch.end > offset);
+    entries = entries.subList(0, (int) (batchEndUpTo(offset).offset() - base.offset()));
+    flushed = Math.min(flushed, end());
+  }
+
+  @Override
+  public OffsetAndEpoch endOffsetForEpoch(int epoch) {
+    return endOfLast(batch -> batch.epoch <= epoch);
+  }
+
+  @Override
+  public int lastFetchedEpoch() {
+    return batchEndUpTo(end()).epoch();
+  }
+
+  @Override
+  public long startOffset() {
+    return base.offset();
+  }
+
+  @Override
+  public LogOffsetMetadata endOffset() {
+    return new LogOffsetMetadata(end());
+  }
+
+  @Override
+  public LogOffsetMetadata highWatermark() {
+    return new LogOffsetMetadata(highWatermark);
+  }
+
+  @Override
+  public void updateHighWatermark(LogOffsetMetadata mark) {
+    highWatermark = Math.max(base.offset(), mark.offset());
+  }
+
+  @Override
+  public void initializeLeaderEpoch(int epoch) {}
+
+  @Override
+  public TopicPartition topicPartition() {
+    return Addresses.PARTITION;
+  }
+
+  @Override
+  public Uuid topicId() {
+    return Uuid.METADATA_TOPIC_ID;
+  }
+
+  /**
+   * Begins a flush. It blocks Kafka's thread, so {@link #finishFlush} precedes that thread's next
+   * effect. A crash before then loses records that a leader may already have sent.
+   */
+  @Override
+  public void flush(boolean forceActiveSegment) {
+    isFlushing = true;
+  }
+
+  void finishFlush() {
+    if (isFlushing) sync();
+  }
+
+  /** Makes all records durable, as the operating system may do at any time. */
+  void sync() {
+    flushed = end();
+    isFlushing = false;
+  }
+
+  boolean isFlushed() {
+    return flushed == end();
+  }
+
+  /** Opens the log after a crash. */
+  void recover() {
+    highWatermark = base.offset();
+    openWriters = 0;
+    isFlushing = false;
+    truncateTo(flushed);
+    truncateToLatestSnapshot();
+  }
+
+  void add(MemorySnapshot snapshot) {
+    snapshots.put(snapshot.snapshotId(), snapshot);
+  }
+
+  List<Integer> votersIn(OffsetAndEpoch id) {
+    MemorySnapshot snapshot = snapshots.get(id);
+    return snapshot == null ? List.of() : snapshot.voters();
+  }
+
+  @Override
+  public Optional<RawSnapshotWriter> createNewSnapshot(OffsetAndEpoch id) {
+    if (id.offset() < base.offset()) return Optional.empty();
+    if (id.offset() > highWatermark || !id.equals(batchEndUpTo(id.offset()))) {
+      throw new IllegalArgumentException("a snapshot that ends with no committed batch");
+    }
+    return createNewSnapshotUnchecked(id);
+  }
+
+  @Override
+  public Optional<RawSnapshotWriter> createNewSnapshotUnchecked(OffsetAndEpoch id) {
+    if (snapshots.containsKey(id)) return Optional.empty();
+    openWriters++;
+    return Optional.of(new MemorySnapshot(id, this));
+  }
+
+  @Override
+  public boolean truncateToLatestSnapshot() {
+    var end = batchEndUpTo(end());
+    if (latestSnapshotId().orElse(end).compareTo(end) <= 0) return false;
+    batches.clear();
+    startAt(snapshots.lastKey(), List.of());
+    highWatermark = flushed = base.offset();
+    return true;
+  }
+
+  @Override
+  public boolean deleteBeforeSnapshot(OffsetAndEpoch id) {
+    if (!snapshots.containsKey(id) || id.offset() <= base.offset()) return false;
+    batches.removeIf(batch -> batch.end <= id.offset());
+    startAt(id, entries.subList((int) (id.offset() - base.offset()), entries.size()));
+    flushed = Math.max(flushed, id.offset());
+    return true;
+  }
+
+  private void startAt(OffsetAndEpoch snapshot, List<Protocol.Entry> rest) {
+    base = snapshot;
+    entries = rest;
+    snapshots.headMap(snapshot).clear();
+  }
+
+  /** Deletes nothing: the event compact stands for the end of the retention. */
+  @Override
+  public boolean maybeClean() {
+    return false;
+  }
+
+  @Override
+  public Optional<RawSnapshotReader> readSnapshot(OffsetAndEpoch id) {
+    return Optional.ofNullable(snapshots.get(id));
+  }
+
+  @Override
+  public Optional<RawSnapshotReader> latestSnapshot() {
+    return latestSnapshotId().flatMap(this::readSnapshot);
+  }
+
+  @Override
+  public Optional<OffsetAndEpoch> latestSnapshotId() {
+    return snapshots.isEmpty() ? Optional.empty() : Optional.of(snapshots.lastKey());
+  }
+
+  @Override
+  public Optional<OffsetAndEpoch> earliestSnapshotId() {
+    return snapshots.isEmpty() ? Optional.empty() : Optional.of(snapshots.firstKey());
+  }
+
+  @Override
+  public void onSnapshotFrozen(OffsetAndEpoch id) {}
+}

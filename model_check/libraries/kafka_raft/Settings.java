@@ -1,0 +1,98 @@
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.apache.kafka.common.config.AbstractConfig;
+import org.apache.kafka.common.config.ConfigException;
+import org.apache.kafka.raft.QuorumConfig;
+import org.apache.kafka.raft.VoterSet;
+
+/**
+ * The options of the adapter. From them follow each server's QuorumConfig, and the capabilities
+ * that the adapter declares to the checker raft-ref. library.toml has those that are not drawn.
+ */
+final class Settings extends Options {
+  private static final int MEBIBYTE = 1 << 20;
+
+  final boolean isDynamic, membership, snapshots, slowDisk, slowListener;
+  final VoterSet initialVoters;
+  final Map<Integer, InetSocketAddress> staticVoters = new TreeMap<>();
+  final List<InetSocketAddress> bootstrapServers = new ArrayList<>();
+  private final Map<Integer, QuorumConfig> configs = new TreeMap<>();
+
+  Settings(Protocol.Cluster cluster) {
+    super(cluster);
+    isDynamic = common(setting("kraft_version", 1).name("kraft.version").draw(0, 1, 1)
+        .about("0 has static voters, and 1 has bootstrap servers"), Settings::parseVersion);
+    membership = flag("membership", true) && isDynamic;
+    snapshots = flag("snapshots", true);
+    slowDisk = common(setting("slow_disk", false).draw(true, false, false)
+        .about("a server may crash during a flush"), Options::parseFlag);
+    slowListener = common(setting("slow_listener", false).draw(true, false, false)
+        .about("the state machine lags behind its notifications"), Options::parseFlag);
+    if (!membership && cluster.voters().size() < cluster.nodes().size()) {
+      throw refusal("observers need the options kraft_version=1 and membership=true");
+    }
+    initialVoters = Addresses.voterSet(cluster.voters());
+    for (int id : cluster.nodes()) {
+      if (isDynamic) bootstrapServers.add(Addresses.of(id));
+      else staticVoters.put(id, Addresses.of(id));
+    }
+    readConfigs();
+    refuseUnread();
+  }
+
+  private void readConfigs() {
+    var settings = List.of(
+        property("append_linger_ms", 25).draw(0, 25, 25),
+        property("fetch_max_bytes", MEBIBYTE).fixed(MEBIBYTE, 1, 150).draw(1, 1, 150, MEBIBYTE),
+        property("fetch_snapshot_max_bytes", MEBIBYTE).fixed(MEBIBYTE, 300, 300)
+            .draw(150, 300, MEBIBYTE),
+        property("auto_join_enable", false).draw(true, false, false));
+    for (int id : cluster.nodes()) {
+      var values = new HashMap<String, String>();
+      for (var setting : settings) values.put(nameOf(setting.option), cluster.value(setting, id));
+      try {
+        var parsed = new AbstractConfig(QuorumConfig.CONFIG_DEF, values, false);
+        configs.put(id, new QuorumConfig(parsed));
+      } catch (ConfigException invalid) {
+        throw refusal(invalid.getMessage());
+      }
+    }
+  }
+
+  private Protocol.Setting property(String option, Object defaultValue) {
+    return setting(option, defaultValue).name(nameOf(option)).perServer();
+  }
+
+  private static String nameOf(String option) {
+    return "controller.quorum." + option.replace('_', '.');
+  }
+
+  private static boolean parseVersion(String name, String value) {
+    if (value.equals("0") || value.equals("1")) return value.equals("1");
+    throw refusal("option " + name + " must be 0 or 1, not " + value);
+  }
+
+  QuorumConfig config(int id) {
+    return configs.get(id);
+  }
+
+  void declare(Protocol.Description adapter) {
+    adapter.simulationSpeed = 8000;
+    adapter.settings.addAll(declared);
+    adapter.harmlessKinds.addAll(Messages.HARMLESS);
+    for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
+    for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration());
+    Collections.addAll(adapter.features, "noop", "pre_vote", "check_quorum");
+    Collections.addAll(adapter.reports,
+        "applied", "answers", "quorum_check", "request_timeout", "initial_snapshot");
+    if (slowDisk) adapter.reports.add("disk");
+    if (slowListener) adapter.reports.add("apply_turn");
+    if (snapshots) declare(adapter, "snapshots", "compact");
+    if (membership) declare(adapter, "single_server_changes", "change", "members");
+  }
+}
