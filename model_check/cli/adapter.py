@@ -30,7 +30,7 @@ from model_check.raft.bounds import Bounds
 from spec import formats
 
 _PAGES = (
-    *("protocol", "snapshots_and_reads", "membership"),
+    *("protocol", "snapshots_and_reads", "membership", "pulling"),
     *("settings", "events_and_promises", "simulation"),
 )
 

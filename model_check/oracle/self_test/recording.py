@@ -82,6 +82,9 @@ class RunRecorder:
                 if name == "lease_expired":  # the next quorum check may need new answers
                     yield from self._cause(node, "heartbeat_timeout")
                 yield from self._settle()
+                if name == "read":  # a follower's read has messages of its own
+                    yield from self._cause(node % len(self._states) + 1, name)
+                    yield from self._settle()
             for each in self._states:
                 yield from self._cause(each, "contact_lost")
                 yield from self._cause(each, "restart")
