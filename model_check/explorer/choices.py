@@ -65,6 +65,7 @@ LABELS = {
     "read": "Client read {}",
     "lease-expired": "Lease of round {} expires",
     "apply": "Apply the next item",
+    "request-timeout": "Request timeout",
 }
 _TOO_EARLY = "By the assumption about clocks, the lease of a round that it received expires first."
 _NO_STEP = {

@@ -148,6 +148,7 @@ class RaftMachine(RuleBasedStateMachine):
     def heartbeat(self, server: NodeId) -> None:
         """The heartbeat timer of a server fires."""
         self.cluster.occur(server, HeartbeatTimeout())
+        self.cluster.occur(server, RequestTimeout())  # the other timer that resends
 
     @rule(server=servers)
     def request(self, server: NodeId) -> None:
@@ -241,12 +242,6 @@ class RaftMachine(RuleBasedStateMachine):
     def apply(self, server: NodeId) -> None:
         """The thread of a server that applies takes its next item."""
         self.cluster.occur(server, ApplyTurn())
-
-    @precondition(_takes(RequestTimeout))
-    @rule(server=servers)
-    def request_timeout(self, server: NodeId) -> None:
-        """The outstanding requests of a server time out."""
-        self.cluster.occur(server, RequestTimeout())
 
     @precondition(_takes(*map(type, TIMERS.values())))
     @rule(timer=st.sampled_from([*TIMERS]), absent=groups)
