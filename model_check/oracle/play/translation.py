@@ -63,6 +63,7 @@ from raft_ref import (
     Message,
     NodeId,
     PreVote,
+    PreVoteReply,
     ReadIndex,
     ReadIndexReply,
     ReadRequest,
@@ -159,9 +160,9 @@ class Translation:
         if isinstance(event, ReadRequest) and not self._driver.leads(node):
             self._unknown_until(never, lambda each, sent: sent > start and not understood(each))
         if isinstance(event, ElectionTimeout):
+            self._until_votes_requested(node, start)
             states = before, self._driver.state(node)
             self._terms.note_timeout(node, *(it.current_term - self._first_term for it in states))
-            self._until_votes_requested(node, start)
         if isinstance(event, ClientRequest) and not self._driver.leads(node):
             self._unknown_until(never, lambda _, sent: sent == start + 1)
 
@@ -296,12 +297,15 @@ class Translation:
                 for message in self._driver.sent_since(start)
             )
 
+        def is_caused(message: ForeignMessage, sent: int) -> bool:
+            return sent > start and candidate in (message.source, message.destination)
+
+        # Refusals come last: one that names a leader or a later term may end the attempt.
         self._unknown_until(
-            has_requested,
-            lambda message, sent: (
-                sent > start and candidate in (message.source, message.destination)
-            ),
+            has_requested, lambda it, sent: is_caused(it, sent) and not _refuses_pre_vote(it)
         )
+        if any(map(_refuses_pre_vote, self._driver.sent_since(start))):
+            self._unknown_until(has_requested, is_caused)
 
     def _unknown_until(
         self, is_done: Callable[[], bool], is_wanted: Callable[[ForeignMessage, int], bool]
@@ -342,6 +346,11 @@ class Translation:
 def may_wait(state: ObservedState) -> bool:
     """Whether the writes of a server can be left until one of its messages is wanted."""
     return all(each.kind in SCRIPTED_KINDS for each in state.waiting)
+
+
+def _refuses_pre_vote(message: ForeignMessage) -> bool:
+    reply = understood(message)
+    return isinstance(reply, PreVoteReply) and not reply.vote_granted
 
 
 def _has_same_effect(found: tuple[ForeignMessage, Similarity] | None) -> bool:
