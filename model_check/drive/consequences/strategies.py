@@ -35,6 +35,7 @@ from raft_ref import (
     Members,
     NodeId,
     ReadRequest,
+    RequestTimeout,
     Restart,
     Term,
     TransferRequest,
@@ -342,9 +343,10 @@ class Strategies(Generic[MessageT]):
             driver.exchange(leader, follower, start, without=undelivered)
 
     def _fire_timer(self) -> None:
-        self._cause_event(
-            self._draw_server(), self._chance.choice((*KINDS["timer"], *KINDS["timeout"]))
-        )
+        kinds = [*KINDS["timer"], *KINDS["timeout"]]
+        if RequestTimeout not in self._run.servers.events:  # few servers have it
+            kinds.remove(RequestTimeout)
+        self._cause_event(self._draw_server(), self._chance.choice(kinds))
 
     # --- triggering the bug again --------------------------------------------------------------
 

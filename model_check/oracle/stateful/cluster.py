@@ -27,6 +27,7 @@ from raft_ref import (
     Members,
     NodeId,
     NodeState,
+    RequestTimeout,
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
@@ -162,7 +163,7 @@ class CheckedCluster:
     def replicate(
         self, leader: NodeId, requests: int, absent: Collection[NodeId], hops: int | None = None
     ) -> None:
-        """``leader`` gets some requests, and sends a round of heartbeats."""
+        """``leader`` gets some requests, and sends a round of heartbeats. Servers fetch again."""
         for _ in range(requests):
             self.request(leader)
         since = self.now
@@ -171,6 +172,9 @@ class CheckedCluster:
             each.origin >= since for each in self.run.pending[-1:]
         ):  # it relies on what it has sent before
             since = 0
+        for server in self.servers:
+            if server not in absent:
+                self.occur(server, RequestTimeout())
         self.exchange({*absent} - {leader}, since=since, hops=hops)
 
     def settle(self) -> None:
