@@ -7,6 +7,7 @@ import pytest
 
 from model_check.drive.goals import GoalDriver
 from model_check.drive.guided.search import GuidedSearch
+from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run, RunMove
 from model_check.drive.stabilize import Stabilized, retrying, stabilize, take_moves
@@ -132,3 +133,10 @@ def test_explorations_and_liveness_checks_time_out_requests():
             node = ForeignNode(learner, Bounds(heartbeats=heartbeats))
             assert (RequestTimeout() in node.events(1, node.initial(1))) == heartbeats
         assert RequestTimeout() in timed_events(TimedAdapter(learner), Assumptions(servers=3))
+
+
+def test_a_removed_leader_that_the_operator_stops_answers_no_fetch(start, monkeypatch):
+    monkeypatch.setattr(RunningCluster, "is_removed", lambda _, leader: leader == 1)
+    healing = heal(with_lost_entry(start("", "polls")))
+    assert (healing.run.violated, healing.undecided) == (None, None)
+    assert RunningCluster(healing.run).leader() == 2

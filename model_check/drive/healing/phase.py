@@ -34,6 +34,7 @@ from model_check.drive.healing.goals import NO_LEADER, Goals, workloads
 from model_check.drive.healing.limits import RecoveryLimits
 from model_check.drive.healing.timers import PhaseTimers, Timeout
 from model_check.drive.healing.unmet import GoalMissed, UnmetGoal
+from model_check.drive.polling import poll_in
 from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import MessageT, Servers
 from model_check.drive.stabilize import Stabilized, stabilize
@@ -406,6 +407,9 @@ class _Healer(Generic[MessageT]):
         time. Some correct servers poll each other without end, and timers must still get their
         turn."""
         run, sent_message = self._run, move.sent_message
+        if sent_message and poll_in(sent_message) and self._timers.is_stopped(move.node):
+            self._lose([sent_message])  # its answer would be a further heartbeat
+            return
         # Few exchanges are as long, and hashes take time.
         if sent_message is not None and len(run.moves) - start > 8 * len(run.states):
             states = met[sent_message.message]

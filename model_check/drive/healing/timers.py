@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Hashable, Iterator
+from itertools import filterfalse
 from typing import Generic, TypeAlias
 
 from model_check.drive.healing.contacts import LeaderContacts
@@ -81,7 +82,7 @@ class PhaseTimers(Generic[MessageT]):
         if RequestTimeout not in servers.events or (only_silent and not goals.leaders()):
             return
         spared = self._contacts.certain.union(goals.leaders()) if only_silent else set()
-        for node in sorted(goals.up - spared):
+        for node in filterfalse(self.is_stopped, sorted(goals.up - spared)):
             yield node, RequestTimeout()
             kinds = (kind for kind in servers.custom_events.values() if not kind.listed_only)
             plain = [(kind, None) for kind in kinds if kind.argument is None]
@@ -105,12 +106,17 @@ class PhaseTimers(Generic[MessageT]):
     def heartbeats(self) -> Iterator[Timeout]:
         """Yield a heartbeat for each leader that the operator has not stopped."""
         for leader in self._goals.leaders():
+            if self.is_stopped(leader):
+                continue
             if self._goals.is_removed(leader):
-                key = leader, self._run.states[leader - 1].current_term
-                if self._last_heartbeats[key] == LAST_HEARTBEATS:
-                    continue
-                self._last_heartbeats[key] += 1
+                self._last_heartbeats[leader, self._goals.term(leader)] += 1
             yield leader, HeartbeatTimeout()
+
+    def is_stopped(self, node: NodeId) -> bool:
+        """Whether ``node`` is a removed leader that has sent its last heartbeats."""
+        goals = self._goals
+        is_over = self._last_heartbeats[node, goals.term(node)] == LAST_HEARTBEATS
+        return is_over and node in goals.leaders() and goals.is_removed(node)
 
     def repeated(self) -> Iterator[Timeout]:
         """Yield several election timeouts in a row for each server, until there is a leader."""
