@@ -125,6 +125,10 @@ _SOLE_SURVIVOR = _changing(
     participants=((1, 2, 3), (1, 3), (1, 2), (1,), (1, 3)),
 )
 """Figure 8 among two servers that a joint configuration removes, and the only one that stays."""
+_CANDIDATE_LOSES_AN_ENTRY = SearchScope(
+    asynchronous_disks=True, candidates=(1, 2), participants=((1, 2, 3), (2, 3))
+)
+"""A candidate gets a vote for a committed entry that it has not written, and crashes."""
 _two_readers = partial(SearchScope, servers=2, restarts=False, rounds=1, candidates=(1, 2))
 _BY_NEED = {
     "joint": _AFTER_JOINT,
@@ -164,6 +168,7 @@ def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
         chosen += [_SOLE_SURVIVOR for _ in profile.departing_from(commit_current_term)]
     if profile.membership:
         chosen += [*_CHANGING, *map(_with_removal, filter(_has_other_feature, of_rules))]
+    chosen += [_CANDIDATE_LOSES_AN_ENTRY] if "CANDIDATE-NEW-TERM" in profile.weakened else []
     on_apply = ON_APPLY in (profile.membership or ())
     scopes = (
         replace(

@@ -240,6 +240,10 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
         # It has applied nothing yet.
         evidence=step.after.evidence.with_applied(step.before.evidence),
     )
+    if step.is_restart:  # it may apply and commit its entries again
+        state = replace(elected.state, commit_index=min(before.commit_index, after.commit_index))
+        restarted = observe(step.before, step.event, state, ()).after.evidence
+        elected = replace(elected, state=state, evidence=elected.evidence.with_applied(restarted))
     if step.keeps_term and elected.evidence.reads:  # nor has it answered any read
         evidence = replace(elected.evidence, reads=step.before.evidence.reads)
         elected = replace(elected, evidence=evidence)

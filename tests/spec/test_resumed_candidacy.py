@@ -2,7 +2,7 @@
 
 import pytest
 
-from raft_ref import ElectionTimeout, HeartbeatTimeout, Restart
+from raft_ref import Apply, ElectionTimeout, HeartbeatTimeout, Restart
 from raft_ref.disk import AsyncDisk
 from spec.extensions.disk.evidence import with_disk
 from spec.monitor.checker import RuleChecker
@@ -38,3 +38,11 @@ STANDING = server(log=(A,)), ElectionTimeout(), state(CANDIDATE, A)
 def test_a_restart_as_candidate(history, log, broken):
     found = violations((*history, Restart(), state(CANDIDATE, *log)), CHECKER)
     assert [each.rule.id for each in found] == broken
+
+
+@pytest.mark.parametrize(("commit", "applied"), [(2, [Apply(1, A), Apply(2, C)]), (0, [])])
+def test_a_sole_voter_that_restarts_as_leader_may_apply_again(commit, applied):
+    history = server(2, 1, log=(A,), commit=1), HeartbeatTimeout(), [Apply(1, A)], Restart()
+    leading = server(2, 1, LEADER, (A, C), commit)
+    found = violations((*history, leading, applied), CHECKER, servers=1)
+    assert [each.rule.id for each in found] == ["MEMBERS-CANDIDATE"]
