@@ -192,7 +192,7 @@ def _describing(
 ) -> MessageStep:
     """A step that selects the message of ``action``."""
     message, fields = action.message, fields_of(action.message)
-    effect = [name for name in ("term", "vote_granted", "success") if name in fields]
+    effect: list[str] = [name for name in ("term", "vote_granted", "success") if name in fields]
     effect += ["name"] if own_name(message) else []
     tests = (FieldTest(name, "=", fields[name]) for name in effect)
     has_entries = FieldTest("entries", ">", 0)
