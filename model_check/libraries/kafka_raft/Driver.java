@@ -101,8 +101,8 @@ final class Driver {
   }
 
   void resign() {
-    runIfWoken();
-    if (!quorum.isLeader()) return;
+    // A sole voter leads from its start, but the application learns that only from a poll.
+    if (!quorum.isLeader() || !hasPolled) return;
     client.resign(quorum.epoch());
     runIfWoken();
     Promise.RESIGNS.check(!quorum.isLeader(), "it still leads after resign");

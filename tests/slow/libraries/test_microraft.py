@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -11,12 +9,11 @@ import pytest
 from model_check.libraries.catalogue import choose
 from model_check.libraries.checkout import mirror
 from model_check.libraries.known_bugs import shipped_schedules
-from model_check.libraries.maven import Maven
 from model_check.libraries.release import release_files
 from spec.observation.observed_step import ShutDown
+from tests.support.java import compiled, output_of
 from tests.support.libraries import (
     LIBRARIES,
-    adapter_command,
     answers_of,
     played_on,
     report_on,
@@ -136,28 +133,13 @@ def test_a_new_bug_beside_a_known_one_has_another_key(run: str, words: str, tmp_
     assert words in repr([finding.violation for finding in findings])
 
 
-def output_of(tool: str, *arguments: str | Path) -> str:
-    command = [Maven.find_tool(tool), *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
-    assert done.returncode == 0, done.stderr
-    return done.stdout
-
-
-def compiled(sources: Path, output: Path) -> str:
-    """Compile without a warning, and return the class path."""
-    command = adapter_command(NAME)
-    paths = f"{output}{os.pathsep}{command[command.index('-cp') + 1]}"
-    output_of("javac", "-Xlint:all", "-Werror", "-cp", paths, "-d", output, *sources.glob("*.java"))
-    return paths
-
-
 def test_the_adapter_compiles_without_warnings(tmp_path: Path) -> None:
-    compiled(choose(NAME).library.directory, tmp_path)
+    compiled(NAME, choose(NAME).library.directory, tmp_path)
     assert (tmp_path / "Adapter.class").exists()
 
 
 def test_the_safety_bugs_show_on_the_public_api(tmp_path: Path) -> None:
-    assert output_of("java", "-cp", compiled(FILES, tmp_path), "SafetyBugs").splitlines() == [
+    assert output_of("java", "-cp", compiled(NAME, FILES, tmp_path), "SafetyBugs").splitlines() == [
         "half quorum: at 3, S4 applied x and S2 no-op",
         "own vote: S3 follows S2 in term 2, and S4 follows S1 in term 2",
         "suffix: a snapshot of term 2 precedes an entry of term 1",

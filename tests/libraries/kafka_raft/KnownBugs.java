@@ -1,0 +1,188 @@
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.apache.kafka.server.common.OffsetAndEpoch;
+
+/** Shows each known bug of KRaft without raft-ref, and prints what happens. Takes a directory. */
+final class KnownBugs {
+  private interface Scenario {
+    String run(Quorum quorum) throws IOException;
+  }
+
+  private static Path directory;
+
+  public static void main(String[] arguments) throws IOException {
+    directory = Path.of(arguments[0]);
+    show("restarts-as-a-candidate", 3, 3, KnownBugs::twoLeaders);
+    show("misses-voters-after-a-truncation", 3, 3, KnownBugs::missedRemoval);
+    show("keeps-voters-after-a-snapshot", 3, 3, KnownBugs::keptRemoval);
+    show("snapshot-forgets-the-voters", 3, 3, KnownBugs::noVoters);
+    show("stalls-after-a-leader-removes-itself", 2, 2, KnownBugs::noCandidate);
+    show("observer-refuses-pre-votes-for-ever", 3, 4, KnownBugs::noLeader);
+    show("crashes-without-the-leaders-address", 1, 2, KnownBugs::restartedObserver);
+    show("crashes-on-an-unknown-leader", 3, 3, KnownBugs::unknownLeader);
+    show("crashes-on-a-removed-voters-answer", 3, 3, KnownBugs::lateAnswer);
+    show("removed-leader-stays-after-a-timeout", 3, 3, KnownBugs::slowRemoval);
+    show("removed-leader-skips-the-quorum-check", 2, 2, KnownBugs::isolatedLeader);
+    show("cannot-encode-a-snapshot-error", 1, 2, KnownBugs::refusedSnapshot);
+  }
+
+  private static void show(String name, int voters, int size, Scenario scenario)
+      throws IOException {
+    var quorum = new Quorum(directory, voters, size);
+    try {
+      System.out.println(name + ": " + scenario.run(quorum));
+    } catch (RuntimeException thrown) {
+      System.out.println(name + ": " + thrown);
+    }
+  }
+
+  /** S2 stands in epoch 1, loses, and follows S1. */
+  private static void loseElection(Quorum q) {
+    q.at(2).pass(2000);
+    q.deliver(2, 3);
+    q.deliver(3, 2);
+    q.elect(1, 3);
+    q.settle(1, 2, 3);
+  }
+
+  private static String twoLeaders(Quorum q) throws IOException {
+    loseElection(q);
+    q.at(1).remove(3);
+    q.settle(1, 2);
+    q.at(1).remove(1);
+    q.deliver(1, 2);
+    q.restart(2);
+    return role(q, 1) + ", " + role(q, 2);
+  }
+
+  private static String missedRemoval(Quorum q) throws IOException {
+    q.elect(1, 2, 3);
+    q.at(1).client.prepareAppend(1, List.of("a", "b"));
+    q.at(1).client.schedulePreparedAppend();
+    q.at(1).pass(25);
+    q.restart(3);
+    q.elect(2, 3);
+    q.at(2).remove(3);
+    q.settle(1, 2, 3);
+    return voters(q, 1) + ", " + voters(q, 2);
+  }
+
+  private static String keptRemoval(Quorum q) throws IOException {
+    q.elect(1, 2, 3);
+    q.at(1).remove(3);
+    q.restart(3);
+    q.elect(2, 3);
+    compact(q.at(2));
+    q.settle(1, 2, 3);
+    return voters(q, 1) + ", " + voters(q, 2);
+  }
+
+  private static String noVoters(Quorum q) throws IOException {
+    q.elect(1, 2, 3);
+    q.at(1).remove(3);
+    compact(q.at(1));
+    q.restart(3);
+    q.elect(2, 3);
+    q.settle(1, 2, 3);
+    return voters(q, 1);
+  }
+
+  private static String noCandidate(Quorum q) throws IOException {
+    q.elect(1, 2);
+    q.at(1).remove(1);
+    q.restart(1);
+    waitForLeader(q, 1, 2);
+    return role(q, 1) + ", " + role(q, 2);
+  }
+
+  private static String noLeader(Quorum q) {
+    q.elect(1, 2, 3, 4);
+    q.at(1).add(4);
+    q.deliver(1, 4);
+    q.deliver(4, 1);
+    q.deliver(1, 2);
+    q.deliver(1, 3);
+    waitForLeader(q, 2, 3, 4);
+    return role(q, 2) + ", " + role(q, 3) + ", " + role(q, 4);
+  }
+
+  private static String restartedObserver(Quorum q) throws IOException {
+    q.deliver(2, 1);
+    q.deliver(1, 2);
+    q.restart(2);
+    q.settle(1, 2);
+    return role(q, 2);
+  }
+
+  private static String unknownLeader(Quorum q) throws IOException {
+    q.elect(1, 2, 3);
+    q.at(1).remove(2);
+    q.restart(3);
+    q.elect(2, 3);
+    q.restart(2);
+    q.deliver(2, 1);
+    return role(q, 1);
+  }
+
+  private static String lateAnswer(Quorum q) {
+    q.elect(1, 2);
+    q.at(1).remove(3);
+    q.settle(1, 3);
+    return role(q, 1);
+  }
+
+  private static String slowRemoval(Quorum q) {
+    q.elect(1, 2, 3);
+    q.at(1).remove(1);
+    q.at(1).pass(2000);
+    q.settle(1, 2, 3);
+    return role(q, 1) + ", " + voters(q, 1);
+  }
+
+  private static String isolatedLeader(Quorum q) {
+    q.elect(1, 2);
+    q.at(1).remove(1);
+    q.at(1).pass(3_600_000);
+    return role(q, 1);
+  }
+
+  private static String refusedSnapshot(Quorum q) {
+    compact(q.at(1));
+    for (int fetch = 0; fetch < 2; fetch++) {
+      q.deliver(2, 1);
+      q.deliver(1, 2);
+    }
+    q.at(1).client.resign(1);
+    q.settle(1, 2);
+    return role(q, 2);
+  }
+
+  /** Runs these servers until one of them leads, for at most a minute on their clocks. */
+  private static void waitForLeader(Quorum q, int... ids) {
+    for (int turn = 0; turn < 100; turn++) {
+      for (int id : ids) {
+        if (q.at(id).leads()) return;
+        q.at(id).pass(600);
+        q.settle(ids);
+      }
+    }
+  }
+
+  private static void compact(Quorum.Server leader) {
+    var end = new OffsetAndEpoch(leader.client.highWatermark().orElseThrow(), leader.epoch());
+    try (var writer = leader.client.createSnapshot(end, 0).orElseThrow()) {
+      writer.freeze();
+    }
+    leader.log.deleteBeforeSnapshot(end);
+  }
+
+  private static String role(Quorum q, int id) {
+    return "S" + id + (q.at(id).leads() ? " leads" : " is in") + " epoch " + q.at(id).epoch();
+  }
+
+  private static String voters(Quorum q, int id) {
+    long committed = q.at(id).client.highWatermark().orElse(-1);
+    return "S" + id + " has the voters " + q.at(id).voters() + " at offset " + committed;
+  }
+}

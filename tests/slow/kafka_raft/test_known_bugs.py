@@ -1,0 +1,77 @@
+"""The known bugs of KRaft show without raft-ref, and small fixes remove them."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from model_check.libraries.catalogue import choose
+from model_check.libraries.known_bugs import known_bugs_of, shipped_schedules
+from tests.support.edits import edited_release, read_edits
+from tests.support.java import compiled, output_of
+from tests.support.libraries import LIBRARIES, played_on, report_on
+
+NAME = "kafka-raft"
+LIBRARY = choose(NAME).library
+RELEASES = [f"{NAME}@{version}" for version in LIBRARY.versions]
+SCHEDULES = shipped_schedules(LIBRARY)
+UNFIXED = {"stalls-after-a-leader-removes-itself"}
+"""A candidate must be a voter throughout the library, so there is no small fix."""
+SYMPTOMS = {
+    "restarts-as-a-candidate": "S1 leads epoch 1, S2 leads epoch 1",
+    "misses-voters-after-a-truncation": "[1, 2, 3] at offset 5, S2 has the voters [1, 2] at",
+    "keeps-voters-after-a-snapshot": "[1, 2] at offset 4, S2 has the voters [1, 2, 3] at",
+    "snapshot-forgets-the-voters": "S1 has the voters [] at",
+    "stalls-after-a-leader-removes-itself": "S1 is in epoch 2, S2 is in epoch 2",
+    "observer-refuses-pre-votes-for-ever": "S2 is in epoch 1, S3 is in epoch 1, S4 is in epoch 1",
+    "crashes-without-the-leaders-address": "Expected to be Follower",
+    "crashes-on-an-unknown-leader": "Unknown leader endpoints",
+    "crashes-on-a-removed-voters-answer": "Unexpected acknowledgement from non-voter 3",
+    "removed-leader-stays-after-a-timeout": "leads epoch 1, S1 has the voters [2, 3] at offset 4",
+    "removed-leader-skips-the-quorum-check": "S1 leads epoch 1",
+    "cannot-encode-a-snapshot-error": '"this.unalignedRecords" is null',
+}
+
+
+@pytest.fixture(scope="module")
+def fixed(tmp_path_factory) -> Path:
+    fixes = read_edits(NAME)
+    assert fixes.keys() | UNFIXED == {bug.name for bug in known_bugs_of(LIBRARY)}
+    return edited_release(f"{NAME}@4.3.1", tmp_path_factory.mktemp("fixed"), fixes.values())
+
+
+def shown_by_the_public_api(library: str, scratch: Path, source: Path | None = None) -> set[str]:
+    paths = compiled(library, LIBRARIES / "kafka_raft", scratch, source)
+    lines = output_of("java", "-cp", paths, "KnownBugs", scratch).splitlines()
+    printed = dict(line.split(": ", 1) for line in lines)
+    return {name for name, symptom in SYMPTOMS.items() if symptom in printed[name]}
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_each_bug_shows_without_raft_ref(release, tmp_path):
+    assert shown_by_the_public_api(release, tmp_path) == SCHEDULES.keys()
+
+
+@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("name", SCHEDULES)
+def test_a_schedule_shows_the_finding_that_it_names(name, release):
+    (finding,) = played_on(release, name).replay.findings
+    assert SCHEDULES[name].read_text("utf-8").startswith(f"# {finding.violation.property}:")
+
+
+def test_the_fixes_remove_the_bugs(fixed, tmp_path):
+    assert shown_by_the_public_api(NAME, tmp_path, fixed) == UNFIXED
+    assert {it for it in SCHEDULES if played_on(NAME, it, fixed).verdict != "played"} == UNFIXED
+
+
+def test_quick_names_all_that_it_finds():
+    causes = report_on(NAME, "conform", "--depth=quick")["causes"]
+    assert causes
+    assert all(cause["known"] for cause in causes)
+
+
+def test_with_all_fixes_quick_finds_nothing_else(fixed):
+    report = report_on(NAME, "conform", "--source", fixed, "--depth=quick")
+    assert report["verdict"] in ("conforms", "violates")
+    assert all({bug["name"] for bug in cause["known"]} == UNFIXED for cause in report["causes"])
