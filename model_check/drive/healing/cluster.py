@@ -82,6 +82,8 @@ class RunningCluster:
         are those of each server that leads or can be elected; failing that, of any running server.
         A change that only stopped servers hold never takes effect.
         """
+        if not self.up:  # a faulty snapshot may have no voters, and so need no quorum
+            return False
         newest = max(self.run.states, key=lambda state: state.commit_index)
         deciding = [self._members_at(newest, newest.commit_index)]
         leader = self.leader()

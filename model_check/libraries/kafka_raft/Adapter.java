@@ -149,7 +149,11 @@ final class Adapter implements Protocol.Server {
       state.due = List.of(OwnEvent.start.listed());
     }
     if (appends.isWaiting()) state.due = List.of(OwnEvent.finishAppends.listed());
-    if (driver.mayUpdateVoters()) state.offered = List.of(OwnEvent.voterPeriodEnds.listed());
+    if (driver.mayUpdateVoters()) {
+      if (timers.isVoterUpdateDue()) state.due = List.of(OwnEvent.voterPeriodEnds.listed());
+      else state.offered = List.of(OwnEvent.voterPeriodEnds.listed());
+    }
+    if (admin.canUpgrade()) state.offered = List.of(OwnEvent.upgradeKRaftVersion.listed());
     state.openCalls = checks.isLostObserver()
         ? List.of(new Protocol.OpenCall(Promise.OBSERVES.key(), "Fetch")) : admin.openCalls();
   }

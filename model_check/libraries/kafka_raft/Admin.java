@@ -7,6 +7,7 @@ import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.message.DescribeQuorumResponseData;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.raft.LeaderState;
 import org.apache.kafka.raft.QuorumConfig;
 import org.apache.kafka.raft.RaftUtil;
 import org.apache.kafka.raft.ReplicaKey;
@@ -71,6 +72,12 @@ final class Admin {
     return List.of(new Protocol.OpenCall(Promise.CHANGE_ENDS.key(), call));
   }
 
+  /** Returns whether a leader of static voters knows that all of them could be dynamic. */
+  boolean canUpgrade() {
+    return driver.quorum.maybeLeaderState().flatMap(LeaderState::volatileVoters)
+        .filter(known -> known.voters().supportsVersion(KRaftVersion.KRAFT_VERSION_1)).isPresent();
+  }
+
   void upgrade() {
     var client = driver.client;
     KRaftVersion before = client.kraftVersion(), dynamic = KRaftVersion.KRAFT_VERSION_1;
@@ -99,8 +106,13 @@ final class Admin {
     var voters = new TreeSet<Integer>();
     for (var voter : part.currentVoters()) {
       voters.add(voter.replicaId());
-      if (voter.replicaId() != driver.host.id) continue;
-      Promise.STATUS.checkEqual("the log's end", voter.logEndOffset(), driver.host.log.end());
+      boolean isAtEnd = voter.logEndOffset() == driver.host.log.end();
+      Promise.STATUS.check(isAtEnd || voter.replicaId() != driver.host.id, "the leader lags");
+      Promise.STATUS.check(
+          !isAtEnd || voter.lastFetchTimestamp() > 0 && voter.lastCaughtUpTimestamp() > 0,
+          "voter %s has the whole log, but has never caught up", voter.replicaId());
+      Promise.STATUS.check(response.nodes().find(voter.replicaId()) != null,
+          "voter %s has no endpoints", voter.replicaId());
     }
     Promise.STATUS.checkEqual("the set of voters", voters, driver.voters().voterIds());
     for (var observer : part.observers()) {

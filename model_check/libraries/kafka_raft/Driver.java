@@ -19,7 +19,7 @@ import org.apache.kafka.raft.internals.StringSerde;
  */
 final class Driver {
   static final int SHUTDOWN_TIMEOUT_MS = 5000;
-  /** A client with an expired timer and nothing to do never sleeps. These polls end its step. */
+  /** An observer with an expired timer never sleeps. These polls end its step. */
   private static final int IDLE_POLLS = 3;
 
   final Host host;
@@ -86,6 +86,7 @@ final class Driver {
       else if (inbox.timeoutMs() > 0) return;
       else idle++;
     }
+    Promise.WAKES.check(!client.isRunning() || quorum.isObserver(), "an idle voter never sleeps");
   }
 
   /** Polls only if the thread would, so that a missing wakeup shows. */

@@ -8,7 +8,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
@@ -35,14 +34,14 @@ final class Internals {
     REQUEST("connections", "lastSendTimeMs", "lastFailTimeMs"),
     SHUTDOWN("shutdown", "finishTimer");
 
-    private final Set<String> fields;
+    private final List<String> fields;
 
     Timeout(String... fields) {
-      this.fields = Set.of(fields);
+      this.fields = List.of(fields);
     }
   }
 
-  private static final Set<String> TIMES = Set.of("startMs", "currentTimeMs", "deadlineMs");
+  private static final List<String> TIMES = List.of("startMs", "currentTimeMs", "deadlineMs");
   private static final Map<Class<?>, Map<String, Field>> FIELDS = new HashMap<>();
   private static Constructor<?> constructor;
 
@@ -50,7 +49,8 @@ final class Internals {
 
   /**
    * Gives Set.of and Map.of the same order in every JVM. The library writes that order into its
-   * records, and the JDK has no option for it.
+   * records, and the JDK has no option for it. jvm.options keeps the old order out of
+   * compiled code.
    */
   static void fixIterationOrder() {
     try {

@@ -17,6 +17,8 @@ final class Timers {
   /** The voters of the leader, and whether it has passed a quorum check with exactly these. */
   private Set<Integer> voters = Set.of();
   private boolean wasChecked;
+  /** The last epoch in which a follower's period for updating the voters has ended. */
+  private int epochOfVoterPeriod;
 
   Timers(Driver driver) {
     this.driver = driver;
@@ -82,7 +84,16 @@ final class Timers {
     pass(Internals.Timeout.LINGER, driver.config.appendLingerMs());
   }
 
+  /** Returns whether a voter's period has yet to end under a leader that accepts updates. */
+  boolean isVoterUpdateDue() {
+    int epoch = driver.quorum.epoch();
+    MemoryLog log = driver.host.log;
+    return epoch > epochOfVoterPeriod && driver.quorum.isVoter()
+        && log.batchEndUpTo(log.committed()).epoch() == epoch;
+  }
+
   void voterPeriodEnds() {
+    epochOfVoterPeriod = driver.quorum.epoch();
     pass(Internals.Timeout.VOTER_PERIOD, driver.config.fetchTimeoutMs());
   }
 

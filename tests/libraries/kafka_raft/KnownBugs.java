@@ -37,17 +37,13 @@ final class KnownBugs {
     }
   }
 
-  /** S2 stands in epoch 1, loses, and follows S1. */
-  private static void loseElection(Quorum q) {
+  private static String twoLeaders(Quorum q) throws IOException {
+    // S2 stands in epoch 1, loses, and follows S1.
     q.at(2).pass(2000);
     q.deliver(2, 3);
     q.deliver(3, 2);
     q.elect(1, 3);
     q.settle(1, 2, 3);
-  }
-
-  private static String twoLeaders(Quorum q) throws IOException {
-    loseElection(q);
     q.at(1).remove(3);
     q.settle(1, 2);
     q.at(1).remove(1);
@@ -64,8 +60,12 @@ final class KnownBugs {
     q.restart(3);
     q.elect(2, 3);
     q.at(2).remove(3);
-    q.settle(1, 2, 3);
-    return voters(q, 1) + ", " + voters(q, 2);
+    q.settle(1, 2);
+    q.at(2).remove(1);
+    q.restart(3);
+    long end = q.at(1).client.logEndOffset();
+    q.elect(1, 3);
+    return role(q, 1) + " from offset " + end + ", " + voters(q, 2);
   }
 
   private static String keptRemoval(Quorum q) throws IOException {

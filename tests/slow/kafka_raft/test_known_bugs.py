@@ -20,7 +20,9 @@ UNFIXED = {"stalls-after-a-leader-removes-itself"}
 """A candidate must be a voter throughout the library, so there is no small fix."""
 SYMPTOMS = {
     "restarts-as-a-candidate": "S1 leads epoch 1, S2 leads epoch 1",
-    "misses-voters-after-a-truncation": "[1, 2, 3] at offset 5, S2 has the voters [1, 2] at",
+    "misses-voters-after-a-truncation": (
+        "S1 leads epoch 3 from offset 5, S2 has the voters [2] at offset 6"
+    ),
     "keeps-voters-after-a-snapshot": "[1, 2] at offset 4, S2 has the voters [1, 2, 3] at",
     "snapshot-forgets-the-voters": "S1 has the voters [] at",
     "stalls-after-a-leader-removes-itself": "S1 is in epoch 2, S2 is in epoch 2",
