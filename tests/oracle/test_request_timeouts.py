@@ -17,8 +17,11 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.learn.foreign_node import ForeignNode
 from model_check.oracle.learn.learner import Learner
+from model_check.oracle.play.campaign import run_campaign
+from model_check.oracle.play.plan import Plan
 from model_check.oracle.schedules.interpreter import play_once
 from model_check.oracle.schedules.parser import parse_text_schedule
+from model_check.oracle.self_test.checks import self_test
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -67,6 +70,22 @@ def test_a_lost_answer_to_a_fetch_is_no_stall(start, habits, term):
     healing = heal(with_lost_entry(start(habits)))
     assert (healing.run.violated, healing.undecided) == (None, None)
     assert {state.current_term for state in healing.run.states} == {term}
+
+
+def test_a_backoff_that_elections_would_interrupt_is_no_stall(start):
+    healing = heal(with_lost_entry(start("paced,backs-off")))
+    assert (healing.run.violated, healing.undecided) == (None, None)
+
+
+def test_the_self_test_commits_if_followers_fetch_only_on_their_timer():
+    assert self_test(setup_with("paced").adapter, is_brief=True).verdict == "passed"
+
+
+def test_scripted_deliveries_match_without_an_announcement():
+    setup = setup_with("unannounced", "asks-around,no-noop")
+    result = run_campaign(setup, Plan(kinds=("mutants",), workers=1))
+    assert result.verdict == "conforms"
+    assert result.progress.deliveries_left_out < result.progress.deliveries / 10
 
 
 def test_an_uncertain_timer_that_deposes_the_leader_is_no_cure(start):

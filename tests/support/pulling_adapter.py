@@ -18,6 +18,9 @@ BUGS = {
     "counts-what-it-sends": "COMMIT-QUORUM",
     "commits-old-terms": "COMMIT-CURRENT-TERM",
     "takes-stale-replies": "FOLLOWER-CURRENT-TERM",
+    "takes-stale-divergences": "FOLLOWER-CURRENT-TERM",
+    "truncates-again": "CommitStability",
+    "commits-on-divergence": "StateMachineSafety",
     "fetches-before-flush": "ACK-DURABLE",
 }
 """Each with what it breaks first."""
@@ -91,9 +94,10 @@ class PullingRaft(AdapterServer):
         kind, message = json.loads(payload)
         if message["term"] > self.term:
             self.enter(message["term"])
-        if message["term"] == self.term or (self.bug, kind, self.role) == (
-            "takes-stale-replies", "raft.FetchReply", "follower",
-        ):  # fmt: skip
+        if message["term"] == self.term or (self.bug, kind, self.role) in (
+            ("takes-stale-replies", "raft.FetchReply", "follower"),
+            ("takes-stale-divergences", "raft.FetchDiverged", "follower"),
+        ):
             return HANDLERS[kind](self, source, message)
         if kind == "AppendEntries":
             return [self.message(source, "AppendEntriesReply", success=False, match_index=0)]
@@ -153,6 +157,8 @@ class PullingRaft(AdapterServer):
         if self.bug == "understates-the-end":
             end = max(end - 1, self.base)
         fields = fetch | {"end_index": end, "end_term": self.term_at(end)}
+        if self.bug == "commits-on-divergence":
+            fields["leader_commit"] = self.commit
         return self.message(follower, "raft.FetchDiverged", **fields) | {
             "kind": self.divergence_kind
         }
@@ -225,7 +231,8 @@ class PullingRaft(AdapterServer):
         return self.fetch() if reply["entries"] or "polls" not in self.style else []
 
     def on_divergence(self, source, reply):
-        if not self.awaits(source, reply["last_log_index"], reply["last_log_term"]):
+        is_awaited = self.awaits(source, reply["last_log_index"], reply["last_log_term"])
+        if not is_awaited and self.bug != "truncates-again":
             return []
         end = min(reply["end_index"], self.end_of(reply["end_term"]))
         if "one-by-one" in self.style:
@@ -235,6 +242,7 @@ class PullingRaft(AdapterServer):
         if self.bug == "truncates-one-more":
             end = max(end - 1, self.commit)
         self.write(self.log[:end])
+        self.commit = max(self.commit, min(reply.get("leader_commit", 0), end))
         return self.fetch()
 
     def on_snapshot(self, source, reply):

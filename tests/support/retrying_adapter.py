@@ -12,6 +12,9 @@ HABITS = {
     "paper-kinds": "a fetch passes as an acknowledgement",
     "own-kinds": "the checker understands no message",
     "asks-first": "a follower's election timer resends once before it starts an election",
+    "unannounced": "a leader does not announce itself",
+    "paced": "a follower fetches only on its timer",
+    "backs-off": "only every third request timeout resends",
     "refuses-3": "a bug: leaders refuse the fetches of S3, which never campaigns",
 }
 
@@ -19,6 +22,7 @@ HABITS = {
 class RetryingRaft(PullingRaft):
     def __init__(self, node, nodes, options):
         self.habits, self.number, self.has_asked = options.get("habits", "").split(","), 0, False
+        self.timeouts = 0
         assert {*self.habits} <= {"", *HABITS}
         super().__init__(node, nodes, options)
 
@@ -27,7 +31,13 @@ class RetryingRaft(PullingRaft):
         return not is_hidden and super().provides(method)
 
     def request_timeout(self):
-        return [] if "own-timer" in self.habits else self.fetch()
+        self.timeouts = (self.timeouts + ("backs-off" in self.habits)) % 3
+        if "own-timer" in self.habits or self.timeouts:
+            return []
+        return super().fetch() if "paced" in self.habits else self.fetch()
+
+    def heartbeat_timeout(self):
+        return self.end_polls() if "unannounced" in self.habits else super().heartbeat_timeout()
 
     def custom_events(self):
         timer = {"name": "Refetch", "description": "a timer", "like": "request_timeout"}
@@ -43,6 +53,8 @@ class RetryingRaft(PullingRaft):
         return [] if "refuses-3" in self.habits and self.node == 3 else super().election_timeout()
 
     def fetch(self):
+        if "paced" in self.habits:
+            return []
         if "incessant" not in self.habits or self.role != "follower":
             return super().fetch()
         self.number += 1

@@ -10,6 +10,7 @@ which stands for an election timeout:
    `timers`.
 
 Before a stall is reported, the timers that an adapter leaves uncertain fire, too; see `contacts`.
+And if terms or logs still change, requests time out more often; see `PhaseTimers.retries`.
 
 This is a lucky order of timeouts, and an operator stops servers that were removed. So plain Raft is
 not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
@@ -46,6 +47,7 @@ from raft_ref import (
     NodeId,
     NodeState,
     QuorumCheck,
+    RequestTimeout,
     TransferTimeout,
 )
 from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent
@@ -190,6 +192,8 @@ class _Healer(Generic[MessageT]):
         self._has_silent_learner = False
         self._compactions: set[tuple[NodeId, Compact]] = set()
         """The snapshots that leaders were asked to take for a new member."""
+        self._retries_often = False
+        """Whether each period begins with `PhaseTimers.retries`."""
         self._fires_uncertain = False
         """Whether the timers fire of which it is unknown whether they run."""
         self._stalled: tuple[NodeId, UnmetGoal] | None = None
@@ -206,6 +210,10 @@ class _Healer(Generic[MessageT]):
             self._stabilize()
             for lucky_elections in range(MOST_LUCKY_ELECTIONS + 1):
                 run = self._until_stall(ends_at_cycle, is_reported)
+                if not self._retries_often and self._may_lack_retries():
+                    self._retries_often = True
+                    self._restart_time_limit()
+                    run = self._until_stall(ends_at_cycle, is_reported)
                 if lucky_elections == MOST_LUCKY_ELECTIONS or not self._time_out_repeatedly():
                     break
                 self._restart_time_limit()
@@ -246,6 +254,15 @@ class _Healer(Generic[MessageT]):
         if any(map(self._linked.issuperset, self._run.links.overflows[since:])):
             raise _End(exemptions.FULL_LINK)
         return self._with_stall()
+
+    def _may_lack_retries(self) -> bool:
+        """Whether a shorter request timeout might end the stall: elections keep interrupting the
+        servers, or they still catch up. Any other stall has outlasted many retries already."""
+        earlier = self._period_ends[(len(self._period_ends) - 1) // 2].run.states
+        return RequestTimeout in self._run.servers.events and any(
+            old.persistent != new.persistent
+            for old, new in zip(earlier, self._run.states, strict=True)
+        )
 
     def _with_uncertain_timers(
         self, ends_at_cycle: bool, is_reported: Callable[[Run[MessageT]], bool] | None
@@ -338,6 +355,8 @@ class _Healer(Generic[MessageT]):
         self._outlasting = None
         self._timers.begin_period()
         goals, leaders, first_leader = self._goals, self._goals.leaders(), self._goals.leader()
+        if self._retries_often:
+            self._fire(self._timers.retries())
         # One timer may serve for transfers and for the quorum, so a heartbeat comes between them.
         for timers in ((), (TransferTimeout(),), (QuorumCheck(), LeaseExpired(ALL_ROUNDS))):
             if timers:  # the next heartbeats answer the fetches that are sent again

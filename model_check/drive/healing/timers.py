@@ -90,6 +90,13 @@ class PhaseTimers(Generic[MessageT]):
                 if kind.like == "request_timeout":
                     yield node, kind.event(argument)
 
+    def retries(self) -> Iterator[Timeout]:
+        """Yield enough request timeouts and heartbeats for a server to try each peer in turn, with
+        a backoff after each. An adapter does not say how many fit into an election timeout."""
+        for _ in range(2 * len(self._run.nodes)):
+            yield from self.requests()
+            yield from self.heartbeats()
+
     def uncertain(self) -> list[NodeId]:
         """Return the servers whose election timer `next_election` holds back, although it may run.
         Without an event for it, a leader may check its quorum or resend on that timer."""

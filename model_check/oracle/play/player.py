@@ -301,7 +301,7 @@ def _follow(actions: Sequence[RaftAction], driver: RecordingDriver) -> None:
     for guide_step in guide.steps:
         guide_follower.take(guide_step)
     if has_pulled(driver):
-        cause_divergence(driver)
+        cause_divergence(driver, variant=len(actions))
 
 
 def _is_of_election_feature(action: RaftAction) -> bool:

@@ -6,20 +6,24 @@ fetch, and perhaps truncate its log and fetch again.
 
 from __future__ import annotations
 
+from functools import partial
+
 from model_check.drive.goals import ELECTION_MESSAGES, content
+from model_check.drive.run import SentMessage
 from model_check.oracle.play.recording import RecordingDriver
-from model_check.oracle.wire.messages import PULL_KINDS
+from model_check.oracle.wire.messages import PULL_KINDS, ForeignMessage
 from raft_ref import (
     AppendEntries,
     ClientRequest,
     HeartbeatTimeout,
     InstallSnapshot,
+    NodeId,
     RequestTimeout,
     Restart,
     Term,
 )
 from raft_ref.messages import LeaderRequest
-from spec.extensions.pulling.messages import FetchReply
+from spec.extensions.pulling.messages import FetchDiverged, FetchReply
 
 
 def has_pulled(driver: RecordingDriver) -> bool:
@@ -46,17 +50,21 @@ def fetch_until_sent(driver: RecordingDriver, wanted: LeaderRequest, term: Term)
     since = next((each.origin for each in current), driver.now)
     driver.exchange(leader, follower, since, is_over, ELECTION_MESSAGES)
     # A fetch may have been lost, and the leader may hold one until its long poll ends.
-    for node, timer in (follower, RequestTimeout()), (leader, HeartbeatTimeout()):
+    # A follower that looks for the leader may ask one peer at a time.
+    timers = (follower, RequestTimeout()), (leader, HeartbeatTimeout())
+    for node, timer in timers * len(driver.others(follower)):
         if not is_over():
             driver.occur(node, timer)
             driver.exchange(leader, follower, since, is_over, ELECTION_MESSAGES)
 
 
-def cause_divergence(driver: RecordingDriver) -> None:
+def cause_divergence(driver: RecordingDriver, variant: int) -> None:
     """Let the leader commit one entry, keep the next to itself, restart, and follow a successor.
 
     It must then remove some of the entries beyond its commit index, and keep the rest. The known
     runs seldom get there by themselves, since the core has no separate step of truncation.
+    ``variant``, any number, chooses what else happens: nothing; the logs diverge in two terms, so
+    that one truncation is too few; or each response is overtaken by a new term.
     """
     leaders = filter(driver.leads, driver.run.nodes)
     old = max(leaders, key=lambda node: driver.state(node).current_term, default=None)
@@ -67,11 +75,66 @@ def cause_divergence(driver: RecordingDriver) -> None:
     driver.occur(old, ClientRequest("v2"))
     driver.occur(old, Restart())
     new, *voters = others
-    driver.start_election(new, voters, driver.state(old).current_term + 1)
-    driver.ask(new, voters)
-    if driver.leads(new):
-        driver.occur(new, ClientRequest("v3"))
-        driver.replicate(new, old, driver.state(new).log.last_index)
+    for node in (new, old, new) if variant % 3 == 1 else (new,):
+        if not _begin_term(driver, node, voters):
+            return
+    if variant % 3 == 1:
+        driver.commit(new, voters, driver.state(new).log.last_index)
+    if variant % 3 == 2:
+        _delay_responses(driver, new, old, voters)
+    start = driver.now
+    driver.replicate(new, old, driver.state(new).log.last_index)
+    driver.occur(new, ClientRequest("v4"))
+    driver.replicate(new, old, driver.state(new).log.last_index)
+    for duplicate in _responses(driver, old, start):
+        driver.deliver(duplicate)
+
+
+def _begin_term(driver: RecordingDriver, node: NodeId, voters: list[NodeId]) -> bool:
+    """Let a server win a new term, and append an entry. Returns whether it leads."""
+    if driver.leads(node):
+        driver.occur(node, Restart())
+    driver.start_election(node, voters, max(it.current_term for it in driver.run.states) + 1)
+    driver.ask(node, voters)
+    if driver.leads(node):
+        driver.occur(node, ClientRequest("v3"))
+    return driver.leads(node)
+
+
+def _delay_responses(
+    driver: RecordingDriver, leader: NodeId, follower: NodeId, voters: list[NodeId]
+) -> None:
+    """Let a divergence, and then entries, arrive once the follower is in the leader's next term.
+    Its log is still that of the fetch, so only the term shows that they are stale."""
+
+    def is_sent(kind: type, since: int) -> bool:
+        return any(isinstance(content(it), kind) for it in _responses(driver, follower, since))
+
+    def has_term() -> bool:
+        return driver.state(follower).current_term == driver.state(leader).current_term
+
+    for kind in FetchDiverged, FetchReply:
+        start = driver.now
+        driver.talk(leader, follower, partial(is_sent, kind, start))
+        delayed = _responses(driver, follower, start)
+        if not _begin_term(driver, leader, voters):
+            return
+        driver.talk(leader, follower, has_term)
+        for response in delayed:
+            driver.deliver(response)
+
+
+def _responses(
+    driver: RecordingDriver, follower: NodeId, since: int
+) -> list[SentMessage[ForeignMessage]]:
+    """The answers to a follower's fetches, sent ``since`` that move, that can still arrive."""
+    return [
+        sent
+        for sent in (*driver.run.delivered, *driver.run.pending)
+        if sent.origin >= since
+        and sent.link[1] == follower
+        and isinstance(content(sent), FetchDiverged | FetchReply)
+    ]
 
 
 def _brings(sent: object, wanted: LeaderRequest, term: Term) -> bool:

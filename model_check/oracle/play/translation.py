@@ -225,7 +225,7 @@ class Translation:
             )
             if isinstance(wanted, AppendEntriesReply) and wanted.match_index:
                 self._until_acknowledged(wanted)
-            found = self._most_similar(wanted)
+            found = self._most_similar(wanted) or self._after_request_timeout(wanted)
         if found is None:
             self._skip(wanted)
             return
@@ -235,6 +235,18 @@ class Translation:
             self._until_fetched(wanted)
             if (reply := self._most_similar(wanted)) and reply[0] != found[0]:
                 self._delivery(reply[0])
+
+    def _after_request_timeout(self, wanted: Message) -> tuple[ForeignMessage, Similarity] | None:
+        """The most similar message, once the timer has fired that it may wait for. A leader that
+        does not announce itself waits for the follower's timer."""
+        if RequestTimeout not in self._driver.servers.events:
+            return None
+        if not isinstance(wanted, AppendEntries):
+            self._driver.occur(wanted.source, RequestTimeout())
+        elif not has_pulled(self._driver):
+            self._driver.occur(wanted.destination, RequestTimeout())
+            self._until_fetched(wanted)
+        return self._most_similar(wanted)
 
     def _until_fetched(self, wanted: Message) -> None:
         """If followers pull, the fetches and timers that ``wanted`` needs."""

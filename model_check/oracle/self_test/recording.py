@@ -82,6 +82,8 @@ class RunRecorder:
                 if name == "lease_expired":  # the next quorum check may need new answers
                     yield from self._cause(node, "heartbeat_timeout")
                 yield from self._settle()
+                if name in ("election_timeout", "heartbeat_timeout"):
+                    yield from self._retry(node)
                 if name == "read":  # a follower's read has messages of its own
                     yield from self._cause(node % len(self._states) + 1, name)
                     yield from self._settle()
@@ -125,6 +127,17 @@ class RunRecorder:
         """Events at the first server, each followed by all messages."""
         for name in names:
             yield from self._cause(1, name)
+            yield from self._settle()
+
+    def _retry(self, node: NodeId) -> Iterator[RecordedStep]:
+        """Request timeouts, until ``node`` leads and has committed its log. A server may send only
+        on that timer, and try one peer at a time."""
+        for each in [*self._states] * len(self._states):
+            state = self._states[node]
+            is_done = isinstance(state.role, Leader) and state.commit_index == state.log.last_index
+            if is_done or not self._provided("request_timeout"):
+                return
+            yield from self._cause(each, "request_timeout")
             yield from self._settle()
 
     def _settle(self, without: NodeId | None = None) -> Iterator[RecordedStep]:
