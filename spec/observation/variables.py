@@ -25,7 +25,7 @@ from raft_ref.types import (
     NodeId,
 )
 from spec.extensions.elections import evidence as elections
-from spec.extensions.pulling.messages import Fetch
+from spec.extensions.pulling.messages import Fetch, FetchDiverged
 from spec.observation.records import monitor_record
 from spec.observation.shared_log import differences, unshared_entries
 
@@ -120,6 +120,8 @@ class HighestConfirmed(MessageVariable[Index, AppendEntries]):
 
     def updated(self, value: Index, message: AppendEntries, log: Log) -> Index:
         """With the index that the request names, if the log now has its entries."""
+        if isinstance(message, FetchDiverged):
+            message = message.limited_to(log)
         index = self._index(message)
         return index if index > value and log_contains(log, message) else value
 

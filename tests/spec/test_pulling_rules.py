@@ -12,6 +12,7 @@ from raft_ref import (
     Members,
     NotLeader,
     QuorumCheck,
+    Receive,
     Restart,
 )
 from spec.describe import DISCARDED
@@ -95,6 +96,11 @@ LEGAL = {
         follower(1, 1),
         replace(SECOND_ROUND, leader_commit=3),
         follower(1, commit=1),
+    ),
+    "a commit of fewer entries of end_term": (
+        follower(1, 2, 3, 3),
+        replace(FIRST_ROUND, leader_commit=4),
+        follower(1, 2, commit=2),
     ),
     "a pulled snapshot": (
         follower(),
@@ -203,6 +209,18 @@ def test_a_divergence_excludes_no_entry_that_its_leader_has_or_may_append():
         entries = enumerate((*log, 2), start=1)
         assert sent
         assert not any(each.excludes(*entry) for each, entry in product(sent, entries))
+
+
+def test_a_divergence_confirms_only_entries_that_its_leader_has():
+    def obey_log_matching(one, other):
+        return all(one[: one.index(it)] == other[: other.index(it)] for it in {*one} & {*other})
+
+    for own, leaders in product(PullingModel(entries=3).logs(3), repeat=2):
+        for end in enumerate(leaders, start=1) if obey_log_matching(own, leaders) else ():
+            state, event = follower(*own), Receive(diverged(IN, (4, 3), end))
+            confirmed = step(state, event, state).after.evidence.confirmed_index
+            assert own[:confirmed] == leaders[:confirmed]
+            assert bool(confirmed) == (end[1] in own)
 
 
 @pytest.mark.parametrize(("bounds", "states"), [({"entries": 2}, 719), ({"disks": True}, 590)])

@@ -8,7 +8,7 @@ conditions that differ are in `spec.extensions.pulling.conditions`.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TypeAlias, get_args
 
 from raft_ref.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, Message
@@ -67,6 +67,13 @@ class FetchDiverged(AppendEntries):
     def __post_init__(self) -> None:
         object.__setattr__(self, "prev_log_index", self.end_index)
         object.__setattr__(self, "prev_log_term", self.end_term if self.end_index else 0)
+
+    def limited_to(self, log: Log) -> FetchDiverged:
+        """The heartbeat that it implies for a ``log`` with fewer entries of ``end_term``. One
+        leader has made them all, so the sender has those of ``log``, too (§5.3)."""
+        last = log.last_index_of(self.end_term)
+        has_fewer = last < self.end_index and log.term_at(last) == self.end_term
+        return replace(self, end_index=last) if has_fewer else self
 
     def excludes(self, index: Index, term: Term) -> bool:
         """Whether it shows that the leader's log has no such entry, and will never have it."""
