@@ -64,7 +64,7 @@ def test_a_schedule_shows_the_finding_that_it_names(name, release):
 
 def test_the_fixes_remove_the_bugs(fixed, tmp_path):
     assert shown_by_the_public_api(NAME, tmp_path, fixed) == UNFIXED
-    assert {it for it in SCHEDULES if played_on(NAME, it, fixed).verdict != "played"} == UNFIXED
+    assert {it for it in SCHEDULES if played_on(NAME, it, fixed).replay.findings} == UNFIXED
 
 
 def test_quick_names_all_that_it_finds():
