@@ -165,6 +165,7 @@ def test_a_change_of_a_script_touches_the_parts_that_run_it():
         "etcd",
         "hashicorp",
         "history",
+        "kafka_raft",
         "libraries",
         "ray",
     }

@@ -107,7 +107,7 @@ def learner(provided: frozenset[str], step: ForeignStep | None = None):
     table = SimpleNamespace(
         initial=(ObservedState(),) * 3, init=SimpleNamespace(provided=provided, requires=())
     )
-    return SimpleNamespace(table=table, step=lambda _: step)
+    return SimpleNamespace(table=table, step=lambda _: step, can_give=lambda _: True)
 
 
 def of_figure_2(bounds: Bounds, state: NodeState) -> Iterator[tuple[object, object]]:
