@@ -537,6 +537,9 @@ MOVED: dict[str, Homes] = {
     "model_check.drive.healing.healed": (
         "model_check.drive.healing.healed: SHARE=HEALING_SHARE AGAIN=HEAL_AGAIN_SHARE"
     ),
+    "model_check.drive.healing.phase": (
+        "model_check.drive.healing.healer: LOGS_GROW LONGEST_CIRCLE MOST_LUCKY_ELECTIONS"
+    ),
     "model_check.drive.healing.lack": "model_check.drive.healing.unmet: * Lack=UnmetGoal",
     "model_check.drive.healing.patience": (
         "model_check.drive.healing.limits: * Patience=RecoveryLimits"

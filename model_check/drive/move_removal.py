@@ -20,7 +20,8 @@ from dataclasses import dataclass, field, replace
 from typing import Generic, TypeAlias
 
 from model_check.drive.bursts import Burst, bursts_in
-from model_check.drive.healing.phase import Healing, heal
+from model_check.drive.healing.healer import Healing
+from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import MessageT, Servers
 from model_check.findings.stall import Stall

@@ -231,7 +231,8 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
         standing = observe(first.after, ElectionTimeout(), after, rest, step.after.disk)
         yield from atomic_steps(replace(standing, released=step.released))
         return
-    if not step.becomes_leader or after.log == before.log:
+    crash_loses_entries = step.is_restart and after.log.last_index < before.log.last_index
+    if not step.becomes_leader or after.log == before.log or crash_loses_entries:
         yield step
         return
     elected = replace(

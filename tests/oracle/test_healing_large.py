@@ -10,7 +10,8 @@ import pytest
 from model_check.drive.core import CoreServers, Swarm
 from model_check.drive.healing import limits
 from model_check.drive.healing.exemptions import STILL_CATCHING_UP
-from model_check.drive.healing.phase import LOGS_GROW, heal
+from model_check.drive.healing.healer import LOGS_GROW
+from model_check.drive.healing.phase import heal
 from model_check.drive.stabilize import deliveries
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

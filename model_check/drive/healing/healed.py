@@ -18,7 +18,8 @@ from model_check.drive.choosers.custom import CustomEventMixer
 from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.healing.disturbances import Disturbance
 from model_check.drive.healing.goals import workloads
-from model_check.drive.healing.phase import Healing, heal
+from model_check.drive.healing.healer import Healing
+from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT
 from model_check.findings.signature import Signature, covering

@@ -7,7 +7,8 @@ from contextlib import closing
 from dataclasses import replace
 from typing import cast
 
-from model_check.drive.healing.phase import Healing, heal
+from model_check.drive.healing.healer import Healing
+from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run
 from model_check.kernel.actions import Action
 from model_check.oracle.adapter.schedule import ForeignAction, Schedule

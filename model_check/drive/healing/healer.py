@@ -1,0 +1,389 @@
+"""Takes the moves of one healing phase, the fault-free end of a test run.
+
+Time passes in *periods*, each of which stands for an election timeout, until the cluster has
+reached its goals or has *stalled*. The module `phase` describes the order of events in a period.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from functools import partial
+from typing import Generic
+
+from model_check.drive.healing import exemptions
+from model_check.drive.healing.finding import PeriodEnd, with_stall
+from model_check.drive.healing.goals import NO_LEADER, Goals
+from model_check.drive.healing.limits import RecoveryLimits
+from model_check.drive.healing.timers import PhaseTimers, Timeout
+from model_check.drive.healing.unmet import GoalMissed, UnmetGoal
+from model_check.drive.polling import poll_in
+from model_check.drive.run import Run, RunMove, SentMessage
+from model_check.drive.servers import MessageT
+from model_check.drive.stabilize import Stabilized, stabilize
+from model_check.findings.stall import PROGRESS, HealingWorkload, Stall
+from raft_ref import (
+    Compact,
+    ElectionTimeout,
+    LeaseExpired,
+    NodeId,
+    NodeState,
+    QuorumCheck,
+    RequestTimeout,
+    TransferTimeout,
+)
+from raft_ref.event_kinds import EnvironmentEvent
+from spec.extensions.reads.evidence import ALL_ROUNDS
+
+LONGEST_CIRCLE = 32
+"""The number of earlier deliveries of a message whose receiver states are kept, to detect servers
+that answer each other in a loop."""
+MOST_LUCKY_ELECTIONS = 3
+"""The number of leaders that may be elected by lucky timeouts, only to lose their office again."""
+
+LOGS_GROW = "the log keeps growing by entries that no client has asked for"
+
+
+@dataclass(frozen=True)
+class Healing(Generic[MessageT]):
+    """The result of a healing phase."""
+
+    run: Run[MessageT]
+    """The run with the moves of the phase. It may have stalled, or a server may have failed; also
+    see `Run.checks_answers`."""
+    steps: int
+    """The number of steps that the phase took. After a stall, `run` keeps only the first steps."""
+    undecided: str | None = None
+    """Why a correct Raft need not have reached the goals."""
+
+    @property
+    def stall(self) -> Stall | None:
+        """The finding, if progress has stopped."""
+        return self.run.stall
+
+
+class _End(Exception):
+    """Ends a phase without a stall: the goals are reached, a step has failed, or it is
+    undecided."""
+
+    def __init__(self, undecided: str | None = None) -> None:
+        super().__init__(undecided)
+        self.undecided = undecided
+
+
+class _Deposed(Exception):
+    """A timer that may not run at all has begun to depose the leader of a stalled cluster."""
+
+
+class PhaseHealer(Generic[MessageT]):
+    """Takes the moves of one healing phase, and raises `_End` unless progress stops."""
+
+    def __init__(
+        self,
+        run: Run[MessageT],
+        down: frozenset[NodeId],
+        workload: HealingWorkload,
+        before_each: Callable[[], None],
+        most_steps: int,
+    ) -> None:
+        self._before_each, self._most_steps = before_each, most_steps
+        self._run: Run[MessageT] = run.unchecked()
+        self._begins, self._down, self._workload = len(run.moves), down, workload
+        self._linked = frozenset(run.nodes) - down
+        self._goals: Goals[MessageT] = Goals(self._run, down, workload)
+        self._timers: PhaseTimers[MessageT] = PhaseTimers(self._run, self._goals, self._linked)
+        self._unmet, self._is_endless = NO_LEADER, False
+        if run.network != "fifo":
+            self._run.links.discard([*run.pending, *run.delayed])
+        self._limits = RecoveryLimits(self._run)
+        self._periods_left, self._periods = self._limits.periods, 0
+        self._events = 0
+        """The number of timeouts and requests in the phase so far."""
+        self._last_progress = 0
+        """The length of the run when a server last made progress."""
+        self._period_ends: list[PeriodEnd[MessageT]] = []
+        """The ends of the periods since that progress."""
+        self._outlasting: UnmetGoal | None = None
+        """See `PeriodEnd.outlasting`."""
+        self._has_silent_learner = False
+        self._compactions: set[tuple[NodeId, Compact]] = set()
+        """The snapshots that leaders were asked to take for a new member."""
+        self._retries_often = False
+        """Whether each period begins with `PhaseTimers.retries`."""
+        self._fires_uncertain = False
+        """Whether the timers fire of which it is unknown whether they run."""
+        self._stalled: tuple[NodeId, UnmetGoal] | None = None
+        """The leader that must outlast those timers, until it reaches this goal."""
+
+    def result(
+        self, ends_at_cycle: bool, is_reported: Callable[[Run[MessageT]], bool] | None
+    ) -> Healing[MessageT]:
+        """Run the phase, and return its result."""
+        run, undecided = self._run, None
+        try:
+            if self._down and not self._goals.has_quorums():
+                raise _End(exemptions.NO_QUORUM)
+            self._stabilize()
+            for lucky_elections in range(MOST_LUCKY_ELECTIONS + 1):
+                run = self._until_stall(ends_at_cycle, is_reported)
+                if not self._retries_often and self._may_lack_retries():
+                    self._retries_often = True
+                    self._restart_time_limit()
+                    run = self._until_stall(ends_at_cycle, is_reported)
+                if lucky_elections == MOST_LUCKY_ELECTIONS or not self._time_out_repeatedly():
+                    break
+                self._restart_time_limit()
+            run = self._with_uncertain_timers(ends_at_cycle, is_reported) or run
+        except _End as end:
+            run, undecided = self._run, end.undecided
+            if self._has_silent_learner and not run.violated:
+                undecided = undecided or exemptions.SILENT_LEARNER
+        except GoalMissed as missed:
+            self._unmet = missed.unmet
+            self._period_ends = [self._period_end()]
+            run = self._with_stall()
+        return Healing(run, len(self._run.moves) - self._begins, undecided)
+
+    def _until_stall(
+        self, ends_at_cycle: bool, is_reported: Callable[[Run[MessageT]], bool] | None
+    ) -> Run[MessageT]:
+        """Let periods pass until the time is up, and return the run with its stall."""
+        ends = self._period_ends
+        self._request_goals()
+        ends.append(self._period_end())
+        while self._periods_left > 0:
+            self._period()
+            ends.append(self._period_end())
+            is_cycle = any(earlier.state == ends[-1].state for earlier in ends[:-1])
+            if (is_cycle or len(ends) > 3) and self._applies_exemption():
+                self._restart_time_limit()
+            elif is_cycle and ends_at_cycle:
+                break
+            elif is_reported and (is_cycle or len(ends) == 4 + 2 * len(self._timers.turns)):
+                if is_reported(likely := self._with_stall()):
+                    return likely
+                is_reported = None
+        if why := exemptions.exemption(self._goals, self._unmet, self._begins):
+            raise _End(why)
+        # A link that was full only while the backlog cleared explains no lasting stall.
+        since = len(ends[(len(ends) - 1) // 2].run.links.overflows)
+        if any(map(self._linked.issuperset, self._run.links.overflows[since:])):
+            raise _End(exemptions.FULL_LINK)
+        return self._with_stall()
+
+    def _may_lack_retries(self) -> bool:
+        """Whether a shorter request timeout might end the stall: elections keep interrupting the
+        servers, or they still catch up. Any other stall has outlasted many retries already."""
+        earlier = self._period_ends[(len(self._period_ends) - 1) // 2].run.states
+        return RequestTimeout in self._run.servers.events and any(
+            old.persistent != new.persistent
+            for old, new in zip(earlier, self._run.states, strict=True)
+        )
+
+    def _with_uncertain_timers(
+        self, ends_at_cycle: bool, is_reported: Callable[[Run[MessageT]], bool] | None
+    ) -> Run[MessageT] | None:
+        """Go on after a stall, with the timers that may run. Returns the run with a later stall, or
+        None if the first stands. To depose the leader is no cure, since that ends almost any stall,
+        also where no such timer runs."""
+        leader, unmet, states = self._goals.leader(), self._unmet, [*self._run.states]
+        self._fires_uncertain, self._stalled = True, (leader, unmet) if leader else None
+        try:
+            self._fire_uncertain()
+            if self._run.states == states:
+                return None
+            self._restart_time_limit()
+            later = self._until_stall(ends_at_cycle, is_reported)
+        except _Deposed:
+            return None
+        except _End:
+            if self._run.violated and self._stalled:  # that step need not be possible
+                return None
+            raise
+        return None if self._unmet == unmet else later
+
+    def _fire_uncertain(self) -> None:
+        """Fire the election timers that may run. A follower's first messages reach only the leader,
+        so that its timeout shows what it repairs without an election."""
+        run = self._run
+        for node in self._timers.uncertain():
+            leader, start = self._goals.leader(), len(run.moves)
+            self._events += 1
+            for move in run.moves_for(node, ElectionTimeout()):
+                self._take(move)
+            if leader not in (None, node) and (run.network != "fifo" or run.servers.setup.loss):
+                new = (sent for sent in run.deliverable() if sent.origin >= start)
+                self._lose([sent for sent in new if leader not in sent.link])
+            self._stabilize()
+
+    def _with_stall(self) -> Run[MessageT]:
+        stall = Stall(
+            PROGRESS,
+            "",
+            begins=self._begins,
+            down=self._down,
+            timeouts=self._periods,
+            workload=self._workload,
+        )
+        return with_stall(self._period_ends, stall, is_endless=self._is_endless)
+
+    def _time_out_repeatedly(self) -> bool:
+        """Let each server without a leader time out several times in a row, and return whether
+        that elects one. Candidates that take turns may always spoil each other's election, which
+        random timeouts would not. A winner counts even if it commits its own removal at once."""
+        goals = self._goals
+        if goals.leader() is not None:
+            return False
+        led = {*map(goals.term, goals.leaders())}
+        self._fire(self._timers.repeated())
+        return goals.leader() is not None or not led.issuperset(map(goals.term, goals.leaders()))
+
+    def _applies_exemption(self) -> bool:
+        """End the phase if a correct Raft may stay stuck. If the other goals can still be checked,
+        remove the obstacle instead, and return True."""
+        goals, ends = self._goals, self._period_ends
+        recent = self._run.moves[len(ends[0].run.moves) :]
+        if learners := exemptions.silent_learners(goals, recent):
+            goals.up, self._has_silent_learner = goals.up - learners, True
+            return True
+        why = exemptions.exemption(goals, self._unmet, self._begins)
+        if why == exemptions.OLD_SNAPSHOT and (leader := goals.leader()):
+            compaction = leader, Compact(goals.state(leader).commit_index)
+            if compaction not in self._compactions:  # the application's duty
+                self._compactions.add(compaction)
+                self._trigger(*compaction)
+                return True
+        # The other reasons make the check inconclusive, so a slow server first gets all its time.
+        if why in exemptions.NOT_OWED:
+            raise _End(why)
+        return False
+
+    def _period_end(self) -> PeriodEnd[MessageT]:
+        state = (*self._run.states,), self._goals.asked, self._timers.state
+        return PeriodEnd(self._run.copy(), self._unmet, state, self._outlasting)
+
+    # --- time ------------------------------------------------------------------------------------
+
+    def _period(self) -> None:
+        """Let one election timeout pass: three rounds of heartbeats, the leaders' timers, one
+        election."""
+        self._periods_left, self._periods = self._periods_left - 1, self._periods + 1
+        self._outlasting = None
+        self._timers.begin_period()
+        goals, leaders, first_leader = self._goals, self._goals.leaders(), self._goals.leader()
+        if self._retries_often:
+            self._fire(self._timers.retries())
+        # One timer may serve for transfers and for the quorum, so a heartbeat comes between them.
+        for timers in ((), (TransferTimeout(),), (QuorumCheck(), LeaseExpired(ALL_ROUNDS))):
+            if timers:  # the next heartbeats answer the fetches that are sent again
+                self._fire(self._timers.requests(only_silent=QuorumCheck() in timers))
+            self._fire(self._timers.heartbeats())
+            self._request_goals()
+            for timer in timers:
+                for leader in filter(goals.leaders().__contains__, leaders):
+                    self._trigger(leader, timer)
+        self._fire(self._timers.next_election())
+        if self._fires_uncertain:
+            self._fire_uncertain()
+        goals.end_period(first_leader)
+        self._request_goals()
+
+    def _fire(self, timeouts: Iterable[Timeout]) -> None:
+        for node, event in timeouts:
+            self._trigger(node, event)
+
+    def _request_goals(self) -> None:
+        """Send the request that each unmet goal needs, once. End the phase if all goals are
+        reached."""
+        asked = set()
+        while (unmet := self._goals.unmet()) is not None:
+            self._unmet = unmet
+            if self._stalled and unmet.request is not None and unmet != self._stalled[1]:
+                self._stalled = None  # a later request, such as a transfer, may change the leader
+            if unmet.key in ("transfer-refused", "leader-deposed"):
+                self._outlasting = unmet
+            if unmet.server is None or unmet.request is None or unmet in asked:
+                return
+            asked.add(unmet)
+            self._trigger(unmet.server, unmet.request)
+        raise _End
+
+    # --- messages and writes ---------------------------------------------------------------------
+
+    def _trigger(self, node: NodeId, event: EnvironmentEvent) -> None:
+        """Give a server a timeout or a request, and then deliver all messages that follow from
+        it."""
+        self._events += 1
+        for move in self._run.moves_for(node, event):
+            self._take(move)
+        self._stabilize()
+
+    def _stabilize(self) -> None:
+        """Let disks and threads finish, and deliver all messages."""
+        run, start, end = self._run, -1, Stabilized.LIMIT
+        while end is Stabilized.LIMIT and self._last_progress > start:
+            start = len(run.moves)
+            met = defaultdict[MessageT, deque[NodeState]](lambda: deque(maxlen=LONGEST_CIRCLE))
+            take = partial(self._take_unless_circular, start, met)
+            end = stabilize(run, self._timers.turns, limit=self._limits.moves, take=take)
+        if end is Stabilized.LIMIT:
+            if self._limits.is_overgrown(self._events):
+                self._is_endless = True
+                raise GoalMissed(UnmetGoal("log-grows", LOGS_GROW))
+            self._periods_left, self._is_endless = self._periods_left - 1, True
+            self._lose([sent for sent in run.pending if self._linked.issuperset(sent.link)])
+        elif run.network != "fifo":
+            run.links.discard(it for it in run.pending if not self._linked.issuperset(it.link))
+
+    def _take_unless_circular(
+        self, start: int, met: dict[MessageT, deque[NodeState]], move: RunMove[MessageT]
+    ) -> None:
+        """Take a move, but lose a message that reaches its server in the same state for the third
+        time. Some correct servers poll each other without end, and timers must still get their
+        turn."""
+        run, sent_message = self._run, move.sent_message
+        if sent_message and poll_in(sent_message) and self._timers.is_stopped(move.node):
+            self._lose([sent_message])  # its answer would be a further heartbeat
+            return
+        # Few exchanges are as long, and hashes take time.
+        if sent_message is not None and len(run.moves) - start > 8 * len(run.states):
+            states = met[sent_message.message]
+            states.append(run.states[move.node - 1])
+            if states.count(states[-1]) > 2:
+                self._is_endless = True
+                self._lose([sent_message])
+                return
+        self._take(move)
+
+    def _lose(self, messages: Iterable[SentMessage[MessageT]]) -> None:
+        """Lose messages. If the links lose none, an endless exchange cannot be ended."""
+        run = self._run
+        for sent_message in messages:
+            if run.network != "fifo":
+                run.links.discard([sent_message])
+            elif run.servers.setup.loss:
+                run.take(RunMove(sent_message.link[1], None, sent_message, is_loss=True))
+            else:
+                raise _End(exemptions.ENDLESS)
+
+    def _take(self, move: RunMove[MessageT]) -> None:
+        """Take one move, and record its effect on the goals, the limits and the leader contacts."""
+        run = self._run
+        self._before_each()
+        step = run.take(move)
+        if step is None or run.violated:
+            raise _End
+        if self._stalled and self._goals.leader() != self._stalled[0]:
+            raise _Deposed
+        self._goals.notice(step)
+        if self._limits.makes_progress(step, move.sent_message):
+            self._restart_time_limit()
+        self._timers.notice(move, step)
+
+    def _restart_time_limit(self) -> None:
+        """Start the time limit again, since a server has made progress."""
+        self._periods_left, self._last_progress = self._limits.periods, len(self._run.moves)
+        self._period_ends.clear()
+        if self._last_progress - self._begins > self._most_steps:
+            raise _End(exemptions.STILL_CATCHING_UP)
