@@ -103,23 +103,59 @@ final class Admin {
     Promise.STATUS.checkEqual("the epoch", part.leaderEpoch(), driver.quorum.epoch());
     Promise.STATUS.checkEqual(
         "the high watermark", part.highWatermark(), driver.client.highWatermark().orElse(-1));
-    var voters = new TreeSet<Integer>();
+    Promise.STATUS.checkEqual("the leader", part.leaderId(), driver.host.id);
+    Promise.STATUS.checkEqual("the list of voters",
+        part.currentVoters().stream().map(Admin::keyOf).sorted().toList(),
+        driver.voters().voterKeys().stream().sorted().toList());
     for (var voter : part.currentVoters()) {
-      voters.add(voter.replicaId());
-      boolean isAtEnd = voter.logEndOffset() == driver.host.log.end();
-      Promise.STATUS.check(isAtEnd || voter.replicaId() != driver.host.id, "the leader lags");
-      Promise.STATUS.check(
-          !isAtEnd || voter.lastFetchTimestamp() > 0 && voter.lastCaughtUpTimestamp() > 0,
+      checkProgress(voter);
+      checkEndpoints(voter.replicaId(), response.nodes().find(voter.replicaId()));
+      Promise.STATUS.check(voter.logEndOffset() != driver.host.log.end()
+              || voter.lastFetchTimestamp() > 0 && voter.lastCaughtUpTimestamp() > 0,
           "voter %s has the whole log, but has never caught up", voter.replicaId());
-      Promise.STATUS.check(response.nodes().find(voter.replicaId()) != null,
-          "voter %s has no endpoints", voter.replicaId());
     }
-    Promise.STATUS.checkEqual("the set of voters", voters, driver.voters().voterIds());
     for (var observer : part.observers()) {
-      var key = ReplicaKey.of(observer.replicaId(), observer.replicaDirectoryId());
-      Promise.STATUS.check(!driver.voters().isVoter(key), "voter %s is an observer", key.id());
+      checkProgress(observer);
+      Promise.STATUS.check(!driver.voters().isVoter(keyOf(observer)),
+          "voter %s is an observer", observer.replicaId());
     }
     checkMetric("number-of-observers", part.observers().size());
+  }
+
+  private static ReplicaKey keyOf(DescribeQuorumResponseData.ReplicaState replica) {
+    return ReplicaKey.of(replica.replicaId(), replica.replicaDirectoryId());
+  }
+
+  /** Compares a replica's reported progress with the leader's own record of it. */
+  private void checkProgress(DescribeQuorumResponseData.ReplicaState reported) {
+    int id = reported.replicaId();
+    var known = driver.quorum.leaderStateOrThrow().getReplicaState(keyOf(reported)).orElse(null);
+    Promise.STATUS.check(known != null, "the leader reports the unknown replica %s", id);
+    if (known == null) return;
+    boolean isLeader = id == driver.host.id;
+    Promise.STATUS.checkEqual("the end offset of replica " + id, reported.logEndOffset(),
+        isLeader ? driver.host.log.end() : known.endOffset().map(end -> end.offset()).orElse(-1L));
+    // For the leader itself, DescribeQuorumResponse.json and the code name different times.
+    if (isLeader) return;
+    Promise.STATUS.checkEqual("the time of the last fetch of replica " + id,
+        reported.lastFetchTimestamp(), known.lastFetchTimestamp());
+    Promise.STATUS.checkEqual("the time when replica " + id + " last caught up",
+        reported.lastCaughtUpTimestamp(), known.lastCaughtUpTimestamp());
+  }
+
+  /** Compares a voter's reported endpoints with those in the leader's latest set of voters. */
+  private void checkEndpoints(int id, DescribeQuorumResponseData.Node node) {
+    List<String> reported = node == null ? List.of() : node.listeners().stream()
+        .map(each -> url(each.name(), each.host(), each.port())).sorted().toList();
+    var expected = new TreeSet<String>();
+    driver.voters().listeners(id).votersRecordEndpoints()
+        .forEachRemaining(each -> expected.add(url(each.name(), each.host(), each.port())));
+    Promise.STATUS.checkEqual(
+        "the list of endpoints of voter " + id, reported, List.copyOf(expected));
+  }
+
+  private static String url(String listener, String host, int port) {
+    return listener + "://" + host + ":" + port;
   }
 
   private void checkMetrics() {

@@ -64,8 +64,12 @@ final class Internals {
           .invoke(unsafe, owner, offset.invoke(unsafe, owner.getDeclaredField("SALT32L")), 0L);
       type.getMethod("putBoolean", Object.class, long.class, boolean.class)
           .invoke(unsafe, owner, offset.invoke(unsafe, owner.getDeclaredField("REVERSE")), true);
-    } catch (ReflectiveOperationException cause) {
-      throw new IllegalStateException("cannot fix the order of sets: use JDK 17 or 21", cause);
+    } catch (ReflectiveOperationException | RuntimeException failure) {
+      // A stack trace would bury the advice, since raft-ref shows only the last lines.
+      System.err.printf("JDK %s does not let the adapter fix the order of Set.of (%s), so runs"
+          + " would not repeat: set JAVA_HOME to JDK 17%n",
+          Runtime.version().feature(), failure.getCause() == null ? failure : failure.getCause());
+      System.exit(1);
     }
   }
 

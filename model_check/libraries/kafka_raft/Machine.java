@@ -154,7 +154,8 @@ final class Machine implements RaftClient.Listener<String> {
     // An observer may give up its leader within an epoch, of which no listener may be told.
     boolean isForgotten = leader.epoch() == told.epoch() && leader.leaderId().isEmpty();
     if (mayWait || isForgotten || told.equals(leader)) return;
-    Promise.LEADER_TOLD.check(false, "it knows of %s, not of %s", text(told), text(leader));
+    Promise.LEADER_TOLD.check(false,
+        "the server has %s, but the listener still assumes %s", text(leader), text(told));
   }
 
   private static String text(LeaderAndEpoch leader) {

@@ -67,7 +67,8 @@ final class Timers {
     boolean hasQuorum = isQuorum(heard), maySpan = !wasChecked || isQuorum(heardBefore);
     pass(Internals.Timeout.QUORUM, !hasQuorum && maySpan ? ms : ms - 1);
     Promise.KEEPS_LEADING.check(driver.quorum.isLeader() || !hasQuorum || !wasChecked,
-        "it resigns although the servers %s have fetched", heard);
+        "it resigns although %s",
+        isQuorum(Set.of()) ? "it is the only voter" : "it has had fetches from servers " + heard);
     driver.network.expireFetches(ms);
     heardBefore = heard;
     heard = new TreeSet<>();

@@ -16,6 +16,7 @@ from tests.support.libraries import LIBRARIES, adapter_command, played_on
 NAME = "kafka-raft"
 FILES = LIBRARIES / "kafka_raft"
 MUTANTS = read_edits(NAME, "mutants.toml")
+PROMISE_OF = {name: name.partition("/")[0] for name in MUTANTS}
 OPEN_CALLS = {"observes", "change-ends"}
 
 
@@ -33,7 +34,8 @@ def source(tmp_path_factory) -> Path:
 def test_each_promise_has_a_mutant_or_a_known_bug(source):
     adapter = Adapter(command=adapter_command(NAME, source), servers=1, step_timeout=60)
     with closing(adapter.start()) as cluster:
-        assert {promise.name for promise in cluster.init.promises} == {*MUTANTS, "encodable"}
+        declared = {promise.name for promise in cluster.init.promises}
+    assert declared == {*PROMISE_OF.values(), "encodable"}
 
 
 @pytest.mark.parametrize("run", sorted(path.name for path in FILES.glob("*.txt")))
@@ -47,7 +49,7 @@ def test_a_mutant_breaks_its_promise(name, source, monkeypatch):
     monkeypatch.setenv("PLANTED", name)
     replay = played_on(NAME, FILES / "every-call.txt", source).replay
     labels = [found.label for found in promise_findings(replay.run, replay.setup)]
-    assert name in {label.partition(": ")[2] for label in labels}
+    assert PROMISE_OF[name] in {label.partition(": ")[2] for label in labels}
 
 
 @pytest.mark.parametrize("name", sorted(OPEN_CALLS))
