@@ -135,6 +135,9 @@ class _Page:
             yield
             self._further.pop()
         yield from self._drop_steps(FEWEST_STEPS)
+        for part in self._checked:
+            yield
+            part.drop_clauses(1)
         yield from _cut_tallest(self._checked)
         yield from self._merge_caveats()
         steps = (part for step in self._steps for part in self._step_paragraphs[step])

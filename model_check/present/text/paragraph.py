@@ -79,6 +79,19 @@ class Paragraph:
             self.lines = self._wrapped(f"{start} ... {end}{total}")
         return self
 
+    def drop_clauses(self, most: int) -> None:
+        """Shrink to ``most`` lines with "..." for the last clauses, if that is enough.
+
+        >>> row = Paragraph("", [["a toy, 3 servers, " + "very " * 30 + "late messages"]])
+        >>> row.drop_clauses(1)
+        >>> row.lines
+        ['a toy, 3 servers, ...']
+        """
+        text = self.briefest
+        while len(self.lines) > most and (text := text.rpartition(", ")[0]):
+            if len(lines := self._wrapped(f"{text}, ...")) <= most:
+                self.lines = lines
+
     def _text(self, level: int) -> str:
         """Return the items in their wording number ``level``, with equal texts merged and
         counted."""
