@@ -88,6 +88,10 @@ def with_costs(
     analysis = _ConsequenceAnalysis(result, deadline, workers, withheld)
     try:
         with enforced(deadline), deadline.phase("looking for consequences"):
+            # A rung's finding hides later runs to the same harm, so a verdict that depends on the
+            # harm must keep it.
+            if result.subject.base and fail_on == "any":
+                analysis.drop_old_harm()
             analysis.search_all(on_search)
     except KeyboardInterrupt as interrupt:
         analysis.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
@@ -206,6 +210,17 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         return "the adapter does not show what is committed" if self._hides_commits else None
 
     # --- searches ------------------------------------------------------------------------------
+
+    def drop_old_harm(self) -> None:
+        """Drop each finding that adds only an old harm to breaches with findings of their own."""
+        findings = self._groups.findings
+        reported = {finding.name for finding in findings}
+        self._groups.findings = [
+            finding
+            for finding in findings
+            if not reported.issuperset(breach.rule.id for breach in finding.breaches)
+            or not self._subject.is_accepted_harm(finding.reported, self._deadline)
+        ]
 
     def search_all(self, on_search: Callable[[str], None]) -> None:
         """Search each open cause alone, and then together those that are still open."""
@@ -356,6 +371,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         with self._deadline.finishing():
             finding = replace(self._subject.confirmed(shortest), is_shortened=is_minimal)
         if self._subject.accepts(finding := self._subject.with_signatures(finding)):
+            return False
+        if self._subject.is_accepted_harm(finding, self._deadline):
             return False
         involved = self._groups.add(finding)
         return all(not searched_names.isdisjoint(cause.names) for cause in involved)

@@ -19,10 +19,13 @@ from typing import Any, Self, cast
 from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.consequences.guides import ClusterShape, shape_of
 from model_check.drive.guided.variants import VariantRun
+from model_check.drive.healing.phase import with_phase_of
 from model_check.drive.run import Run
-from model_check.drive.shorten import shortened_within
+from model_check.drive.shorten import shortened, shortened_within
 from model_check.findings.crashes import failure_key
+from model_check.findings.promises import is_promise
 from model_check.findings.signature import Signature, covering
+from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
@@ -323,6 +326,32 @@ class ForeignSubject(Subject[Finding]):
         initial = run.servers.initial
         return rung_finding(confirmed(self._setup_like(shape_of(initial), initial), run))
 
+    def is_accepted_harm(self, finding: RungFinding[Finding], deadline: Deadline) -> bool:
+        """As for any subject. Shortening refuses old and known runs, so it keeps a breach that
+        only makes the run look new. Here it goes on without the base and the baseline."""
+        if deadline.ended or not ((self.base or self.baseline) and _has_new_breach(finding)):
+            return False
+        found, name = finding.counterexample, finding.names[0]
+        if found.is_broken_rule or is_promise(name):
+            return False
+        initial = found.run.initial
+        stall = found.violation if isinstance(found.violation, Stall) else None
+        actions: list[Any] = [moment.action for moment in found.run.moments]
+        setup = replace(self._setup_like(shape_of(initial), initial), baseline=(), base=None)
+        with deadline.finishing():
+            servers = AdapterServers(setup)
+        with closing(servers):
+            with deadline.finishing():
+                run = Run.of(servers, actions[: stall.begins if stall else None], name)
+                run = with_phase_of(stall, run)
+            if run.violated != name:
+                return False
+            shortest = shortened(run, deadline)
+        with deadline.finishing():
+            part = self.confirmed(shortest)
+        part = self.with_signatures(part)
+        return self.accepts(part) and not _has_new_breach(part)
+
     def _setup_like(self, shape: ClusterShape, like: Sequence[NodeState]) -> ForeignSetup:
         """Return a setup with the initial term, index and settings of the states ``like``.
 
@@ -332,6 +361,11 @@ class ForeignSubject(Subject[Finding]):
         setup = self.searches.setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
         setup = setup.configured_like(like).aged(age_of(like))
         return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
+
+
+def _has_new_breach(finding: RungFinding[Finding]) -> bool:
+    """Whether its run breaks a rule in a way that is neither in the baseline nor old."""
+    return len(finding.accepted_breaches) < len(finding.signatures.breaches)
 
 
 @contextmanager

@@ -318,6 +318,11 @@ class Subject(ABC, Generic[CounterexampleT]):
     def confirmed(self, run: Run[Any]) -> RungFinding[CounterexampleT]:
         """Return the finding of a run on `servers_like`, after an independent replay."""
 
+    def is_accepted_harm(self, finding: RungFinding[CounterexampleT], deadline: Deadline) -> bool:
+        """Whether a part of the run of ``finding`` does the same harm without its new breaches,
+        and is a finding that the subject `accepts`."""
+        return False
+
     # --- running a rung ------------------------------------------------------------------------
 
     def run(

@@ -218,3 +218,27 @@ def test_what_follows_a_corruption_has_its_name_only_if_the_release_shows_it(
     assert "Totality" in [finding["property"] for finding in report["findings"]]
     assert all(cause["known"] for cause in report["causes"]) == is_in_release
     assert "unconfirmed" not in out
+
+
+@pytest.mark.parametrize(
+    ("assertion", "violated"),
+    [("False", ["RESTART-LOG"]), ("self.votes", ["Totality", "RESTART-LOG"])],
+    ids=["any leader fails", "only a restarted leader fails"],
+)
+def test_a_new_breach_is_blamed_only_for_harm_that_needs_it(
+    conform, assertion, violated, monkeypatch
+):
+    """After the restart, the base has no leader, so it shows neither crash in the same run."""
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 300})
+    fails = "        self.log.append(", f"        assert {assertion}\n        self.log.append("
+    saves_role = "vote=vote,", "vote=vote, role=self.role,"
+    leads_on = (
+        '        if bug == "applies',
+        """        if disk.get("role") == "leader":
+            self.role, self.match = "leader", dict.fromkeys(self.peers, 0)
+            self.log += [[self.term, None]]
+        if bug == "applies""",
+    )
+    code, out, report = conform([fails], [saves_role, leads_on], AGAINST, "--stop-at-first")
+    assert (code, [finding["property"] for finding in report["findings"]]) == (1, violated)
+    assert ("crashes a server" in out) == ("Totality" in violated)
