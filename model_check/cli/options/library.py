@@ -208,7 +208,7 @@ def library_command(
     start, name = time.monotonic(), name or str(choice)
 
     def tell(line: str) -> None:
-        click.echo(line.replace(str(choice), name), err=True)
+        click.echo(line.replace(str(choice), name, 1), err=True)
 
     try:
         with live_status(f"building the adapter for {name}"):
