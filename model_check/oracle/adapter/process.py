@@ -7,6 +7,7 @@ import select
 import signal
 import subprocess
 import time
+import weakref
 from codecs import BOM_UTF8
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -14,6 +15,7 @@ from dataclasses import dataclass
 from typing import IO
 
 from model_check.findings.crashes import EXITED, FATAL, KILLED, NO_ANSWER, OUTPUT_CLOSED, SECONDS
+from model_check.kernel.deadline import interrupts_deferred
 from model_check.kernel.node import ExternalFailure
 from model_check.oracle.adapter.go_panics import PANIC_EXIT_CODE, uncaught_panic
 from model_check.oracle.adapter.replies import AdapterReply, AnyReply, looks_like_reply
@@ -98,14 +100,17 @@ class AdapterProcess:
         require("adapters")
         self._timeout = step_timeout
         try:
-            self._process = subprocess.Popen(  # noqa: S603 - the user's command
-                command,
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.PIPE,
-                bufsize=0,
-                process_group=0,
-            )
+            # A deadline may raise before any caller holds this object, so it must close itself.
+            with interrupts_deferred():
+                self._process = subprocess.Popen(  # noqa: S603 - the user's command
+                    command,
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    stderr=subprocess.PIPE,
+                    bufsize=0,
+                    process_group=0,
+                )
+                weakref.finalize(self, _close, self._process).atexit = False
         except OSError as error:
             raise AdapterFailed(cannot_start(command, error)) from None
         self._stdin, self._stdout, self._stderr = (
@@ -163,16 +168,11 @@ class AdapterProcess:
 
     def kill(self) -> None:
         """Kill the process and its process group. A thread that waits for a reply gets an error."""
-        if self._process.poll() is None:
-            os.killpg(self._process.pid, signal.SIGKILL)
+        _kill(self._process)
 
     def close(self) -> None:
         """Kill the process and free its resources."""
-        self.kill()
-        self._process.wait()
-        for pipe in (self._process.stdin, self._process.stdout, self._process.stderr):
-            if pipe is not None:
-                pipe.close()
+        _close(self._process)
 
     def _write(self, text: bytes) -> None:
         """Write as much as the pipe accepts now; the rest follows while waiting for replies."""
@@ -288,3 +288,16 @@ def _non_blocking(pipe: IO[bytes] | None) -> int:
     assert pipe is not None
     os.set_blocking(pipe.fileno(), False)
     return pipe.fileno()
+
+
+def _kill(process: subprocess.Popen[bytes]) -> None:
+    if process.poll() is None:
+        os.killpg(process.pid, signal.SIGKILL)
+
+
+def _close(process: subprocess.Popen[bytes]) -> None:
+    _kill(process)
+    process.wait()
+    for pipe in (process.stdin, process.stdout, process.stderr):
+        if pipe is not None:
+            pipe.close()

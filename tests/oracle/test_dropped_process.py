@@ -1,0 +1,13 @@
+"""An interrupt may come before a caller can close its adapter."""
+
+import psutil
+
+from model_check.oracle.adapter.process import AdapterProcess
+
+
+def test_an_adapter_that_nobody_holds_is_killed():
+    others = {*psutil.Process().children()}
+    adapter = AdapterProcess(["sleep", "60"])
+    (child,) = {*psutil.Process().children()} - others
+    del adapter
+    assert not child.is_running()
