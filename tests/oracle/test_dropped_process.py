@@ -1,5 +1,7 @@
 """An interrupt may come before a caller can close its adapter."""
 
+from copy import copy
+
 import psutil
 
 from model_check.oracle.adapter.process import AdapterProcess
@@ -9,5 +11,8 @@ def test_an_adapter_that_nobody_holds_is_killed():
     others = {*psutil.Process().children()}
     adapter = AdapterProcess(["sleep", "60"])
     (child,) = {*psutil.Process().children()} - others
+    reused = copy(adapter)
     del adapter
+    assert child.is_running()
+    del reused
     assert not child.is_running()

@@ -110,7 +110,7 @@ class AdapterProcess:
                     bufsize=0,
                     process_group=0,
                 )
-                weakref.finalize(self, _close, self._process).atexit = False
+                self._guard = _ProcessGuard(self._process)
         except OSError as error:
             raise AdapterFailed(cannot_start(command, error)) from None
         self._stdin, self._stdout, self._stderr = (
@@ -288,6 +288,13 @@ def _non_blocking(pipe: IO[bytes] | None) -> int:
     assert pipe is not None
     os.set_blocking(pipe.fileno(), False)
     return pipe.fileno()
+
+
+class _ProcessGuard:
+    """Closes a process once nothing refers to the guard. Copies of its owner share the guard."""
+
+    def __init__(self, process: subprocess.Popen[bytes]) -> None:
+        weakref.finalize(self, _close, process).atexit = False
 
 
 def _kill(process: subprocess.Popen[bytes]) -> None:
