@@ -53,9 +53,9 @@ def test_a_rejected_request_is_progress_only_at_a_new_index():
     assert (run.states[2].log.last_index, progress) == (0, [[True, False]] * 6)
 
 
-def test_the_cost_of_a_stall_does_not_grow_with_the_log():
+def test_a_stall_waits_one_more_heartbeat_for_each_entry_that_a_window_may_hold():
     short, long = (heal(behind(entries, NO_RETRY, (1, COMMAND_1, ()))) for entries in (5, 50))
-    assert short.stall.timeouts == long.stall.timeouts
+    assert 3 * (long.stall.timeouts - short.stall.timeouts) == 50 - 5
 
 
 def test_the_cost_of_a_stall_does_not_grow_with_the_distance_between_terms():

@@ -34,6 +34,7 @@ from spec.monitor.run import MonitoredStep
 
 PERIODS = 20
 """The minimum number of periods before a stall is reported."""
+HEARTBEATS_A_PERIOD = 3
 LARGE = 48
 """The size above which a cluster is large: in entries of a log, in the difference between servers'
 terms, or in queued messages, reads and writes."""
@@ -61,7 +62,9 @@ class RecoveryLimits:
         self._leaderships: dict[Term, int] = {}
         """For each term in which a leader has sent entries, its ordinal number within the phase."""
         entries, count = min(longest, LARGE), len(states)
-        self.periods = PERIODS + entries + count * (2 + min(terms, LARGE))
+        # A window may hold a lost message for each entry, and free one of them on each heartbeat.
+        draining = (longest - entries) // HEARTBEATS_A_PERIOD
+        self.periods = PERIODS + entries + draining + count * (2 + min(terms, LARGE))
         """The number of periods without progress after which the cluster has stalled."""
         self.moves = count * (60 + 10 * entries + (4 * queued if self._is_large else 0))
         """The number of moves without progress after which an exchange of messages is cut off."""
