@@ -37,7 +37,7 @@ def replicates(message: object) -> bool:
 
 
 class ReplicationDirection(NamedTuple):
-    """What a run has shown so far. At most one of `pushes` and `pulls` holds."""
+    """Whether leaders push entries or followers pull them, as far as a run shows; never both."""
 
     pushes: bool = False
     """Whether a leader has replicated to a server that cannot have asked for it. This is final."""
