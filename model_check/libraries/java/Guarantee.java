@@ -13,8 +13,6 @@ interface Guarantee {
 
   String name();
 
-  Protocol.Promise declaration();
-
   /** Runs a step, and returns its breaches. */
   static List<Protocol.BrokenPromise> brokenBy(Runnable step) {
     BREACHES.clear();

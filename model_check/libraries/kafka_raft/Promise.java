@@ -56,7 +56,7 @@ enum Promise implements Guarantee {
   RELEASES("MemoryPool.tryAllocate; RaftLog.createNewSnapshotUnchecked",
       "Buffers are released, and unfinished snapshots are closed.");
 
-  private final Protocol.Promise declaration;
+  final Protocol.Promise declaration;
 
   Promise(String source, String text) {
     this("minor", source, text);
@@ -64,10 +64,5 @@ enum Promise implements Guarantee {
 
   Promise(String harm, String source, String text) {
     declaration = new Protocol.Promise(key(), text, source, harm);
-  }
-
-  @Override
-  public Protocol.Promise declaration() {
-    return declaration;
   }
 }

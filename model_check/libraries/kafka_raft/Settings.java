@@ -86,7 +86,7 @@ final class Settings extends Options {
     adapter.settings.addAll(declared);
     adapter.harmlessKinds.addAll(Messages.HARMLESS);
     for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
-    for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration());
+    for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);
     Collections.addAll(adapter.features, "noop", "pre_vote", "check_quorum");
     Collections.addAll(adapter.reports,
         "applied", "answers", "quorum_check", "request_timeout", "initial_snapshot");

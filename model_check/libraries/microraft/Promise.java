@@ -63,7 +63,7 @@ enum Promise implements Guarantee {
   VALIDATION("RaftConfigBuilder; RaftNodeBuilder; RaftNode.handle",
       "Valid settings are kept, and invalid settings and messages are refused.");
 
-  private final Protocol.Promise declaration;
+  final Protocol.Promise declaration;
 
   Promise(String source, String text) {
     this("minor", source, text);
@@ -71,10 +71,5 @@ enum Promise implements Guarantee {
 
   Promise(String harm, String source, String text) {
     declaration = new Protocol.Promise(key(), text, source, harm);
-  }
-
-  @Override
-  public Protocol.Promise declaration() {
-    return declaration;
   }
 }

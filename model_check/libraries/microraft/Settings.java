@@ -98,7 +98,7 @@ final class Settings extends Options {
     adapter.simulationSpeed = 18_000; // half the real speed: its many findings need the rest
     adapter.settings.addAll(declared);
     for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
-    for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration());
+    for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);
     Collections.addAll(adapter.features, "noop", "pre_vote", "sticky", "check_quorum");
     Collections.addAll(
         adapter.reports, "applied", "redirect", "contact_lost", "in_contact", "quorum_check");
