@@ -46,7 +46,15 @@ final class Adapter implements Protocol.Server {
   @Override
   public void handle(Protocol.Event event, Protocol.Outputs out) {
     host.out = out;
-    out.broken.addAll(Guarantee.brokenBy(() -> step(event)));
+    try {
+      out.broken.addAll(Guarantee.brokenBy(() -> step(event)));
+    } catch (RuntimeException thrown) {
+      String text = Addresses.withNumberedDisks(thrown.toString(), host.settings.cluster.nodes());
+      if (text.equals(thrown.toString())) throw thrown;
+      var crash = new Protocol.Failure(Protocol.Failure.CRASH, text);
+      crash.initCause(thrown);
+      throw crash;
+    }
   }
 
   private void step(Protocol.Event event) {

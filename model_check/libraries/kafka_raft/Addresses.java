@@ -37,6 +37,18 @@ final class Addresses {
     return ReplicaKey.of(id, new Uuid(2, id));
   }
 
+  /**
+   * Returns the text with names such as disk3 for the directory ids of these servers. raft-ref
+   * tells crashes apart by their words without digits, and an id in Base64 may have none.
+   */
+  static String withNumberedDisks(String text, List<Integer> ids) {
+    for (int id : ids) {
+      text = text.replace(directory(id).toString(), "disk" + id)
+          .replace(keyOnNewDisk(id).directoryId().orElseThrow().toString(), "newDisk" + id);
+    }
+    return text;
+  }
+
   static Endpoints endpoints(int id, boolean hasSecondListener) {
     return Endpoints.fromInetSocketAddresses(hasSecondListener
         ? Map.of(LISTENER, of(id), SECOND_LISTENER, of(id)) : Map.of(LISTENER, of(id)));

@@ -8,6 +8,7 @@ import pytest
 
 from model_check.libraries.catalogue import choose
 from model_check.libraries.known_bugs import known_bugs_of, shipped_schedules
+from model_check.oracle.foreign.failures import failure_label
 from tests.support.edits import edited_release, read_edits
 from tests.support.java import compiled, output_of
 from tests.support.libraries import LIBRARIES, played_on, report_on
@@ -20,6 +21,7 @@ UNFIXED = {"stalls-after-a-leader-removes-itself"}
 """A candidate must be a voter throughout the library, so there is no small fix."""
 SYMPTOMS = {
     "restarts-as-a-candidate": "S1 leads epoch 1, S2 leads epoch 1",
+    "removed-candidate-cannot-restart": "must be in the set of voters",
     "misses-voters-after-a-truncation": (
         "S1 leads epoch 3 from offset 5, S2 has the voters [2] at offset 6"
     ),
@@ -60,6 +62,17 @@ def test_each_bug_shows_without_raft_ref(release, tmp_path):
 def test_a_schedule_shows_the_finding_that_it_names(name, release):
     (finding,) = played_on(release, name).replay.findings
     assert SCHEDULES[name].read_text("utf-8").startswith(f"# {finding.violation.property}:")
+
+
+@pytest.mark.parametrize("server", ["2", "3"])
+def test_a_crash_that_names_a_directory_has_the_same_key_at_each_server(server, tmp_path):
+    text = SCHEDULES["removed-candidate-cannot-restart"].read_text("utf-8")
+    path = tmp_path / "run.txt"
+    path.write_text(text.translate(str.maketrans(f"2{server}", f"{server}2")), "utf-8")
+    (finding,) = played_on(NAME, path).replay.findings
+    assert f"({server}, disk{server})" in finding.violation.explanation
+    keys = {entry.key for bug in known_bugs_of(LIBRARY) for entry in bug.signatures}
+    assert failure_label(finding.violation.explanation).removeprefix("Totality: ") in keys
 
 
 def test_the_fixes_remove_the_bugs(fixed, tmp_path):
