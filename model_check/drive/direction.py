@@ -45,6 +45,9 @@ class ReplicationDirection(NamedTuple):
     """Whether a server has asked for entries."""
     asking: frozenset[tuple[NodeId, NodeId]] = frozenset()
     """The links that may have carried a request for entries."""
+    may_pull: frozenset[NodeId] = frozenset()
+    """The servers that have sent, or were sent, a message of an unknown kind. It may be a fetch, or
+    an announcement that resets no timer."""
 
     def after_message(
         self, link: tuple[NodeId, NodeId], arrival: ObservedEvent
@@ -56,7 +59,8 @@ class ReplicationDirection(NamedTuple):
         if isinstance(message, ELECTION_MESSAGES):
             return self
         pulls = self.pulls or isinstance(message, PullMessage)
-        return ReplicationDirection(pulls=pulls, asking=self.asking | {link})
+        may_pull = self.may_pull.union(link) if message is None else self.may_pull
+        return ReplicationDirection(pulls=pulls, asking=self.asking | {link}, may_pull=may_pull)
 
     def after_step(self, step: MonitoredStep) -> ReplicationDirection:
         """Return what is known after a step. Of two acknowledgements of one bare heartbeat, only

@@ -2,15 +2,20 @@
 
 import sys
 from contextlib import ExitStack, closing
+from dataclasses import replace
 
 import pytest
 
 from model_check.drive.goals import GoalDriver
 from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.healing.cluster import RunningCluster
+from model_check.drive.healing.exemptions import UNKNOWN_KINDS
+from model_check.drive.healing.goals import NO_LEADER
 from model_check.drive.healing.phase import heal
+from model_check.drive.healing.symptoms import symptom_of
 from model_check.drive.run import Run, RunMove
 from model_check.drive.stabilize import Stabilized, retrying, stabilize, take_moves
+from model_check.findings.signature import Signature
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.foreign import TimedAdapter
 from model_check.oracle.adapter.cluster import Adapter
@@ -88,9 +93,34 @@ def test_scripted_deliveries_match_without_an_announcement():
     assert result.progress.deliveries_left_out < result.progress.deliveries / 10
 
 
-def test_an_uncertain_timer_that_deposes_the_leader_is_no_cure(start):
+def test_with_unknown_kinds_a_cure_by_an_election_cannot_be_judged(start):
     """These messages could as well be those of a leader that pushes, and never resends."""
-    assert heal(with_lost_entry(start("no-event,own-kinds"))).stall.key == "not-committed"
+    healing = heal(with_lost_entry(start("no-event,own-kinds")), workload="none")
+    assert (healing.run.violated, healing.undecided) == (None, UNKNOWN_KINDS)
+
+
+def test_with_unknown_kinds_a_stall_that_no_timer_ends_is_reported(start):
+    assert heal(with_lost_entry(start("own-kinds,refuses-3"))).stall.key == "not-caught-up"
+
+
+def test_the_unknown_kinds_of_a_shipped_adapter_are_no_fetches(start):
+    servers = start("no-event,own-kinds")
+    servers.is_shipped = True
+    assert heal(with_lost_entry(servers)).stall.key == "not-committed"
+
+
+def test_a_stall_in_the_baseline_stays_a_known_finding():
+    baseline = (Signature("Progress", "not-committed"),)
+    setup = replace(setup_with("no-event,own-kinds"), baseline=baseline)
+    with closing(AdapterServers(setup)) as servers:
+        healing = heal(with_lost_entry(servers))
+    assert (healing.stall.key, healing.undecided) == ("not-committed", None)
+
+
+def test_the_symptom_names_a_deposed_leader_that_nobody_talks_to(start):
+    run = played(start(), (1, ElectionTimeout(), ALL), (2, ElectionTimeout(), (2, 3)))
+    symptom = symptom_of(RunningCluster(run, frozenset({2})), NO_LEADER, [])
+    assert symptom == ("", "S1 still acts as the leader, although S3 is in a later term")
 
 
 @pytest.mark.parametrize("features", [["noop"], ["noop", "pre_vote"], []])

@@ -18,10 +18,11 @@ from spec.monitor.run import MonitoredStep
 
 
 class LeaderContacts:
-    """The contacts between leaders and other servers in the period of ``run`` that begins now."""
+    """The contacts between leaders and other servers in the period of ``run`` that begins now.
+    The ``pulling`` servers are assumed to pull, with messages of unknown kinds."""
 
-    def __init__(self, run: Run[Any]) -> None:
-        self._run = run
+    def __init__(self, run: Run[Any], pulling: frozenset[NodeId]) -> None:
+        self._run, self._pulling = run, pulling
         self.heard: set[NodeId] = set()
         """The followers whose timer the leader of their term is taken to have reset."""
         self.ignored = Counter[tuple[NodeId, NodeId]]()
@@ -55,11 +56,11 @@ class LeaderContacts:
         # A leader whose transfer has failed may ask for pre-votes, which resets no timer.
         if not follows or sender.current_term != after.current_term or isinstance(message, PreVote):
             return
-        must_fetch = self._run.requests.direction.pulls and (
-            lags(after, sender) or sender.commit_index < sender.log.last_index
+        pulls = node in self._pulling or (
+            self._run.requests.direction.pulls and message is not None
         )
         if replicates(message):
             self._replicated.add(node)
-        elif must_fetch and message is not None:
+        elif pulls and (lags(after, sender) or sender.commit_index < sender.log.last_index):
             return  # its timer waits for the answer to a fetch
         self.heard.add(node)

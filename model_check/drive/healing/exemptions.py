@@ -13,7 +13,8 @@ from typing import Any
 
 from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.healing.unmet import UnmetGoal
-from model_check.drive.run import RunMove
+from model_check.drive.run import Run, RunMove
+from model_check.findings.signature import covering
 from raft_ref import (
     AppendEntriesReply,
     Index,
@@ -38,6 +39,7 @@ NOT_OWED = frozenset({DEAD_END, NO_QUORUM, SILENT_LEARNER})
 NO_TRANSFER_TIMEOUT = "a server was asked to hand over, and the adapter has no transfer_timeout"
 LOST_SNAPSHOT = "a snapshot or its answer was lost, and heartbeat_timeout does not send it again"
 OLD_SNAPSHOT = "the leader's snapshot does not name the new member that needs it"
+UNKNOWN_KINDS = "only an election resumes replication, which is a bug unless followers pull"
 FULL_LINK = "a link was full, and lost a message"
 ENDLESS = "servers answer each other without end, on links that lose nothing"
 STILL_CATCHING_UP = "servers were still catching up when the steps for healing ran out"
@@ -45,6 +47,7 @@ REMEDIES: Mapping[str, str] = {
     NO_TRANSFER_TIMEOUT: "provide that event",
     LOST_SNAPSHOT: "report unanswered snapshots as failed on that event; if you do, it is a bug",
     OLD_SNAPSHOT: "let compact take a snapshot with the present members",
+    UNKNOWN_KINDS: "report appends, fetches and their answers with the standard kinds",
     FULL_LINK: "raise --max-in-flight",
     ENDLESS: "allow the loss of messages",
     STILL_CATCHING_UP: "look for an endless exchange, or send more entries in a message",
@@ -75,6 +78,18 @@ def exemption(cluster: RunningCluster, unmet: UnmetGoal, begins: int) -> str | N
         TransferRequest in run.requests.asked and TransferTimeout not in run.servers.events
     )
     return NO_TRANSFER_TIMEOUT if is_refused and may_hand_over else None
+
+
+def possibly_pulling(run: Run[Any]) -> frozenset[NodeId]:
+    """Return the servers that may wait for the answer to a fetch of an unknown kind, if replication
+    has stalled in ``run``. Shipped adapters have no such fetches, and a stall that the user's
+    baseline accepts needs no judgement."""
+    stall, known = run.stall, run.checker.known
+    if stall is None or stall.key not in ("not-committed", "not-caught-up"):
+        return frozenset()
+    if run.servers.is_shipped or covering(known.baseline, known.of_stall(stall)):
+        return frozenset()
+    return run.requests.direction.may_pull
 
 
 def silent_learners(cluster: RunningCluster, recent: Sequence[RunMove[Any]]) -> frozenset[NodeId]:

@@ -86,13 +86,17 @@ class PhaseHealer(Generic[MessageT]):
         workload: HealingWorkload,
         before_each: Callable[[], None],
         most_steps: int,
+        *,
+        pulling: frozenset[NodeId] = frozenset(),
     ) -> None:
         self._before_each, self._most_steps = before_each, most_steps
         self._run: Run[MessageT] = run.unchecked()
         self._begins, self._down, self._workload = len(run.moves), down, workload
         self._linked = frozenset(run.nodes) - down
         self._goals: Goals[MessageT] = Goals(self._run, down, workload)
-        self._timers: PhaseTimers[MessageT] = PhaseTimers(self._run, self._goals, self._linked)
+        self._timers: PhaseTimers[MessageT] = PhaseTimers(
+            self._run, self._goals, self._linked, pulling
+        )
         self._unmet, self._is_endless = NO_LEADER, False
         if run.network != "fifo":
             self._run.links.discard([*run.pending, *run.delayed])

@@ -10,7 +10,8 @@ which stands for an election timeout:
    `timers`.
 
 Before a stall is reported, the timers that an adapter leaves uncertain fire, too; see `contacts`.
-And if terms or logs still change, requests time out more often; see `PhaseTimers.retries`.
+And if terms or logs still change, requests time out more often; see `PhaseTimers.retries`. If
+messages of unknown kinds may be fetches, the stall must recur with the timers of a Raft that pulls.
 
 This is a lucky order of timeouts, and an operator stops servers that were removed. So plain Raft is
 not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
@@ -79,13 +80,22 @@ def heal(
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")
     ends_at_cycle = trusts_fingerprints or run.servers.is_white_box
+
+    def phase(start: Run[MessageT], chosen: HealingWorkload) -> Healing[MessageT]:
+        given = down, chosen, before_each, most_steps
+        healing = PhaseHealer(start, *given).result(ends_at_cycle, is_reported)
+        if not (pulling := exemptions.possibly_pulling(healing.run)):
+            return healing
+        healer = PhaseHealer(run.resume(), *given, pulling=pulling)
+        again = healer.result(ends_at_cycle, is_reported)
+        undecided = None if again.run.violated else exemptions.UNKNOWN_KINDS
+        shown = healing.run if again.stall else again.run
+        return Healing(shown, healing.steps + again.steps, undecided)
+
     first, *others = [workload] if workload else workloads(run)
-    healing = PhaseHealer(run, down, first, before_each, most_steps).result(
-        ends_at_cycle, is_reported
-    )
+    healing = phase(run, first)
     for other in () if healing.run.violated else others:
-        healer = PhaseHealer(run.resume(), down, other, before_each, most_steps)
-        if (further := healer.result(ends_at_cycle, is_reported)).run.violated:
+        if (further := phase(run.resume(), other)).run.violated:
             return further
         if healing.undecided is None and further.undecided in exemptions.REMEDIES:
             healing = further

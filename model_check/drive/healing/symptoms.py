@@ -60,12 +60,9 @@ def symptom_of(
 
 def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallSymptom:
     """Return what keeps the server with the best claim from being elected."""
-    links = {(message.source, message.destination) for message in messages}
-    for sender, peer in sorted(links):
-        is_outdated = sender in cluster.leaders() and cluster.term(peer) > cluster.term(sender)
-        if is_outdated and (peer, sender) not in links:
-            return _term_not_learnt(sender, peer)
-    if cluster.leaders() or any(isinstance(message, AppendEntries) for message in messages):
+    if cluster.leaders():
+        return _of_outdated_leaders(cluster, messages)
+    if any(isinstance(message, AppendEntries) for message in messages):
         return StallSymptom()
     requests = [message for message in messages if isinstance(message, RequestVote | PreVote)]
     asking = {request.source for request in requests}
@@ -98,6 +95,21 @@ def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallS
             return StallSymptom("pre-vote-outdated", words)
         words = f"S{voter} refuses its {vote} to S{node}, whose log is up-to-date"
         return StallSymptom("vote-refused", words)
+    return StallSymptom()
+
+
+def _of_outdated_leaders(cluster: RunningCluster, messages: Sequence[Message]) -> StallSymptom:
+    """Return which leader stays in office although a later term has begun, if any."""
+    links = {(message.source, message.destination) for message in messages}
+    for sender, peer in sorted(links):
+        is_outdated = sender in cluster.leaders() and cluster.term(peer) > cluster.term(sender)
+        if is_outdated and (peer, sender) not in links:
+            return _term_not_learnt(sender, peer)
+    latest = max(sorted(cluster.up), key=cluster.term)
+    for leader in cluster.leaders():
+        if cluster.term(leader) < cluster.term(latest):  # baselines have this without a symptom
+            words = f"S{leader} still acts as the leader, although S{latest} is in a later term"
+            return StallSymptom(words=words)
     return StallSymptom()
 
 

@@ -45,17 +45,22 @@ Timeout: TypeAlias = tuple[NodeId, EnvironmentEvent]
 
 class PhaseTimers(Generic[MessageT]):
     """The timers of the ``linked`` servers. Each timeout that a method yields must be taken, with
-    all messages that follow from it, before the next is asked for."""
+    all messages that follow from it, before the next is asked for. For ``pulling``, see
+    `LeaderContacts`."""
 
     def __init__(
-        self, run: Run[MessageT], goals: Goals[MessageT], linked: frozenset[NodeId]
+        self,
+        run: Run[MessageT],
+        goals: Goals[MessageT],
+        linked: frozenset[NodeId],
+        pulling: frozenset[NodeId],
     ) -> None:
         self._run: Run[MessageT] = run
         self._goals: Goals[MessageT] = goals
         logs = {node: run.states[node - 1].log for node in sorted(linked)}
         self.turns = sorted(logs, key=lambda node: (-logs[node].last_term, -logs[node].last_index))
         """The servers in the order of their next election timeouts."""
-        self._contacts = LeaderContacts(run)
+        self._pulling, self._contacts = pulling, LeaderContacts(run, pulling)
         self._in_contact = set(logs)
         """The servers that may have heard from a leader since their last `ContactLost`."""
         self._last_heartbeats = Counter[tuple[NodeId, int]]()
@@ -67,7 +72,7 @@ class PhaseTimers(Generic[MessageT]):
 
     def begin_period(self) -> None:
         """Forget who has heard from a leader."""
-        self._contacts = LeaderContacts(self._run)
+        self._contacts = LeaderContacts(self._run, self._pulling)
 
     def notice(self, move: RunMove[MessageT], step: MonitoredStep) -> None:
         """Record the leader contact that a server has had in a step."""
