@@ -288,8 +288,8 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
     if not result.rung_findings:
         found, missed = len(result.detection.found), len(result.detection.missed)
         share = f"{found} of {found + missed}"
-        whole = f"not a proof: the same searches catch {share} planted bugs"
-        yield "limits", whole, f"not a proof: catches {share} planted bugs"
+        whole = f"not a proof: the same searches catch {share} bugs planted in the reference Raft"
+        yield "limits", whole, f"not a proof: catches {share} bugs planted in the reference"
         if result.steps:
             sizes, brief_sizes = _describe_sizes(result)
             yield "limits", f"runs had {sizes}", sizes, brief_sizes

@@ -127,6 +127,7 @@ def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
     text = answer(0, words, tmp_path / "known.toml", *TOY)
     assert text.startswith("violates: nothing new")
     assert "the baseline accepts" in text
+    assert text.splitlines()[0].endswith(", so the check passes")
 
 
 def test_trace(answer):

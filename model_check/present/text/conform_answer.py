@@ -20,7 +20,7 @@ from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
-from model_check.present.text.answer import AnswerCause, Caveat, ShortAnswer
+from model_check.present.text.answer import STILL_PASSES, AnswerCause, Caveat, ShortAnswer
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.known import known_caveat, marked
@@ -61,7 +61,7 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
         words = f"{settings_phrase(text.simplest_settings)} (reduced from the schedule's)"
         causes[0] = replace(causes[0], settings=(), rows=[("occurs", words), *causes[0].rows])
     return ShortAnswer(
-        headline=headline,
+        headline=headline + STILL_PASSES if is_pass and is_known else headline,
         is_pass=is_pass,
         causes=causes,
         checked=f"{name}: {text.scope}",

@@ -35,7 +35,7 @@ from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.json.against import AgainstPart
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
-from model_check.present.text.answer import Caveat
+from model_check.present.text.answer import STILL_PASSES, Caveat
 from model_check.present.text.crashes import harm_of_failure
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.locations import location_annotations, location_rows
@@ -128,7 +128,7 @@ class VerdictText:
         """The verdict, with the first finding if there is one."""
         if self.findings:
             return describe_finding(*self.costed[0])
-        return f"{self.verdict}: {self.reason}"
+        return f"{self.verdict}: {self.reason}{STILL_PASSES if self.verdict == 'violates' else ''}"
 
     @property
     def reason(self) -> str:

@@ -17,7 +17,14 @@ from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import PROGRESS
 from model_check.present.text.against import against_caveats, against_rows
-from model_check.present.text.answer import FIRST_ONLY, AnswerCause, AnswerRow, Caveat, ShortAnswer
+from model_check.present.text.answer import (
+    FIRST_ONLY,
+    STILL_PASSES,
+    AnswerCause,
+    AnswerRow,
+    Caveat,
+    ShortAnswer,
+)
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.known import known_caveat, marked
 from model_check.present.text.layout import MOST_FURTHER
@@ -46,7 +53,7 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
     elif report.runs < report.planned:
         advice = "raise --budget, or use --depth quick"
     return ShortAnswer(
-        headline=f"{report.verdict}: {report.reason}",
+        headline=_headline(report),
         is_pass=not (causes or report.doubts),
         causes=causes,
         checked=_describe_scope(report),
@@ -61,9 +68,14 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
     )
 
 
+def _headline(report: ThreadedReport) -> str:
+    is_accepted = report.verdict == "violates" and not report.causes
+    return f"{report.verdict}: {report.reason}{STILL_PASSES if is_accepted else ''}"
+
+
 def threaded_lines(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[str]:
     """Yield the lines of the full report, with the run of each cause."""
-    yield as_line(f"{report.verdict}: {report.reason}")
+    yield as_line(_headline(report))
     reached = ", ".join(f"{name} {count:,}" for name, count in report.reached.items() if count)
     caveats = ((label, text) for label, text, *_ in _caveats(report, outcome))
     yield from as_rows([("checked", _describe_scope(report)), ("reached", reached), *caveats])
