@@ -14,6 +14,7 @@ final class KnownBugs {
   public static void main(String[] arguments) throws IOException {
     directory = Path.of(arguments[0]);
     show("restarts-as-a-candidate", 3, 3, KnownBugs::twoLeaders);
+    show("restarted-candidate-crashes", 3, 3, KnownBugs::invalidVoteRequest);
     show("removed-candidate-cannot-restart", 3, 3, KnownBugs::removedCandidate);
     show("misses-voters-after-a-truncation", 3, 3, KnownBugs::missedRemoval);
     show("keeps-voters-after-a-snapshot", 3, 3, KnownBugs::keptRemoval);
@@ -38,17 +39,30 @@ final class KnownBugs {
     }
   }
 
-  /** S2 stands in epoch 1, loses, and follows S1. */
+  /** S2 stands in epoch 1, loses, and follows S1. S3 does not yet know who won. */
   private static void loseElection(Quorum q) {
     q.at(2).pass(2000);
     q.deliver(2, 3);
     q.deliver(3, 2);
-    q.elect(1, 3);
-    q.settle(1, 2, 3);
+    q.at(1).pass(2000);
+    for (int round = 0; round < 2; round++) {
+      q.deliver(1, 3);
+      q.deliver(3, 1);
+    }
+    q.settle(1, 2);
+  }
+
+  private static String invalidVoteRequest(Quorum q) throws IOException {
+    loseElection(q);
+    q.restart(2);
+    q.deliver(2, 3);
+    q.deliver(3, 2);
+    return role(q, 2);
   }
 
   private static String removedCandidate(Quorum q) throws IOException {
     loseElection(q);
+    q.settle(1, 2, 3);
     q.at(1).remove(2);
     q.settle(1, 2, 3);
     q.restart(2);
@@ -57,6 +71,7 @@ final class KnownBugs {
 
   private static String twoLeaders(Quorum q) throws IOException {
     loseElection(q);
+    q.settle(1, 2, 3);
     q.at(1).remove(3);
     q.settle(1, 2);
     q.at(1).remove(1);

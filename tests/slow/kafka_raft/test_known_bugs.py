@@ -21,6 +21,7 @@ UNFIXED = {"stalls-after-a-leader-removes-itself"}
 """A candidate must be a voter throughout the library, so there is no small fix."""
 SYMPTOMS = {
     "restarts-as-a-candidate": "S1 leads epoch 1, S2 leads epoch 1",
+    "restarted-candidate-crashes": "Received unexpected invalid request error",
     "removed-candidate-cannot-restart": "must be in the set of voters",
     "misses-voters-after-a-truncation": (
         "S1 leads epoch 3 from offset 5, S2 has the voters [2] at offset 6"
