@@ -1,6 +1,8 @@
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import org.apache.kafka.common.message.VotersRecord;
+import org.apache.kafka.raft.ControlRecord;
 import org.apache.kafka.server.common.OffsetAndEpoch;
 
 /** Shows each known bug of KRaft without raft-ref, and prints what happens. Takes a directory. */
@@ -18,6 +20,7 @@ final class KnownBugs {
     show("removed-candidate-cannot-restart", 3, 3, KnownBugs::removedCandidate);
     show("misses-voters-after-a-truncation", 3, 3, KnownBugs::missedRemoval);
     show("keeps-voters-after-a-snapshot", 3, 3, KnownBugs::keptRemoval);
+    show("writes-old-voters-to-a-snapshot", 3, 3, KnownBugs::wrongSnapshot);
     show("snapshot-forgets-the-voters", 3, 3, KnownBugs::noVoters);
     show("stalls-after-a-leader-removes-itself", 2, 2, KnownBugs::noCandidate);
     show("observer-refuses-pre-votes-for-ever", 3, 4, KnownBugs::noLeader);
@@ -80,13 +83,18 @@ final class KnownBugs {
     return role(q, 1) + ", " + role(q, 2);
   }
 
-  private static String missedRemoval(Quorum q) throws IOException {
+  /** S1 appends two records that nobody gets, and S2 replaces it as the leader. */
+  private static void strandRecords(Quorum q) throws IOException {
     q.elect(1, 2, 3);
     q.at(1).client.prepareAppend(1, List.of("a", "b"));
     q.at(1).client.schedulePreparedAppend();
     q.at(1).pass(25);
     q.restart(3);
     q.elect(2, 3);
+  }
+
+  private static String missedRemoval(Quorum q) throws IOException {
+    strandRecords(q);
     q.at(2).remove(3);
     q.settle(1, 2);
     q.at(2).remove(1);
@@ -94,6 +102,19 @@ final class KnownBugs {
     long end = q.at(1).client.logEndOffset();
     q.elect(1, 3);
     return role(q, 1) + " from offset " + end + ", " + voters(q, 2);
+  }
+
+  private static String wrongSnapshot(Quorum q) throws IOException {
+    strandRecords(q);
+    q.deliver(2, 1);
+    q.deliver(1, 2);
+    q.at(2).remove(1);
+    q.settle(2, 3);
+    var end = new OffsetAndEpoch(q.at(2).client.logEndOffset(), 2);
+    q.at(2).remove(3);
+    q.settle(1, 2);
+    return "S1 writes " + votersInSnapshot(q.at(1), end)
+        + ", S2 writes " + votersInSnapshot(q.at(2), end);
   }
 
   private static String keptRemoval(Quorum q) throws IOException {
@@ -199,10 +220,24 @@ final class KnownBugs {
 
   private static void compact(Quorum.Server leader) {
     var end = new OffsetAndEpoch(leader.client.highWatermark().orElseThrow(), leader.epoch());
-    try (var writer = leader.client.createSnapshot(end, 0).orElseThrow()) {
+    takeSnapshot(leader, end);
+    leader.log.deleteBeforeSnapshot(end);
+  }
+
+  private static void takeSnapshot(Quorum.Server server, OffsetAndEpoch end) {
+    try (var writer = server.client.createSnapshot(end, 0).orElseThrow()) {
       writer.freeze();
     }
-    leader.log.deleteBeforeSnapshot(end);
+  }
+
+  private static List<Integer> votersInSnapshot(Quorum.Server server, OffsetAndEpoch end) {
+    takeSnapshot(server, end);
+    for (var record : server.log.readSnapshot(end).orElseThrow().records().records()) {
+      if (ControlRecord.of(record.key(), record.value()).message() instanceof VotersRecord found) {
+        return found.voters().stream().map(VotersRecord.Voter::voterId).sorted().toList();
+      }
+    }
+    return List.of();
   }
 
   private static String role(Quorum q, int id) {

@@ -27,6 +27,7 @@ SYMPTOMS = {
         "S1 leads epoch 3 from offset 5, S2 has the voters [2] at offset 6"
     ),
     "keeps-voters-after-a-snapshot": "[1, 2] at offset 4, S2 has the voters [1, 2, 3] at",
+    "writes-old-voters-to-a-snapshot": "S1 writes [1, 2, 3], S2 writes [2, 3]",
     "snapshot-forgets-the-voters": "S1 has the voters [] at",
     "stalls-after-a-leader-removes-itself": "S1 is in epoch 2, S2 is in epoch 2",
     "observer-refuses-pre-votes-for-ever": "S2 is in epoch 1, S3 is in epoch 1, S4 is in epoch 1",
