@@ -129,7 +129,10 @@ final class Adapter implements Protocol.Server {
         admin.describeQuorum();
       }
       case fetchFromNewDisk -> new InvalidCalls(driver).fetchFromNewDisk(argument);
-      case invalidCalls -> new InvalidCalls(driver).makeAll();
+      case invalidCalls -> {
+        driver.run(); // any poll acts on an overdue timer, which is no effect of the calls
+        new InvalidCalls(driver).makeAll();
+      }
       case close, changeListeners -> throw new Protocol.Failure(
           Protocol.Failure.MALFORMED, event + " must be like restart");
     }
