@@ -213,20 +213,17 @@ def test_a_message_of_an_unknown_kind_may_have_allowed_a_step(tmp_path: Path) ->
     assert "VOTE-REQUESTED" not in result.unjudged
 
 
+FORGOTTEN_VOTE = [
+    *("--max-log", "0", "--restarts", "--property", "LogMatching", "--option", "bug=forgets-vote"),
+    *("--script", "timeout 1, restart 2, timeout 3, heartbeat 1", "--", *TOY),
+]
+
+
 def test_the_command_reports_the_broken_rule_and_replays_the_run(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     schedule = tmp_path / "schedule.json"
-    space = [
-        "--max-log",
-        "0",
-        "--restarts",
-        "--script",
-        "timeout 1, restart 2, timeout 3, heartbeat 1",
-    ]
-    space += ["--property", "LogMatching"]
-    saved = ["--save-schedule", str(schedule), "--option", "bug=forgets-vote"]
-    assert run(["conform", "explore", *space, *saved, "--", *TOY]) == 1
+    assert run(["conform", "explore", "--save-schedule", str(schedule), *FORGOTTEN_VOTE]) == 1
     out = capsys.readouterr().out
     assert "violates: RESTART-VOTE after 3 actions" in out
     assert "A server keeps its vote of the current term across a restart." in out
@@ -237,8 +234,10 @@ def test_the_command_reports_the_broken_rule_and_replays_the_run(
     assert report["finding"]["first_breach"]["rule"] == "RESTART-VOTE"
     assert report["finding"]["depth"] == 3
     assert run([*again, "--no-rules", "--", *TOY]) == 0
-    capsys.readouterr()
-    assert run(["conform", "explore", "--no-rules", *space, *saved[2:], "--", *TOY]) == 1
+
+
+def test_without_rules_the_command_reports_only_the_later_failure(capsys) -> None:
+    assert run(["conform", "explore", "--no-rules", *FORGOTTEN_VOTE]) == 1
     out = capsys.readouterr().out
     assert out.startswith("failed-step")  # the toy itself fails where there are two leaders
     assert "RESTART-VOTE" not in out

@@ -27,15 +27,39 @@ def _slowness() -> float:
     return max(1, timeit.timeit(_WORK, number=_TIMES, timer=time.process_time) / _USUAL_SECONDS)
 
 
+def _processor_seconds() -> float:
+    return sum(os.times()[:4])
+
+
+@contextmanager
+def _full_collections() -> Generator[list[float]]:
+    """Give a list that receives the processor seconds of each full garbage collection."""
+    durations, started = [], _processor_seconds()
+
+    def record(phase: str, info: dict[str, int]) -> None:
+        nonlocal started
+        if phase == "start":
+            started = _processor_seconds()
+        elif info["generation"] == 2:
+            durations.append(_processor_seconds() - started)
+
+    gc.callbacks.append(record)
+    try:
+        yield durations
+    finally:
+        gc.callbacks.remove(record)
+
+
 @contextmanager
 def _limited() -> Generator[None]:
-    limit = float(os.environ.get(LIMIT, "inf"))
-    before, collections = sum(os.times()[:4]), gc.get_stats()[2]["collections"]
-    yield
-    seconds = sum(os.times()[:4]) - before
-    if seconds > limit and gc.get_stats()[2]["collections"] > collections:
-        # It takes as long as the earlier tests have made it.
-        seconds -= timeit.timeit(gc.collect, number=1, timer=time.process_time)
+    if LIMIT not in os.environ:
+        yield
+        return
+    limit, before = float(os.environ[LIMIT]), _processor_seconds()
+    with _full_collections() as collections:
+        yield
+    # A collection takes as long as the objects and the garbage of earlier tests make it.
+    seconds = _processor_seconds() - before - max(collections, default=0)
     if seconds > limit and seconds > limit * _slowness():
         words = f"took {seconds:.1f} s of processor time, over {limit:g}; make the test smaller"
         pytest.fail(words, pytrace=False)
