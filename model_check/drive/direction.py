@@ -2,7 +2,7 @@
 
 That decides what resets a follower's election timer. If leaders push, any heartbeat does (§5.2). If
 followers pull, perhaps only the answer to a fetch does. Adapters report neither their timers nor
-the direction, and one may even present a fetch as an AppendEntriesReply.
+the direction, and an adapter may even present a fetch as an AppendEntriesReply.
 """
 
 from __future__ import annotations
@@ -40,7 +40,8 @@ class ReplicationDirection(NamedTuple):
     """Whether leaders push entries or followers pull them, as far as a run shows; never both."""
 
     pushes: bool = False
-    """Whether a leader has replicated to a server that cannot have asked for it. This is final."""
+    """Whether a leader has replicated to a server that cannot have asked for it. Once true, it
+    stays true."""
     pulls: bool = False
     """Whether a server has asked for entries."""
     asking: frozenset[tuple[NodeId, NodeId]] = frozenset()
@@ -52,7 +53,8 @@ class ReplicationDirection(NamedTuple):
     def after_message(
         self, link: tuple[NodeId, NodeId], arrival: ObservedEvent
     ) -> ReplicationDirection:
-        """Return what is known once a message is sent on ``link``."""
+        """Return the direction as it is known once a message is sent on ``link``, a sender and a
+        receiver. ``arrival`` is the event that the message will be for its receiver."""
         message = arrival.message if isinstance(arrival, Receive) else None
         if replicates(message) and link[::-1] not in self.asking:
             return ReplicationDirection(pushes=True)
@@ -63,8 +65,8 @@ class ReplicationDirection(NamedTuple):
         return ReplicationDirection(pulls=pulls, asking=self.asking | {link}, may_pull=may_pull)
 
     def after_step(self, step: MonitoredStep) -> ReplicationDirection:
-        """Return what is known after a step. Of two acknowledgements of one bare heartbeat, only
-        one can be its answer, so the other is a fetch."""
+        """Return the direction as it is known after ``step``. If a follower sends two
+        acknowledgements on one bare heartbeat, the second must be a fetch."""
         request = step.event.message if isinstance(step.event, Receive) else None
         if self.pulls or not isinstance(request, AppendEntries) or replicates(request):
             return self

@@ -49,8 +49,9 @@ def moves_before_healing(run: Run[MessageT]) -> list[RunMove[MessageT]]:
 def heal_again(
     run: Run[MessageT], stall: Stall, before_each: Callable[[], None], *, is_brief: bool
 ) -> Healing[MessageT]:
-    """Give ``run`` a healing phase like that of ``stall``. If it ``is_brief``, it ends once the
-    reported states recur or a stall is likely, so a whole phase must confirm the final result."""
+    """Give ``run`` a healing phase like that of ``stall``. With ``is_brief``, the phase ends once
+    the reported states recur or a stall is likely, so a whole phase must confirm the final
+    result."""
     return heal(
         run,
         stall.down,
@@ -121,8 +122,9 @@ class MoveRemoval(Generic[MessageT]):
         is_literal: bool = False,
         is_hasty: bool = False,
     ) -> Run[MessageT] | None:
-        """``run`` without the moves at ``positions``. An attempt that ``is_hasty`` is given up
-        once several moves have lost their effect, which suits a run that needs nearly all."""
+        """Return ``run`` without the moves at ``positions``; None if that loses the violation. With
+        ``is_hasty``, give up once several moves have lost their effect, which saves time if the run
+        needs nearly all its moves."""
         if (attempt := (frozenset(positions), is_literal, is_hasty)) in self._failed:
             return None
         self._failed.add(attempt)  # until it succeeds
@@ -134,7 +136,8 @@ class MoveRemoval(Generic[MessageT]):
         return next(filter(None, tried), None)
 
     def with_a_simpler_event(self, run: Run[MessageT]) -> Run[MessageT] | None:
-        """``run`` with a standard event in the place of a custom event, or a lower argument."""
+        """Return ``run`` with one custom event replaced by its standard event, or given a lower
+        argument; None if each such change loses the violation."""
         for position, move in enumerate(moves_before_healing(run)):
             for event in custom.simpler() if (custom := as_custom(move.event)) else ():
                 changed = run.copy()

@@ -1,8 +1,8 @@
-"""When a search stops delivering the requests of a Raft that pulls, and when it times them out.
+"""Decides when to stop delivering fetches and when to resend them, if followers pull entries.
 
-Such a Raft differs in two ways. Its messages need never come to rest, since a server may fetch
-again on each answer. And a lost fetch stays lost until its sender's `RequestTimeout`, however many
-heartbeats the leader sends.
+Such a Raft, as in Kafka, differs from the paper's in two ways. Its messages need never come to
+rest, since a server may fetch again on each answer. And a lost fetch stays lost until its sender's
+`RequestTimeout`, however many heartbeats the leader sends.
 
 A *poll* is a fetch, or an answer without entries. A *move* is one event, delivery or loss.
 """
@@ -21,8 +21,8 @@ from raft_ref.disk import WriteCompleted
 from spec.extensions.pulling.messages import Fetch, FetchRefused, FetchReply
 
 MOST_RETRIES = 2
-"""The request timeouts of a lagging server between two other events. The first may only find the
-leader."""
+"""The maximum number of request timeouts of a lagging server between two other events. The first
+may only find the leader."""
 
 
 def poll_in(sent: SentMessage[Any] | None) -> Message | None:
@@ -36,7 +36,9 @@ def poll_in(sent: SentMessage[Any] | None) -> Message | None:
 
 def only_repeats(run: Run[MessageT], waiting: Iterable[SentMessage[MessageT]]) -> bool:
     """Whether the ``waiting`` messages are polls that go round in a circle: each has already
-    arrived since the last move that was anything but a repeated poll."""
+    arrived since the last move that was anything but a repeated poll. For example, an idle
+    follower's fetch and its empty answer have each arrived twice, and the same fetch waits
+    again."""
     if not run.moves or poll_in(run.moves[-1].sent_message) is None:  # the usual case, made fast
         return False
     polls = (None if move.is_loss else poll_in(move.sent_message) for move in reversed(run.moves))
@@ -85,8 +87,9 @@ def overdue_timeout(
 
 
 def _recent_timeouts(run: Run[Any]) -> Counter[NodeId]:
-    """Count each server's request timeouts since the last other timeout, request or restart. Work
-    that a timeout may cause does not count as one, or the timeouts would never end."""
+    """Count each server's request timeouts since the last other timeout, request or restart. Writes
+    and applies do not restart the count: a timeout may cause them, so the timeouts would never
+    end."""
     fired = Counter[NodeId]()
     for node, event, _, _ in reversed(run.moves):
         if isinstance(event, RequestTimeout):

@@ -52,7 +52,7 @@ class RequestRecord(Generic[MessageT]):
         self.asked: frozenset[type] = frozenset()
         """Which of `ChangeRequest` and `TransferRequest` have occurred."""
         self.accepted: frozenset[type] = frozenset()
-        """Which of them have ever changed a server's state."""
+        """Which of these two requests have ever changed a server's state."""
         self.configurations: frozenset[Members] = frozenset()
         """The configurations that leaders have appended on request."""
         self.transferring: frozenset[tuple[Term, Index]] = frozenset()
@@ -99,8 +99,8 @@ class RequestRecord(Generic[MessageT]):
                 self.unanswered -= {(step.node, output.id)}
 
     def _accepting_term(self, step: MonitoredStep, servers: Servers[MessageT]) -> Term | None:
-        """The term of a leader that has accepted the read of ``step``. Unless the adapter is
-        shipped, only a new round of heartbeats shows that."""
+        """The term of a leader that has accepted the read of ``step``. Unless the adapter comes
+        with raft-ref, only a new round of heartbeats shows that."""
         state = step.before
         is_ready = state.log.term_at(state.commit_index) == state.current_term
         if servers.is_shipped and isinstance(state.role, Leader) and is_ready:

@@ -136,7 +136,8 @@ class Run(Generic[MessageT]):
         self.checks_answers = False
         """Whether answers to clients and promises are checked even if nothing else is."""
         self.promise_witnesses: tuple[Run[MessageT], ...] = ()
-        """The run up to each promise that it has broken in that mode, in which it goes on."""
+        """The prefixes of this run that break a library's promise while only `checks_answers` is
+        on. The run itself goes on."""
         self.stall: Stall | None = None
         """The lack of progress that a fault-free phase at the end of the run has found."""
         self.steps: list[MonitoredStep] | None = [] if only in MAY_NOT_CONVINCE else None
@@ -286,7 +287,8 @@ class Run(Generic[MessageT]):
     def _custom_moves(
         self, move: RunMove[MessageT], custom: CustomEvent
     ) -> Iterator[RunMove[MessageT]]:
-        """`moves_for` a custom event: it can occur wherever the event that it is like can."""
+        """Yield the moves that cause an adapter's ``custom`` event. If it is a variant of a
+        standard event, it is possible exactly when that event is."""
         if custom.name not in self.servers.custom_events:
             return
         if custom.like is None:
@@ -389,7 +391,7 @@ class Run(Generic[MessageT]):
         return step
 
     def _remember(self, step: MonitoredStep) -> None:
-        """Tell everything that follows the run of a step."""
+        """Pass ``step`` to the run's records and observers."""
         if self._timers is not None and (fact := _CLOCKS.fact(cast(RaftStep, step))):
             self._timers = _CLOCKS.remember(self._timers, fact)
         if self.servers.has_unique_ids and (ids := _IDS.fact(cast(RaftStep, step))):

@@ -92,7 +92,8 @@ class Checks:
     baseline: Baseline = ()
     """The known findings that the user has accepted."""
     base: Callable[[], BaseOfRun] | None = None
-    """Makes the judge of which violations in a run an earlier build shows too."""
+    """Creates, for each run, the object that tells whether an earlier build shows a violation
+    too."""
     monitor: type[RunMonitor] = RunMonitor
     promises: frozenset[str] = frozenset()
     """The labels of the library's own promises."""
@@ -121,7 +122,8 @@ class Scale(NamedTuple):
 
 
 class ServersUnusable(ExternalFailure):
-    """A failure that no cache has caused, and after which no run on the servers means anything."""
+    """A failure, such as nondeterminism, after which no run on these servers can be trusted.
+    Retrying without caches does not help."""
 
 
 class Servers(ABC, Generic[MessageT]):
@@ -142,8 +144,8 @@ class Servers(ABC, Generic[MessageT]):
     is_white_box = False
     """Whether this is a core: its states hide nothing, and it leaves no work to an application."""
     is_shipped = False
-    """Whether the adapter is one of ours. These tell their leaders of lost snapshots, and list no
-    read as pending that a leader with a committed entry of its term has dropped."""
+    """Whether the adapter comes with raft-ref. Such adapters tell their leaders of lost snapshots,
+    and list no read as pending that a leader with a committed entry of its term has dropped."""
     settings: tuple[SettingValue, ...] = ()
     """The settings of an adapter that `with_settings` can change."""
 

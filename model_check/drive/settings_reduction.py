@@ -5,8 +5,9 @@ set back to its default, and stays there if the run still ends in the same viola
 must stay is given one value at all servers if possible, since few users run a mixed cluster.
 
 With other settings, the servers send other messages. The *moves* (events and deliveries) are
-adapted as when one is left out (`model_check.drive.move_removal`). If that fails, a second attempt
-adds the moves that the new settings call for, such as a write before a message may leave.
+adapted as when shortening removes a move (`model_check.drive.move_removal`). If that fails, a
+second attempt adds the moves that the new settings call for, such as a write before a message may
+leave.
 """
 
 from __future__ import annotations
@@ -31,7 +32,8 @@ MOST_ADDED = 12
 
 class SettingsReduction(Generic[MessageT]):
     """Replays a run with simpler settings. ``before_each`` is called before each move, and may
-    raise an exception. If it ``trusts_fingerprints``, a stall must be confirmed afterwards."""
+    raise an exception. With ``trusts_fingerprints``, a lack of progress is only checked briefly, so
+    the caller must confirm it."""
 
     def __init__(
         self,
@@ -49,7 +51,7 @@ class SettingsReduction(Generic[MessageT]):
         """The state of the acting server after each move of `run`, once an attempt needs it."""
 
     def reduce(self) -> None:
-        """Simplify the settings until no single one can be simplified. One pass is not enough,
+        """Simplify the settings until no single setting can be simplified. One pass is not enough,
         since a setting may be valid only together with another."""
         before = None
         while before is not self.run:
@@ -60,7 +62,7 @@ class SettingsReduction(Generic[MessageT]):
                     self._unmix(setting)
 
     def _reset(self, settings: Sequence[SettingValue]) -> None:
-        """Try the defaults for all these ``settings`` at once, or else for each."""
+        """Try the defaults for all these ``settings`` at once, or else one by one."""
         defaults = [setting.everywhere(setting.default) for setting in settings]
         if not self._try(*defaults):
             for setting in defaults:
@@ -116,6 +118,7 @@ class SettingsReduction(Generic[MessageT]):
         return run, states[:-1] if run.failure else states
 
     def _states_after_moves(self) -> Iterator[NodeState]:
+        """Replay `run`, and yield the state of the acting server after each move."""
         moves = moves_before_healing(self.run)
         run = Run(self.run.servers).resume().unchecked()
         sent: dict[int, Sequence[SentMessage[MessageT]]] = {}
@@ -128,6 +131,8 @@ class SettingsReduction(Generic[MessageT]):
             yield run.states[move.node - 1]
 
     def _if_same_violation(self, run: Run[MessageT]) -> Run[MessageT] | None:
+        """Return ``run`` if it has the violation of the best run so far; otherwise None. For a lack
+        of progress, a fault-free phase is appended first."""
         old = self.run
         if old.stall is not None and run.violated is None:
             healing = heal_again(

@@ -62,8 +62,9 @@ def shortened(run: Run[MessageT], deadline: Deadline | None = None) -> Run[Messa
 def shortened_within(
     run: Run[MessageT], deadline: Deadline, *, is_hasty: bool = False
 ) -> tuple[Run[MessageT], bool]:
-    """`shortened` with the simplest settings, too, and whether that was completed. If it
-    ``is_hasty``, it omits the attempts that seldom succeed, so the run may stay a little longer."""
+    """Return ``run`` shortened and with the simplest settings, and whether that work was completed.
+    With ``is_hasty``, the attempts that seldom succeed are omitted, so the run may stay a little
+    longer."""
     order: _RemovalOrder = _Shortener.hastily if is_hasty else _Shortener.coarse_to_fine
     run, is_minimal = _with_same_settings(run, deadline, order)
     while not deadline.ended:
@@ -94,7 +95,8 @@ def _with_simplest_settings(
 def _repeated(
     servers: Servers[MessageT], run: Run[MessageT], deadline: Deadline
 ) -> Run[MessageT] | None:
-    """``run`` on ``servers``, with no trust in fingerprints, and even if the time is up."""
+    """Return ``run`` replayed on ``servers``, even if the time is up; None if the violation is
+    gone. Equal fingerprints are not taken for equal states."""
     removal = MoveRemoval[MessageT](lambda: None, trusts_fingerprints=False)
     with deadline.finishing():
         return removal.replayed_on(servers, run)
@@ -103,7 +105,8 @@ def _repeated(
 def _with_same_settings(
     run: Run[MessageT], deadline: Deadline, order: _RemovalOrder
 ) -> tuple[Run[MessageT], bool]:
-    """``run`` at its lowest age after the removals of ``order``, and whether all were tried."""
+    """Return ``run`` after the removals of ``order``, from the lowest initial term and index that
+    keep its violation; and whether all removals were tried."""
     younger = AgeReduction[MessageT](deadline.check)
     try:
         run, is_complete = _with_fewest_moves(younger.in_new_cluster(run) or run, deadline, order)
@@ -120,7 +123,8 @@ def _with_same_settings(
 def _with_fewest_moves(
     run: Run[MessageT], deadline: Deadline, order: _RemovalOrder
 ) -> tuple[Run[MessageT], bool]:
-    """As `_with_same_settings`, at the same age. Cached steps are tried first."""
+    """Return ``run`` after the removals of ``order``, and whether all were tried. Cached steps are
+    tried first."""
     if (cached := _shortened_with_cache(run, deadline, order)) is None:
         return _Shortener(run, deadline).result(order)
     shortest, is_complete = cached

@@ -29,22 +29,23 @@ class BaseOfRun(Protocol):
     """Tells whether the violations of one run are old; see `model_check.drive.against`."""
 
     is_thorough: bool
-    """Whether it searches near the run before it calls a violation new."""
+    """Whether variations of the run are tried on the base before a violation is called new."""
     has_old: bool
-    """Whether the run has had an old violation of Raft itself."""
+    """Whether the run has had an old violation other than a library's broken promise."""
 
     def follow(self, run: Any) -> None:
         """Note that ``run`` has taken a step."""
 
     def copy(self) -> Self:
-        """Return the same for another continuation of the run."""
+        """Return a copy for another continuation of the run."""
 
     def shows(self, signature: Signature, stall: Stall | None = None) -> bool:
         """Return whether this violation by the last step, or this ``stall``, is old."""
 
     def repeats(self, signature: Signature, stall: Stall) -> bool:
-        """Return whether a stall for which the run heads need not be waited out: its kind is known
-        to be new, or is old, and the base heads for it in this run, too."""
+        """Return whether a suspected ``stall``, a lack of progress, needs no further waiting: its
+        kind is known to be new, or is old and the base seems to stall in this run, too."""
 
     def shows_harm(self, signature: Signature, causes: list[Signature]) -> bool:
-        """Return whether a violated property is old, which the breaches ``causes`` may explain."""
+        """Return whether a violated property is old. ``causes`` are the run's earlier violations of
+        rules that may explain it."""

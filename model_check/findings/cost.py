@@ -132,7 +132,7 @@ class Cost:
     """The names in `violated` whose best run shows less than the usual consequence, each with the
     words for what it does show."""
     known: tuple[KnownMatch, ...] = ()
-    """Its names among the known bugs of a library."""
+    """The library's known bugs that the cause matches."""
     promise: str = ""
     """The name of the library's promise, if the cause is that it is broken."""
 

@@ -93,7 +93,8 @@ def is_unconvincing(name: str | None, steps: Iterable[MonitoredStep | None]) -> 
 
 
 def _of_read(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
-    """Judge the answers of the last step by the commands that they lack, or have too early."""
+    """Return the lesser harm of the reads that the last step answers; None if a read misses a
+    committed command, or includes an uncommitted command."""
     last, asked = steps[-1], _commands(steps)
     committed = steps[0].before.log.snapshot_index
     written = {committed} - {0}  # an initial snapshot stands for commands
@@ -130,13 +131,15 @@ def _is_command(entry: Entry, asked: tuple[str, ...]) -> bool:
 
 
 def _of_election(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
-    """Judge whether an earlier leader of the last step's term still leads, or has left a trace."""
+    """Return `UNSEEN_LEADER`, unless an earlier leader of the last step's term still leads, or has
+    left a trace."""
     second, term = steps[-1].node, steps[-1].after.current_term
     return None if _has_visible_leader(steps, term, besides=second) else UNSEEN_LEADER
 
 
 def _of_completeness(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
-    """Judge whether the property holds but for leaders that a crash has undone without a trace."""
+    """Return `UNWRITTEN_LEADER` if Leader Completeness holds except for leaders that a crash has
+    undone without a trace; otherwise None."""
     led, lost = set[tuple[NodeId, Term]](), set[tuple[NodeId, Term]]()
     for step in steps:
         if isinstance(step.event, Restart) and (disk := disk_of(step.before)):
@@ -181,7 +184,8 @@ def _has_visible_leader(
 
 
 def _of_divergence(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
-    """Judge whether different entries were applied. The property counts a commit as that."""
+    """Return `NOT_YET_APPLIED`, unless different entries were really applied at one index. The
+    property already counts a committed entry as applied."""
     first: dict[Index, Entry] = {}
     applied = (output for step in steps for output in step.outputs if isinstance(output, Apply))
     differs = any(first.setdefault(it.index, it.entry) != it.entry for it in applied)
@@ -195,5 +199,5 @@ _JUDGES: Mapping[str, Callable[[Sequence[MonitoredStep]], LesserHarm | None]] = 
     "StateMachineSafety": _of_divergence,
 }
 MAY_NOT_CONVINCE = frozenset({"LinearizableReads", "ElectionSafety", "LeaderCompleteness"})
-"""The properties for which searches and shortening prefer a run with the full harm. Entries that
-are committed need no such run: time alone applies them."""
+"""The properties for which searches and shortening prefer a run with the full harm. State Machine
+Safety is not among them, since committed entries are applied sooner or later."""

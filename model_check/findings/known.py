@@ -1,4 +1,4 @@
-"""The mark of a finding that is one of a library's named bugs."""
+"""The match between a *cause*, a group of findings with one presumed bug, and a known bug."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class KnownMatch:
 
 
 def known_text(matches: Sequence[KnownMatch]) -> str:
-    """Return the words for the matches of one cause."""
+    """Return the text that names the known bugs which a cause matches."""
     return " and ".join(map(str, matches))
 
 

@@ -117,7 +117,8 @@ class BaselineMonitor:
 
     @property
     def has_accepted(self) -> bool:
-        """Whether it has accepted a violation of Raft itself, which may have spoilt the run."""
+        """Whether the run has passed a known or old violation, which may have corrupted its state.
+        Broken promises do not count."""
         return bool(self.seen_in_raft or (self.base and self.base.has_old))
 
     def accepts(self, *signatures: Signature, stall: Stall | None = None) -> bool:

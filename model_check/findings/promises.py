@@ -53,7 +53,7 @@ class LibraryPromise(Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
 
     @property
     def label(self) -> str:
-        """The label of a breach."""
+        """The name of a finding that breaks this promise, such as ``MinorPromise: window``."""
         return f"{self.violates}: {self.name}"
 
     def __str__(self) -> str:
@@ -68,7 +68,7 @@ class BrokenPromise:
     details: str
 
     def at(self, node: int) -> PromiseViolation:
-        """Return the violation, if the step is one of this server."""
+        """Return the violation for a step of the server ``node``."""
         explanation = f"{self.promise.name}: S{node}: {self.details}"
         return PromiseViolation(self.promise.violates, explanation, self.promise, self.details)
 
@@ -77,7 +77,7 @@ class BrokenPromise:
 
 
 class OpenCall(NamedTuple):
-    """A call or future that has not ended yet, and must end by a promise."""
+    """A call or future that has not ended yet, although a promise says that it must."""
 
     promise: LibraryPromise
     call: str

@@ -1,7 +1,7 @@
-"""The settings of a library in the run of a finding, and the words for them.
+"""The settings of a library in the run of a finding, and their description in a report.
 
-The words say how the run was configured. They do not say that the bug needs these settings:
-shortening shows only that one run does.
+The description says how the run was configured. It does not say that the bug needs these settings:
+shortening shows only that this one run needs them.
 """
 
 from __future__ import annotations
@@ -62,7 +62,8 @@ def changed_settings(settings: Iterable[SettingValue]) -> list[SettingValue]:
 
 
 def settings_phrase(settings: Iterable[SettingValue], most: int | None = None) -> str:
-    """Return the words for all ``settings`` of a run; empty if there are none.
+    """Return a phrase that names the non-default ``settings`` of a run; empty if the adapter
+    declares no settings.
 
     The application's choices follow the library's settings. With ``most``, they form one list,
     which names at most that number of them.

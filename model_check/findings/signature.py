@@ -66,7 +66,8 @@ class Signature:
     detail: str = field(default="", compare=False)
     """The meaning of the key in words, for readers. It is never compared."""
     ends_process: bool = field(default=False, compare=False)
-    """Whether it is a panic that has ended the process, which an entry for an exit fits, too."""
+    """Whether the violation is a panic that has ended the process. A baseline entry for an exit of
+    the process then covers it, too."""
 
     def covers(self, other: Signature) -> bool:
         """Return whether ``other`` has this rule and key, and all of these conditions."""

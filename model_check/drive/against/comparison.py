@@ -1,6 +1,8 @@
 """Decides for each violation in a search whether the *base*, the build before a change, shows it.
 
-Two bugs can have one signature, so each *occurrence* is tried on the base, by the cheapest means:
+A violation that the base shows too is *old*. Its *signature* consists of its *kind* (the rule, and
+the part of it that is broken) and the *conditions* of its run, such as a restart. Two bugs can have
+one signature, so each single *occurrence* is tried on the base, by the cheapest means:
 
 1. A broken rule or a crash depends on one server. So that server of the base gets the same inputs,
    which works however the builds differ in timing. But a correct server may also fail on a message
@@ -10,9 +12,10 @@ Two bugs can have one signature, so each *occurrence* is tried on the base, by t
 2. The whole run is replayed.
 3. A few runs near it are tried. Then it is shortened, and many runs near the result are tried.
 
-An occurrence that remains is new. Step 3 takes seconds. So of the occurrences that reach it in a
-run that the base cannot follow, and have the conditions of one that it has found old, only the 1st,
-2nd, 4th, 8th... are shortened. The others are *presumed* old, and the verdict says so.
+An occurrence that passes all three steps without showing on the base is new. Step 3 takes seconds,
+so its shortening is sampled. If the base cannot follow a run move by move, and step 3 has already
+found an occurrence with the same conditions to be old, only the 1st, 2nd, 4th, 8th... repetition is
+shortened. The others are *presumed* old, and the verdict says so.
 """
 
 from __future__ import annotations
@@ -46,29 +49,31 @@ from raft_ref import NodeId
 from spec.observation.changed import shallow_copy
 
 FIRST_STEPS, NEARBY_STEPS = 600, 12_000
-"""The steps of the search near a run, before and after the run is shortened. A run that the base
-takes literally has few variations, and gets all steps at once."""
+"""The step budgets of the search near a run, before and after the run is shortened. A run that the
+base takes literally has few variations, and gets all steps at once."""
 
 
 class Build(Protocol):
     """A build of an implementation, in a process that no search uses."""
 
     def like(self, servers: Servers[Any]) -> Servers[Any] | None:
-        """Return its servers with the size, age and settings of ``servers``; None if it refuses."""
+        """Return servers of this build with the number, settings and initial term and index of
+        ``servers``; None if the build refuses these."""
 
     def is_open(self, servers: Servers[Any]) -> bool:
         """Return whether servers that `like` has returned can still be used."""
 
     def close(self) -> None:
-        """End its process. The next call of `like` starts another."""
+        """End the build's process. The next call of `like` starts another."""
 
 
 class _Inputs(NamedTuple):
-    """Servers of the base, each of which has got its inputs from the first moves of a run."""
+    """The base's servers after each was given the events and messages that its counterpart got in
+    the first moves of a run of the changed build."""
 
     run: Run[Any]
     taken: dict[NodeId, int]
-    """For each server, the number of those moves."""
+    """For each server, the number of the run's moves from which it has got its inputs."""
     found: Sequence[Signature]
     """The violations by the last input."""
 
@@ -85,21 +90,24 @@ class BaseComparison:
 
     def begin(self, deadline: Deadline, *, presumes: bool = True) -> None:
         """Forget earlier searches, so that a result does not depend on which worker had them.
-        Unless it ``presumes``, only what the base has shown is old."""
+        Without ``presumes``, a violation is old only if the base has really shown it."""
         self.deadline, self._presumes = deadline, presumes
         self.old: OldViolations = Counter()
         self.first_old: dict[Signature, Occurrence] = {}
         """The first old occurrence of each kind."""
         self.new_runs: dict[str, tuple[Run[Any], bool]] = {}
-        """By their label, the shortened runs that are new, each with whether it is minimal."""
+        """The shortened runs to new violations, each with whether it is minimal, by the violation's
+        name."""
         self._new_kinds: set[Signature] = set()
         self._found_nearby = Counter[Signature]()
-        """The conditions of shortened old occurrences, each with the number of later ones."""
+        """The conditions of the occurrences that were old once shortened, each with the number of
+        later occurrences that had them."""
         self._replayed: set[Signature] = set()
         """The conditions of the old occurrences whose whole runs the base was given."""
         self._takes_inputs = True
         self._live: Run[Any] | None = None
-        """The run of `_Inputs` in whose state the base's process is."""
+        """The `_Inputs.run` whose states the base's process still holds, so that it can go on
+        without a replay."""
 
     def close(self) -> None:
         """End the processes, until they are needed again."""
@@ -107,12 +115,12 @@ class BaseComparison:
         self._changed.close()
 
     def of_new_run(self) -> RunComparison:
-        """Return the judge of one run's violations."""
+        """Return an object that compares the violations of a new run with the base."""
         return RunComparison(self)
 
     def is_old(self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool) -> bool:
-        """Return whether the base shows ``occurrence``. It ``follows_old`` if it is a violated
-        property that old breaches of rules explain."""
+        """Return whether the base shows ``occurrence``. ``follows_old`` says that it violates a
+        property, and that old violations of rules earlier in its run explain that."""
         evidence = self._evidence(occurrence, run, follows_old=follows_old)
         if evidence and run.is_thorough:
             self.old[kind_of(occurrence.signature), evidence] += 1
@@ -120,7 +128,8 @@ class BaseComparison:
         return evidence is not None
 
     def repeats(self, occurrence: Occurrence) -> bool:
-        """See `model_check.findings.base.BaseOfRun.repeats`."""
+        """Return whether a suspected stall, a lack of progress, needs no further waiting: its kind
+        is known to be new, or is old and the base seems to stall in this run, too."""
         kind = kind_of(occurrence.signature)
         if kind in self._new_kinds:
             return True
@@ -134,6 +143,7 @@ class BaseComparison:
     def _evidence(
         self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool
     ) -> OldEvidence | None:
+        """Return why ``occurrence`` is old; None if it is new."""
         signature = occurrence.signature
         trusts_inputs = (
             signature.violates != TOTALITY
@@ -152,6 +162,8 @@ class BaseComparison:
     def _evidence_in_run(
         self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool, tries_inputs: bool
     ) -> OldEvidence | None:
+        """Return why ``occurrence`` is old, beginning with a replay of its whole run; None if it is
+        new. With ``tries_inputs``, its server alone is tried if the base cannot follow the run."""
         if (replay := self._replay(occurrence)) is None:
             return None
         if evidence := self._evidence_by(replay):
@@ -176,7 +188,8 @@ class BaseComparison:
         return evidence
 
     def _evidence_by(self, replay: TolerantReplay) -> OldEvidence | None:
-        """Take a replay, in which the base may stall in another way, and return its evidence."""
+        """Run ``replay``, and return why its violation is old; None if the base does not show it.
+        If the base stalls with another symptom, the stall is at most presumed old."""
         if not replay.shows_violation():
             return None
         if (stall := replay.occurrence.stall) and stall.label != replay.run.label:
@@ -212,7 +225,8 @@ class BaseComparison:
         return run.inputs is not None and any(map(occurrence.is_like, run.inputs.found))
 
     def _fed(self, occurrence: Occurrence, inputs: _Inputs | None) -> _Inputs | None:
-        """Return ``inputs`` after the violating server has got the rest of its own."""
+        """Bring the violating server in ``inputs`` up to date with its events and messages, and
+        return the result; None if the base refuses the run's setup."""
         moves, node = occurrence.moves, occurrence.moves[-1].node
         live, self._live = self._live, None
         if inputs and inputs.run.failure is None and self._base.is_open(inputs.run.servers):
@@ -233,7 +247,8 @@ class BaseComparison:
     # --- near the run ----------------------------------------------------------------------------
 
     def _evidence_nearby(self, replay: TolerantReplay) -> OldEvidence | None:
-        """Search near a run whose ``replay`` has not shown the violation."""
+        """Return why a violation is old although its ``replay`` has not shown it, after varying and
+        shortening the run; None if it is new."""
         occurrence = replay.occurrence
         if self._is_found_near(replay, NEARBY_STEPS if replay.is_literal else FIRST_STEPS):
             return "similar run"
@@ -277,7 +292,8 @@ def _conditions_of(signature: Signature) -> Signature:
 
 
 class RunComparison:
-    """The part of a comparison that belongs to one run: a `model_check.findings.base.BaseOfRun`."""
+    """Tells for each violation of one run whether it is old; implements
+    `model_check.findings.base.BaseOfRun`."""
 
     _servers: Servers[Any]
     _moves: Sequence[RunMove[Any]]
@@ -292,11 +308,12 @@ class RunComparison:
         self._repeated: Stall | None = None
 
     def follow(self, run: Run[Any], length: int | None = None) -> None:
-        """Judge ``run`` as it is now, or was at this ``length``. Its list of moves only grows."""
+        """Take ``run``, or its first ``length`` moves, as the run whose last step is asked about.
+        Its list of moves is not copied, since it only grows."""
         self._servers, self._moves, self._length = run.servers, run.moves, length or len(run.moves)
 
     def copy(self) -> RunComparison:
-        """Return the same for another continuation of the run."""
+        """Return a copy for another continuation of the run."""
         return shallow_copy(self)
 
     def shows(self, signature: Signature, stall: Stall | None = None) -> bool:
@@ -304,14 +321,16 @@ class RunComparison:
         return signature not in self._new and self._is_old(signature, stall, follows_old=False)
 
     def repeats(self, signature: Signature, stall: Stall) -> bool:
-        """Return whether a stall for which the run heads need not be waited out."""
+        """Return whether the suspected ``stall`` needs no further waiting; see
+        `BaseComparison.repeats`."""
         if stall is not self._repeated:
             occurrence = Occurrence(self._servers, self._moves[: stall.begins], signature, stall)
             self._repeated = stall if self._comparison.repeats(occurrence) else None
         return stall is self._repeated
 
     def shows_harm(self, signature: Signature, causes: list[Signature]) -> bool:
-        """Return whether a violated property is old, which the breaches ``causes`` may explain."""
+        """Return whether a violated property is old. ``causes`` are the run's earlier violations of
+        rules that may explain it; if any of them is new, so is this violation."""
         has_new_cause = not self._new.isdisjoint(causes)
         return not has_new_cause and self._is_old(signature, None, follows_old=bool(causes))
 

@@ -1,9 +1,10 @@
 """Searches for a violation on the *base*, the build before a change, near a run of the changed one.
 
 A change of timing or batching opens other ways to an old bug: the base may need one more round
-trip, heartbeat or write to get as far. So each try takes the run's moves, and inserts such moves
-where a message is missing or a server lags behind its state in the run. If the base is the faster
-build, a delivery may take its server beyond that state. Later tries may lose such a message.
+trip, heartbeat or write to get as far. So each try takes the run's *moves* (events, deliveries and
+losses), and inserts such moves where a message is missing or a server lags behind its state in the
+run. If the base is the faster build, a delivery may take its server beyond that state. Later tries
+may lose such a message.
 
 The search must not wander off to an old bug that merely breaks the same rule. So it adds no
 request, election timeout, crash or duplicate, and the violation must be at the same server.
@@ -49,7 +50,8 @@ def _progress(run: Run[Any], node: NodeId) -> tuple[int, ...]:
 
 
 class NearbySearch:
-    """The search for one occurrence, whose run is first repeated on the ``changed`` servers."""
+    """The search on the base for one violation, the ``occurrence``. Its run is first repeated on
+    the ``changed`` servers, to learn how far each move gets there."""
 
     def __init__(
         self, occurrence: Occurrence, changed: Servers[Any], before_each: Callable[[], None]
@@ -94,7 +96,9 @@ class NearbySearch:
 
 
 class _VariedReplay(TolerantReplay):
-    """One try. Unless it ``delivers``, it inserts only a server's own work."""
+    """One try: a replay on the base with random extra moves, seeded by ``number``. Without
+    ``delivers``, these are only a server's own writes, applies and heartbeats, and no
+    deliveries."""
 
     def __init__(
         self, search: NearbySearch, base: Servers[Any], number: int, *, delivers: bool
@@ -149,7 +153,8 @@ class _VariedReplay(TolerantReplay):
             self._note(move.node, violations_by(run, late[:1]))
 
     def _take_or_lose(self, move: RunMove[Any], chosen: RunMove[Any] | None) -> None:
-        """Take the ``chosen`` counterpart of ``move``; but perhaps not if it gets too far."""
+        """Take the ``chosen`` counterpart of ``move``. If this delivery has taken the base beyond
+        the run's state in an earlier try, leave it out half of the time."""
         run, search, position = self.run, self._search, self._position
         if position in search.overtaking and self._chance.random() < 0.5:
             chosen = None
@@ -171,7 +176,7 @@ class _VariedReplay(TolerantReplay):
         return move.node, self._chance.choice(self.run.nodes)
 
     def _insert(self, nodes: Collection[NodeId], is_enough: Callable[[], bool]) -> None:
-        """Take random writes, deliveries and heartbeats among ``nodes``, until it is enough."""
+        """Take random writes, deliveries and heartbeats among ``nodes``, until ``is_enough``."""
         run, chance = self.run, self._chance
         leaders = [node for node in nodes if isinstance(run.states[node - 1].role, Leader)]
         for _ in range(self._most):
@@ -196,6 +201,7 @@ class _VariedReplay(TolerantReplay):
             self._is_found |= self._search.corresponds(self._position, self._violations)
 
     def _is_same(self, found: Signature) -> bool:
-        """Whether ``found`` is like the occurrence, and has no rare condition that this lacks."""
+        """Whether ``found`` is like the occurrence, and has no rare condition that the occurrence
+        lacks."""
         further = found.needs - self.occurrence.signature.needs
         return self.occurrence.is_like(found) and not (unusual(further) or LOST_WRITE in further)

@@ -28,7 +28,9 @@ from spec.properties import PROPERTY_NAMES
 
 @dataclass(frozen=True)
 class Occurrence:
-    """A violation by the last of some moves, or a stall in the fault-free phase after them."""
+    """One instance of a violation, with the moves that lead to it. Either the last move violates
+    something, or the cluster *stalls*: it makes no progress in a fault-free phase after the
+    moves."""
 
     servers: Servers[Any]
     moves: Sequence[RunMove[Any]]
@@ -37,7 +39,8 @@ class Occurrence:
 
     @property
     def is_of_one_server(self) -> bool:
-        """Whether it depends only on the inputs of one server, as a broken rule or a crash does."""
+        """Whether the violation depends only on the inputs of one server, as a broken rule or a
+        crash does."""
         return self.stall is None and self.signature.violates not in PROPERTY_NAMES
 
     @property
@@ -65,7 +68,8 @@ class _ListingChecker(RunChecker):
 
 
 def listing_run(servers: Servers[Any], only: str | None = None) -> Run[Any]:
-    """Return a new run for `violations_by`. It checks ``only`` that, or else all rules."""
+    """Return a new run that lists its violations instead of ending at the first. It checks the
+    rule, property or promise named ``only``; by default, all rules and promises."""
     run = Run(servers, only)
     checks = servers.checks if only is None else servers.checks.only(only)
     run.checker = checker = _ListingChecker(checks, servers.initial)
@@ -97,7 +101,8 @@ def possible_event(run: Run[Any], move: RunMove[Any]) -> RunMove[Any] | None:
 
 
 class TolerantReplay:
-    """One replay of an occurrence on the ``base``. ``before_each`` may raise an exception."""
+    """One replay of an occurrence on the ``base``. ``before_each`` is called before each move, and
+    may raise an exception to stop the replay."""
 
     def __init__(
         self, occurrence: Occurrence, base: Servers[Any], before_each: Callable[[], None]
@@ -106,7 +111,8 @@ class TolerantReplay:
         self.run = listing_run(base, occurrence.checked)
         self.is_literal = True
         self.is_impatient = False
-        """Whether a fault-free phase ends as soon as it heads for the same stall."""
+        """Whether the fault-free phase ends as soon as the same stall is likely, before its time is
+        up."""
         self._sent: dict[int, Sequence[SentMessage[Any]]] = {}
         """The messages of the base, by the position of the move that has sent them."""
         self._delivered: dict[SentMessage[Any], SentMessage[Any]] = {}

@@ -1,7 +1,12 @@
 """Mixes an adapter's custom events into the moves that another chooser makes for a random run.
 
-As in swarm testing, each run enables a random subset of the events, and some runs none. The rates
-do not grow with the number of events, so these dilute only each other. An event comes
+A *custom event* is a call or a fault that only one library has, such as a failing write. A server's
+state may list it as *due* (the application owes it) or *offered* (it matters now). A *move* is one
+event, delivery or loss.
+
+As in swarm testing, each run enables a random subset of the events, and some runs none. The total
+rate does not grow with the number of events, so they do not crowd out standard events. A custom
+event comes
 
 - in the place of a standard event that it is like, which the chooser has put where it matters;
 - directly before another step of its server, if it arms a fault;
@@ -30,16 +35,18 @@ RATES = 0.03, 0.06, 0.12
 ARMING, REPLACING = 2, 4
 """The factors on that rate for arming a fault before a step, and for replacing a standard event."""
 MOST_EVENTS = 16
-"""The limit for one run. Custom events all over a long burst would keep it from being shortened."""
+"""The maximum number of custom events in one run. Custom events all over a long burst would keep it
+from being shortened."""
 DRAWS = 4
-"""The number of moves of which the rarest is taken."""
+"""The number of candidate events that are drawn; the event whose step is rarest is taken."""
 
 _Choice: TypeAlias = tuple[EventDeclaration, int | None]
 """A kind of event and its argument."""
 
 
 class CustomEventMixer(Generic[MessageT]):
-    """Adds custom events to ``run``. If its servers have none, it draws nothing from ``chance``.
+    """Adds custom events to ``run``. If the adapter declares none, nothing is drawn from
+    ``chance``.
 
     ``frequency`` says how often a search has seen the step of a move. ``scale`` multiplies the
     rates, for a run that is much longer or shorter than a hundred moves.
@@ -153,4 +160,5 @@ class CustomEventMixer(Generic[MessageT]):
 
 
 def _only_arms(kind: EventDeclaration) -> bool:
+    """Whether the event only prepares a fault for a later step, as "fail the next write" does."""
     return kind.arms and kind.like is None

@@ -17,7 +17,7 @@ from raft_ref import NodeId
 
 
 class NetworkChooser(Generic[MessageT]):
-    """The base of a chooser of moves that cuts the links of ``run``."""
+    """A base class for choosers of random moves in ``run``, which keeps the current partition."""
 
     def __init__(self, run: Run[MessageT], chance: Random) -> None:
         self.run: Run[MessageT] = run

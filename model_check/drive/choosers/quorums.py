@@ -1,7 +1,8 @@
-"""Lets a leader hear from as many servers as possible that are still no quorum.
+"""Tests a leader's quorum check, by letting it hear from a maximal set that is still no quorum.
 
 Random faults seldom leave a leader with only its learners, or with one half of a joint
-configuration, for the whole time between two quorum checks. Only then does a wrong count show.
+configuration, for the whole time between two quorum checks. Only then does a wrong count show. For
+example, S1 leads the voters S1, S2 and S3, and hears only from the learner S4: it must step down.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from model_check.drive.stabilize import retrying
 from raft_ref import HeartbeatTimeout, Leader, NodeId, QuorumCheck
 
 NEAR_QUORUM_SHARE = 0.1
-"""The share of the commits of a leader that `may_miscount` after which it is tested."""
+"""The probability that a leader which `may_miscount` is tested after a commit."""
 
 
 def may_miscount(run: Run[MessageT], node: NodeId) -> bool:

@@ -29,4 +29,6 @@ def rival_elections(environment: ScriptedEnvironment[MessageT]) -> ChosenMoves[M
 
 
 def _replacing(old: ScriptPart, new: ScriptPart) -> ActionScript:
+    """Return a script in which the leader ``old`` is cut off, appends, and is replaced by
+    ``new``."""
     return Do.ISOLATE(old), *[Do.PROPOSE(old)] * 3, Do.ELECT(new), Do.PROPOSE(new)

@@ -110,7 +110,8 @@ class ConsequenceSearch(Generic[MessageT]):
         self.unwanted: set[str] = set()
         """The violations of which no further run is needed."""
         self.must_convince: set[str] = set()
-        """The violations of which only a run with the full harm is still needed."""
+        """The violations for which a further run is needed only if it shows harm that a user would
+        notice."""
         self.takes_any_damage = True
         """Whether damage to clients' data is reported even if the run breaks no ``bug_rules``
         rule."""

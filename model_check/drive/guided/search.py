@@ -71,7 +71,7 @@ SMALL_STEPS = 6_000
 """The number of steps of a search before its first burst. As in QuickCheck, sizes grow during a
 search, since small runs are easier to explain."""
 RIVAL_STEPS = 400
-"""The last steps of a longer search, in which new runs follow `rival_elections`."""
+"""The number of steps at the end of a longer search in which new runs follow `rival_elections`."""
 BURST_SHARE = 0.25
 """The share of the later runs that have a burst."""
 STEPS_PER_SIZE = 64

@@ -21,6 +21,7 @@ class RunningCluster:
     def __init__(self, run: Run[Any], down: frozenset[NodeId] = frozenset()) -> None:
         self.run = run
         self.is_on_apply = ON_APPLY in run.servers.checks.checker.features
+        """Whether a configuration takes effect when it is applied, not when it is appended."""
         running = (node for node in run.nodes if not isinstance(self.state(node).role, ShutDown))
         self.up = frozenset(running) - down
         """The servers that run."""

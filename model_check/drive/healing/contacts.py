@@ -18,8 +18,9 @@ from spec.monitor.run import MonitoredStep
 
 
 class LeaderContacts:
-    """The contacts between leaders and other servers in the period of ``run`` that begins now.
-    The ``pulling`` servers are assumed to pull, with messages of unknown kinds."""
+    """The contacts between leaders and other servers in the period of ``run`` that begins now. The
+    ``pulling`` servers are assumed to fetch their entries, by messages that the checker cannot
+    read."""
 
     def __init__(self, run: Run[Any], pulling: frozenset[NodeId]) -> None:
         self._run, self._pulling = run, pulling
@@ -41,7 +42,8 @@ class LeaderContacts:
         return (self.heard if pushes else self._replicated) & self._answering
 
     def notice(self, move: RunMove[Any], step: MonitoredStep) -> None:
-        """Record the contact in a step."""
+        """Record whether the message that ``move`` delivers has reset its receiver's election
+        timer."""
         if move.sent_message is None:
             return
         (source, node), after = move.sent_message.link, step.after

@@ -53,7 +53,7 @@ _REQUESTS = (
 
 
 class Disturbance(Generic[MessageT]):
-    """One disturbance of ``run``, in which ``leader`` leads."""
+    """Chooses the moves of one short random fault in ``run``, whose leader is ``leader``."""
 
     def __init__(self, run: Run[MessageT], leader: NodeId, chance: Random) -> None:
         self._run: Run[MessageT] = run
@@ -73,8 +73,8 @@ class Disturbance(Generic[MessageT]):
         return self._chance.choice(kinds)()
 
     def _random_requests(self) -> Iterator[RunMove[MessageT]]:
-        """Up to three requests, mostly to the leader, each followed by a few deliveries and disk
-        writes; and then perhaps a restart."""
+        """Yield up to three requests, mostly to the leader, each followed by a few deliveries and
+        disk writes; and then perhaps a restart."""
         run, chance, leader = self._run, self._chance, self._leader
         kinds = [kind for kind in _REQUESTS if kind in run.servers.events]
         for kind in chance.choices(kinds, k=chance.randint(1, 3)):
@@ -90,8 +90,8 @@ class Disturbance(Generic[MessageT]):
             yield from run.moves_for(chance.choice((leader, chance.choice(run.nodes))), Restart())
 
     def _request_during_change(self) -> Iterator[RunMove[MessageT]]:
-        """A change takes effect while a later request, whose messages are lost, still waits for
-        the old quorum."""
+        """Yield moves by which a membership change takes effect while a later request, whose
+        messages are lost, still waits for the old quorum."""
         run, chance, leader = self._run, self._chance, self._leader
         node = chance.choice(self._others() if chance.random() < 0.8 else run.nodes)
         yield from run.moves_for(leader, self._change_of(node))
@@ -113,7 +113,8 @@ class Disturbance(Generic[MessageT]):
         self.failed = node if chance.random() < 0.5 else None
 
     def _lagging_server(self) -> Iterator[RunMove[MessageT]]:
-        """One server misses what the others do. Its first attempt to catch up may break off."""
+        """Yield moves by which a cut-off server falls behind. Its first attempt to catch up may
+        break off."""
         run, chance, leader = self._run, self._chance, self._leader
         node = chance.choice(self._others())
         rest = [server for server in run.nodes if server != node]
@@ -134,7 +135,7 @@ class Disturbance(Generic[MessageT]):
             yield from self._broken_catch_up(node)
 
     def _broken_catch_up(self, node: NodeId) -> Iterator[RunMove[MessageT]]:
-        """A few messages between the leader and ``node``, which may crash before it writes."""
+        """Yield a few moves between the leader and ``node``, which may crash before it writes."""
         run, chance, crashes = self._run, self._chance, self._chance.random() < 0.5
         yield from self._event(self._leader, HeartbeatTimeout(), ())
         yield from run.moves_for(node, RequestTimeout())
@@ -146,8 +147,8 @@ class Disturbance(Generic[MessageT]):
             yield from run.moves_for(node, Restart())
 
     def _failing_leader(self) -> Iterator[RunMove[MessageT]]:
-        """The leader's last entries reach few servers. Then elections begin and break off, and the
-        leader or a candidate fails."""
+        """Yield moves by which the leader's last entries reach few servers. Then elections begin
+        and break off, and the leader or a candidate fails."""
         run, chance, others = self._run, self._chance, self._others()
         self.failed = leader = self._leader
         reached = [leader, *chance.sample(others, chance.randrange(len(others)))]
@@ -190,7 +191,8 @@ class Disturbance(Generic[MessageT]):
     def _event(
         self, node: NodeId, event: EnvironmentEvent, among: Collection[NodeId]
     ) -> Iterator[RunMove[MessageT]]:
-        """An event, whose messages arrive only ``among`` some servers. Earlier ones are lost."""
+        """Yield ``event`` at ``node``, and the resulting exchange ``among`` some servers. Earlier
+        messages are lost, except on FIFO links."""
         run = self._run
         if run.network != "fifo":
             run.links.discard(run.pending)

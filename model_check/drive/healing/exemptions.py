@@ -82,8 +82,8 @@ def exemption(cluster: RunningCluster, unmet: UnmetGoal, begins: int) -> str | N
 
 def possibly_pulling(run: Run[Any]) -> frozenset[NodeId]:
     """Return the servers that may wait for the answer to a fetch of an unknown kind, if replication
-    has stalled in ``run``. Shipped adapters have no such fetches, and a stall that the user's
-    baseline accepts needs no judgement."""
+    has stalled in ``run``. Return no servers if the adapter comes with raft-ref, which has no such
+    fetches, or if the user has listed the stall as known."""
     stall, known = run.stall, run.checker.known
     if stall is None or stall.key not in ("not-committed", "not-caught-up"):
         return frozenset()

@@ -63,7 +63,7 @@ count the votes of its election."""
 
 
 def workloads(run: Run[MessageT]) -> list[HealingWorkload]:
-    """Return the workloads with further goals that apply to ``run``."""
+    """Return the workloads, other than "none", whose requests can be made in ``run``."""
     applies: dict[HealingWorkload, bool] = {
         "all": True,
         "command": True,
@@ -81,9 +81,9 @@ class Asked(NamedTuple):
     last_index: Index | None = None
     """The end of that leader's log before the first command; None if it has got no command."""
     periods: int = 0
-    """The number of election timeouts that it has outlasted, up to `IDLE_PERIODS`."""
+    """The number of election timeouts that the leader has outlasted, up to `IDLE_PERIODS`."""
     compares_logs: bool = True
-    """False once it has sent heartbeats by which it cannot learn that a follower lags."""
+    """False once the leader has sent heartbeats by which it cannot learn that a follower lags."""
 
 
 class Goals(RunningCluster, Generic[MessageT]):
@@ -145,8 +145,9 @@ class Goals(RunningCluster, Generic[MessageT]):
         return next(self._unmet_goals(leader), None) or self._open_call()
 
     def _open_call(self) -> UnmetGoal | None:
-        """Return the goal that a call ends, which the library promises. It is the last goal, and a
-        known bug's call is the last call, so that these hide nothing."""
+        """Return a goal for a call that is still open, although the library promises that it ends.
+        This goal is checked last, and the calls of known bugs are chosen last, so that they hide no
+        other stall."""
         open_calls, baseline = self.run.servers.open_calls, self.run.checker.known.baseline
         calls = [(node, call) for node in sorted(self.up) for call in open_calls(self.state(node))]
         if not calls:

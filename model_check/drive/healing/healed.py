@@ -92,7 +92,8 @@ class RunHealer(Generic[MessageT]):
     def _find_in(
         self, run: Run[MessageT], healed: Callable[[Run[MessageT]], Run[MessageT]]
     ) -> None:
-        """Set `finding` if ``run`` has a new violation once it is ``healed``."""
+        """Apply the function ``healed`` to ``run``, and set `finding` if the result has a new
+        violation."""
         # Healing commits what the run has left open. The harm of a known bug would go unnoticed
         # there, and then look like a wrong answer.
         run.checks_answers = not run.checker.known.has_accepted

@@ -2,6 +2,9 @@
 
 Time passes in *periods*, each of which stands for an election timeout, until the cluster has
 reached its goals or has *stalled*. The module `phase` describes the order of events in a period.
+
+A *move* is one event, delivery or loss. A *goal* is something that a correct Raft must achieve,
+such as an elected leader or a committed command.
 """
 
 from __future__ import annotations
@@ -40,7 +43,8 @@ LONGEST_CIRCLE = 32
 """The number of earlier deliveries of a message whose receiver states are kept, to detect servers
 that answer each other in a loop."""
 MOST_LUCKY_ELECTIONS = 3
-"""The number of leaders that may be elected by lucky timeouts, only to lose their office again."""
+"""The maximum number of times that repeated timeouts of one server may rescue a leaderless cluster.
+If each such leader loses its office again, the stall is reported."""
 
 LOGS_GROW = "the log keeps growing by entries that no client has asked for"
 
@@ -73,11 +77,17 @@ class _End(Exception):
 
 
 class _Deposed(Exception):
-    """A timer that may not run at all has begun to depose the leader of a stalled cluster."""
+    """Raised if an election timer that the leader may in fact have reset begins to depose the
+    leader of a stalled cluster."""
 
 
 class PhaseHealer(Generic[MessageT]):
-    """Takes the moves of one healing phase, and raises `_End` unless progress stops."""
+    """Runs one healing phase after ``run``, without the servers that are ``down``.
+
+    ``workload`` names the requests that the recovered cluster must serve. The ``pulling`` servers
+    are assumed to fetch their entries. Its private methods raise `_End` to end the phase without a
+    stall.
+    """
 
     def __init__(
         self,
@@ -109,21 +119,28 @@ class PhaseHealer(Generic[MessageT]):
         self._period_ends: list[PeriodEnd[MessageT]] = []
         """The ends of the periods since that progress."""
         self._outlasting: UnmetGoal | None = None
-        """See `PeriodEnd.outlasting`."""
+        """A goal of this period that the cluster may miss by losing its leader, such as a
+        transfer."""
         self._has_silent_learner = False
         self._compactions: set[tuple[NodeId, Compact]] = set()
         """The snapshots that leaders were asked to take for a new member."""
         self._retries_often = False
         """Whether each period begins with `PhaseTimers.retries`."""
         self._fires_uncertain = False
-        """Whether the timers fire of which it is unknown whether they run."""
+        """Whether the *uncertain* election timers fire, too: those that may or may not have been
+        reset."""
         self._stalled: tuple[NodeId, UnmetGoal] | None = None
-        """The leader that must outlast those timers, until it reaches this goal."""
+        """The leader and the missed goal of a stall, while uncertain timers get their chance to end
+        it. That leader must stay in office."""
 
     def result(
         self, ends_at_cycle: bool, is_reported: Callable[[Run[MessageT]], bool] | None
     ) -> Healing[MessageT]:
-        """Run the phase, and return its result."""
+        """Run the phase, and return its result.
+
+        With ``ends_at_cycle``, recurring states count as a stall at once. ``is_reported`` is asked
+        about a likely stall; if it returns True, the phase does not wait until its time is up.
+        """
         run, undecided = self._run, None
         try:
             if self._down and not self._goals.has_quorums():
@@ -188,9 +205,9 @@ class PhaseHealer(Generic[MessageT]):
     def _with_uncertain_timers(
         self, ends_at_cycle: bool, is_reported: Callable[[Run[MessageT]], bool] | None
     ) -> Run[MessageT] | None:
-        """Go on after a stall, with the timers that may run. Returns the run with a later stall, or
-        None if the first stands. To depose the leader is no cure, since that ends almost any stall,
-        also where no such timer runs."""
+        """Return the run with a later stall, after also firing the uncertain election timers; None
+        if the first stall stands. Deposing the leader does not count as a cure, since a new leader
+        ends almost any stall."""
         leader, unmet, states = self._goals.leader(), self._unmet, [*self._run.states]
         self._fires_uncertain, self._stalled = True, (leader, unmet) if leader else None
         try:
@@ -208,8 +225,8 @@ class PhaseHealer(Generic[MessageT]):
         return None if self._unmet == unmet else later
 
     def _fire_uncertain(self) -> None:
-        """Fire the election timers that may run. A follower's first messages reach only the leader,
-        so that its timeout shows what it repairs without an election."""
+        """Fire the uncertain election timers. A follower's first messages reach only the leader, so
+        that its timeout shows what it repairs without an election."""
         run = self._run
         for node in self._timers.uncertain():
             leader, start = self._goals.leader(), len(run.moves)
@@ -222,6 +239,7 @@ class PhaseHealer(Generic[MessageT]):
             self._stabilize()
 
     def _with_stall(self) -> Run[MessageT]:
+        """Return the run with a stall that describes the periods since the last progress."""
         stall = Stall(
             PROGRESS,
             "",

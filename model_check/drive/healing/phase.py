@@ -105,7 +105,8 @@ def heal(
 def with_phase_of(
     stall: Stall | None, run: Run[MessageT], before_each: Callable[[], None] = lambda: None
 ) -> Run[MessageT]:
-    """Return ``run`` with a phase like that of ``stall``, unless there is none or it has ended."""
+    """Return ``run`` after a healing phase with the stopped servers and the workload of ``stall``.
+    Without a stall, or if ``run`` already violates something, return it unchanged."""
     if stall is None or run.violated is not None:
         return run
     return heal(run, stall.down, workload=stall.workload, before_each=before_each).run

@@ -59,7 +59,7 @@ def symptom_of(
 
 
 def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallSymptom:
-    """Return what keeps the server with the best claim from being elected."""
+    """Return what keeps the most up-to-date electable server from being elected."""
     if cluster.leaders():
         return _of_outdated_leaders(cluster, messages)
     if any(isinstance(message, AppendEntries) for message in messages):

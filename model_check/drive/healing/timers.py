@@ -2,8 +2,9 @@
 
 Time passes in *periods*, each of which stands for an election timeout. In each, the servers that
 have heard from no leader (see `contacts`) lose contact, and one of them times out. They take turns,
-the most up-to-date log first. A pre-candidate loses contact only just before its own timeout: that
-ends any lease of a leader, but not one that each timeout wrongly begins anew. Requests time out in
+the most up-to-date log first. To lose contact is to get the event `ContactLost`: the minimum
+election timeout has passed. A pre-candidate gets it only just before its own timeout. That ends a
+leader's lease, but does not hide a bug in which each timeout renews the lease. Requests time out in
 every role.
 """
 
@@ -44,9 +45,9 @@ Timeout: TypeAlias = tuple[NodeId, EnvironmentEvent]
 
 
 class PhaseTimers(Generic[MessageT]):
-    """The timers of the ``linked`` servers. Each timeout that a method yields must be taken, with
-    all messages that follow from it, before the next is asked for. For ``pulling``, see
-    `LeaderContacts`."""
+    """The timers of the ``linked`` servers, which are those that are not down. Each timeout that a
+    method yields must be taken, with all messages that follow from it, before the next is asked
+    for. The ``pulling`` servers are assumed to fetch their entries."""
 
     def __init__(
         self,
@@ -81,8 +82,9 @@ class PhaseTimers(Generic[MessageT]):
         self._contacts.notice(move, step)
 
     def requests(self, *, only_silent: bool = False) -> Iterator[Timeout]:
-        """Yield the request timeouts of each running server, with the custom events that are like
-        one. With ``only_silent``, only of those that a leader has yet to reach in this period."""
+        """Yield each running server's request timeout, on which it resends, and the adapter's own
+        events of that kind. With ``only_silent``, leave out leaders and the servers that they have
+        surely reached in this period."""
         servers, goals = self._run.servers, self._goals
         if RequestTimeout not in servers.events or (only_silent and not goals.leaders()):
             return
@@ -104,7 +106,8 @@ class PhaseTimers(Generic[MessageT]):
 
     def uncertain(self) -> list[NodeId]:
         """Return the servers whose election timer `next_election` holds back, although it may run.
-        Without an event for it, a leader may check its quorum or resend on that timer."""
+        If the adapter has no event for quorum checks, a leader may check its quorum or resend on
+        that timer."""
         run, leader = self._run, self._goals.leader()
         if run.servers.is_white_box:
             return []

@@ -26,10 +26,11 @@ class AskedTransfer(NamedTuple):
     target: NodeId | None = None
     """The server that is to take over, from the request until the next election timeout."""
     is_done: bool = False
+    """Whether the target leads, or the transfer was legally refused."""
 
 
 class TransferGoal:
-    """The goal of one transfer in ``run``."""
+    """Tracks whether one leadership transfer in ``run`` has succeeded, or was legally refused."""
 
     def __init__(self, run: Run[Any]) -> None:
         self._run = run

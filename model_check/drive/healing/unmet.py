@@ -35,7 +35,8 @@ class UnmetGoal(NamedTuple):
 
 
 class GoalMissed(Exception):
-    """Ends a phase with a finding at once: time would not undo it, or would fill the memory."""
+    """Ends a healing phase with a finding at once, since waiting cannot undo the miss, or would
+    fill the memory."""
 
     def __init__(self, unmet: UnmetGoal) -> None:
         super().__init__(unmet)
