@@ -29,10 +29,10 @@ class BuiltBase(NamedTuple):
 
     name: str
     choice: LibraryChoice
-    """The copy of a revision lasts until the command ends."""
+    """The base's release or sources. The copy of a Git revision lasts until the command ends."""
     command: tuple[str, ...]
     known: Baseline
-    """The signatures of the known bugs that it may have."""
+    """The signatures of the known bugs that the base may have."""
 
     def compared_in(self, setup: ForeignSetup) -> ForeignSetup:
         """Return ``setup`` with this base.

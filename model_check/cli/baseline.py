@@ -69,7 +69,8 @@ def _check_library(path: Path, stored: StoredBaseline, checked: str | None) -> s
 
 
 def _entries_for(library: LibraryChoice | None, stored: StoredBaseline) -> Baseline:
-    """Return the entries of a file. In one of 0.4.0, a known crash has its bug's conditions."""
+    """Return the entries of a file. In a file of release 0.4.0, the entry for a known crash keeps
+    only the conditions that its bug needs."""
     if library is None or stored.version > 1:
         return stored.entries
     known = [signature for bug in known_bugs_of(library.library) for signature in bug.signatures]

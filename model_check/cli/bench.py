@@ -1,4 +1,5 @@
-"""``raft-ref bench``: how fast the engines are on this machine."""
+"""``raft-ref bench`` and its subcommands: their options and output. `model_check.bench`
+measures."""
 
 from __future__ import annotations
 
@@ -230,7 +231,7 @@ def conform_command(
         commands = _installations(against)
         subjects = _subjects(subject, len(commands))
         speeds = measure_oracles(commands, SLIPS[:bugs], seconds, on_progress, subjects)
-    functions = [each.function for each in SLIPS[:bugs]]
+    functions = [slip.function for slip in SLIPS[:bugs]]
     report = ConformBenchReport(budget=seconds, bugs=functions, installations=speeds)
     if write_json(report, json_path):
         show_table(conform_table(speeds))

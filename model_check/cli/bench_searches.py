@@ -1,4 +1,8 @@
-"""``raft-ref bench conform LIBRARY``: runs the plans of ``conform`` under the benchmark's clock."""
+"""``raft-ref bench conform LIBRARY``: runs the plans of ``conform`` under the benchmark's clock.
+
+It times two plans on each bug: with and without *simulation*, the random runs that an adapter takes
+by itself. A *trial* is one plan on one build and one seed.
+"""
 
 from __future__ import annotations
 
@@ -79,6 +83,8 @@ def _built_setup(target: BenchTarget) -> ForeignSetup:
 
 
 def _tested_subject(target: BenchTarget) -> ForeignSubject:
+    """Build ``target``, and return it as a system under test once its adapter is known to
+    simulate."""
     context = click.get_current_context()
     try:
         subject = context.with_resource(foreign_subject(_built_setup(target), Deadline()))

@@ -106,8 +106,11 @@ class CounterexampleOptions(JudgeOptions):
 def tolerantly(
     judge: Callable[[ForeignSetup], _Result], options: CounterexampleOptions
 ) -> Callable[[ForeignSetup], _Result]:
-    """``judge``, repeated with the built-in departures that its findings need."""
-    return lambda setup: with_fallbacks(judge, setup, fallbacks_for(options.limit), lambda it: it)
+    """Return a check that repeats ``judge`` with the built-in harmless deviations from the paper
+    that its findings call for."""
+    return lambda setup: with_fallbacks(
+        judge, setup, fallbacks_for(options.limit), lambda result: result
+    )
 
 
 def check_and_report(

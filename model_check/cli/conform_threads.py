@@ -161,7 +161,8 @@ def _annotate(report: ThreadedReport, texts: Sequence[str], *, err: bool) -> Non
 def replay_threads(library: LibraryChoice, name: str, sinks: Sinks) -> int:
     """Show a run of the known bug of this ``name``, and return the exit code.
 
-    Its seed comes first. An edit changes the run of a seed, so further runs follow if need be.
+    The bug's recorded seed is tried first. An edit of the library changes the run of a seed, so
+    further runs follow if need be.
     """
     bugs = {bug.name: bug for bug in known_bugs_of(library.library)}
     if (bug := bugs.get(name)) is None:
@@ -208,7 +209,8 @@ def _carried_out(plan: ThreadedPlan, library: LibraryChoice, deadline: Deadline)
 
 
 def _named(names: BugNames, cause: FoundCause) -> FoundCause:
-    """Return ``cause`` with its names. Only the conditions that all its runs have count."""
+    """Return ``cause`` with the known bugs that it matches. Only the conditions that all its runs
+    have count."""
     run, found = cause.run, replace(cause.finding.signature, needs=cause.needs)
 
     def is_shown_by(command: tuple[str, ...]) -> bool:

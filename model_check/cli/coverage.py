@@ -47,7 +47,8 @@ class CoverageRecorder:
             raise click.ClickException(str(error)) from None
 
     def write(self) -> CodeCoverage | None:
-        """Write the file, and return its sums. If a tool fails, warn: the verdict still stands."""
+        """Write the file, and return its totals. If a tool fails, warn: the verdict still
+        stands."""
         try:
             text, covered, total = self._meter.read()
             self._path.write_text(text, "utf-8")

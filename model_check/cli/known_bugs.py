@@ -1,10 +1,14 @@
 """Gives the causes that a check has found in a library the names of its known bugs.
 
+A *cause* is a group of findings with one presumed bug. A finding's *signature* is its violation
+with the conditions of its run, such as a restart.
+
 A new bug can have the violations and conditions of a known one. So in a checkout, or in a release
 that was not tested, a name is *confirmed* only if a release that has the bug shows the finding.
 
-An unknown violation that follows a bug which corrupts state is *inferred* to be its consequence. It
-has nothing else in common with that bug, so it loses the name unless the release shows all of it.
+An unknown violation that follows a bug which corrupts state is *inferred* to be its consequence.
+Nothing else ties it to that bug, so it loses the name unless the release shows every violation of
+its run.
 """
 
 from __future__ import annotations
@@ -54,7 +58,7 @@ class BugNames:
             if not self._is_tested or checked.version in bug.versions
         ]
         self._commands: dict[str, tuple[str, ...]] = {}
-        """The adapters of releases by version; empty for one that cannot be built."""
+        """The adapters of releases by version; empty for a release that cannot be built."""
 
     def of_cause(
         self,
@@ -63,8 +67,9 @@ class BugNames:
         *,
         is_inferred: bool = False,
     ) -> tuple[KnownMatch, ...]:
-        """Return the names of a cause, given the signatures and settings of its ``findings``.
-        ``is_shown_by`` tries the cause on the adapter or harness with some command."""
+        """Return the known bugs that match a cause, given the signatures and settings of its
+        ``findings``. ``is_shown_by`` tries the cause on the adapter or harness with some
+        command."""
         unusual = frozenset(self._checked.library.unusual_conditions)
         matches = []
         for bug in matching_bugs(self._bugs, findings, unusual):
@@ -110,8 +115,8 @@ class BugNames:
 
 
 def hurry_over_known_bugs(subject: ForeignSubject, options: LadderOptions) -> None:
-    """Set `Subject.are_known` in a quick check of a tested release, unless the exit code depends
-    on the consequences that are found."""
+    """Let a quick check of a tested release spend less time on known bugs, unless the exit code
+    depends on the consequences that are found."""
     checked = choice_of(subject.setup.adapter)
     if checked is None or subject.base is not None:
         return
@@ -127,7 +132,7 @@ def _names_in(release: LibraryChoice) -> BugNames:
 
 def _are_known_in(release: LibraryChoice, findings: Sequence[RungFinding[Finding]]) -> bool:
     names = _names_in(release)
-    signatures = [each for finding in findings for each in names.to_explain(finding)]
+    signatures = [pair for finding in findings for pair in names.to_explain(finding)]
     return bool(names.of_cause(signatures, lambda _: True))
 
 
@@ -141,7 +146,7 @@ def with_names(
     names, causes = BugNames(checked, deadline), []
     for cost in result.costs:
         findings = [finding for finding in result.costed if finding.cost == cost]
-        signatures = [each for finding in findings for each in names.to_explain(finding)]
+        signatures = [pair for finding in findings for pair in names.to_explain(finding)]
         own = [found for finding in findings for found in finding.signatures.of_finding]
         is_inferred = [found for found, _ in signatures] != own
         is_shown_by = partial(_are_shown_by, findings, subject, deadline, is_exact=is_inferred)
@@ -184,6 +189,10 @@ def _are_shown_by(
     *,
     is_exact: bool,
 ) -> bool:
+    """Whether the release that ``command`` starts shows all ``findings``; with ``is_exact``, also
+    every broken rule on the way."""
     with closing(comparison_with(command)) as release:
         release.begin(deadline, presumes=not is_exact)
-        return all(subject.is_shown_by(release, it, with_breaches=is_exact) for it in findings)
+        return all(
+            subject.is_shown_by(release, finding, with_breaches=is_exact) for finding in findings
+        )

@@ -50,7 +50,9 @@ def package_folder(choice: LibraryChoice) -> Path:
     if choice.source is None:
         return Path()
     source = Path(choice.source).resolve()
-    root = next((it for it in (source, *source.parents) if (it / ".git").exists()), source)
+    root = next(
+        (folder for folder in (source, *source.parents) if (folder / ".git").exists()), source
+    )
     return (
         TOOLCHAINS[choice.library.language].find_package(choice.library, source).relative_to(root)
     )

@@ -192,9 +192,11 @@ def _play(
             return _compare_processes(schedule, setup, sinks)
         if isinstance(schedule, Schedule):
             replay = partial(replay_healed_schedule, schedule=schedule)
-            return _show_replay(shown(result_of(replay, lambda each: each)), schedule, known, sinks)
+            return _show_replay(
+                shown(result_of(replay, lambda result: result)), schedule, known, sinks
+            )
         play = partial(play_schedule, schedule=schedule)
-        played = result_of(play, lambda each: each.replay)
+        played = result_of(play, lambda played: played.replay)
         played = played.with_replay(shown(played.replay), schedule)
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks)

@@ -68,7 +68,9 @@ class RunChecker:
             return {}
         broken = (output.promise for output in broken_promises(step.outputs))
         checked = (promise for promise in broken if promise.label in self._promises)
-        return {it.label: it for it in checked if not self.known.accepts_promise(it)}
+        return {
+            promise.label: promise for promise in checked if not self.known.accepts_promise(promise)
+        }
 
     def wrong_answer(self, step: MonitoredStep) -> str | None:
         """As `violated`, but checks only the answers to clients. That property, `CLIENT_ANSWERS`,

@@ -93,7 +93,7 @@ class SituationObserver(RunObserver):
             if not run.servers.is_white_box:
                 server_details += details.of_backlogs(state, run.servers.backlog(state))
                 if due := run.servers.due(state):
-                    server_details += (("due", it.name) for it in map(as_custom, due) if it)
+                    server_details += (("due", owed.name) for owed in map(as_custom, due) if owed)
             self._details[node] = details.members_in(state.log), numbered(server_details)
         members, of_server = self._details[node]
         of_event = details.of_event(state, evidence, members, event)

@@ -133,7 +133,9 @@ def move_for(position: LivePosition, action: SubjectAction) -> Move:
     """The move that names ``action``. A message that was never sent has the number 0."""
     if isinstance(action, Occur):
         return move_of(action.node, action.event, action.choice)
-    number = next((each.number for each in position.messages if each.message == action.message), 0)
+    number = next(
+        (record.number for record in position.messages if record.message == action.message), 0
+    )
     if isinstance(action, Lose):
         return Move("lose", number)
     return Move("deliver", number, choice=action.choice)
@@ -164,8 +166,10 @@ def after(position: LivePosition, move: Move) -> LivePosition | None:
     broken = () if step is None else monitor.observe(step)
     alarms = [RunAlarm(number, rule.id, f"S{moment.node}: {how}") for rule, how in broken]
     if step is not None:
-        promises = (each.at(step.node) for each in broken_promises(step.outputs))
-        alarms += (RunAlarm(number, each.property, each.explanation) for each in promises)
+        promises = (output.at(step.node) for output in broken_promises(step.outputs))
+        alarms += (
+            RunAlarm(number, violation.property, violation.explanation) for violation in promises
+        )
     following = replace(
         position,
         servers=state.nodes,
@@ -234,13 +238,13 @@ def _messages_after(
     before: LivePosition, move: Move, moment: SubjectMoment
 ) -> Iterator[SentRecord]:
     new = dict.fromkeys(() if moment.outcome is None else moment.outcome.messages, True)
-    for each in before.messages:
-        if new.pop(each.message, False):
-            yield SentRecord(each.number, each.message, before.number + 1)
-        elif (move.word, move.number) == ("deliver", each.number):
-            yield each._replace(is_delivered=True)
+    for record in before.messages:
+        if new.pop(record.message, False):
+            yield SentRecord(record.number, record.message, before.number + 1)
+        elif (move.word, move.number) == ("deliver", record.number):
+            yield record._replace(is_delivered=True)
         else:
-            yield each
+            yield record
     for number, message in enumerate(new, start=len(before.messages) + 1):
         yield SentRecord(number, message, before.number + 1)
 
@@ -256,7 +260,7 @@ def _with_violations(position: LivePosition, violation: Violation | None) -> Liv
         if violation.property == TOTALITY:  # the step has failed, and has had no effect
             break
         subject, violated = position.subject, position.violated | {violation.property}
-        left = [each for each in subject.properties if each.name not in violated]
+        left = [prop for prop in subject.properties if prop.name not in violated]
         system = subject.system(subject.setup.bounds, left)
         state, violation = retaken(position, system)
         position = replace(position, system=system, state=state, violated=violated)

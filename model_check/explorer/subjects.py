@@ -141,7 +141,8 @@ class _AskedNode(ForeignNode):
     """Servers behind an adapter, of which every failure is shown."""
 
     def allows(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> bool:
-        """Also any custom event that the adapter declares, so that saved runs can be opened."""
+        """Whether ``event`` can occur. That includes the adapter's custom events, so that saved
+        runs can be opened."""
         if (custom := as_custom(event)) is None:
             return super().allows(node, state, event)
         try:

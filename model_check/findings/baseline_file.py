@@ -128,7 +128,9 @@ def signature_in(table: dict[str, object], conditions: Collection[str]) -> Signa
             raise msgspec.ValidationError("Object missing required field `key`")
         key = key_of_detail(entry.violates, entry.detail)
     _require_known("rule or property", [entry.violates], _NAMES)
-    general = (it for it in entry.needs if not re.fullmatch(CUSTOM + NAME_PATTERN, it))
+    general = (
+        condition for condition in entry.needs if not re.fullmatch(CUSTOM + NAME_PATTERN, condition)
+    )
     _require_known("condition", general, (*_NEEDS, *conditions))
     _require_known("field of a step", entry.step, OF_STEPS)
     step = frozenset((name, value) for name, values in entry.step.items() for value in values)

@@ -177,7 +177,10 @@ class Cost:
             needs=tuple(need for need in self.needs if need in milder.needs),
             hangs=failing.hangs,
             survives=failing.survives,
-            lesser=(*self.lesser, *(it for it in milder.lesser if it[0] not in self.violated)),
+            lesser=(
+                *self.lesser,
+                *(harm for harm in milder.lesser if harm[0] not in self.violated),
+            ),
         )
 
     def __str__(self) -> str:

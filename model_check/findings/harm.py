@@ -104,7 +104,9 @@ def _of_read(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
             if isinstance(step.event, ReadRequest):
                 due[step.event.id] = committed
             applied = 0 if isinstance(step.event, Restart) else applied
-            applied = max([applied, *(it.index for it in step.outputs if isinstance(it, Apply))])
+            applied = max(
+                [applied, *(output.index for output in step.outputs if isinstance(output, Apply))]
+            )
         entries = newly_committed(cast(RaftStep, step))
         written.update(index for index, entry in entries if _is_command(entry, asked))
         committed = max(committed, step.after.commit_index, step.after.log.snapshot_index)
@@ -188,7 +190,9 @@ def _of_divergence(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
     property already counts a committed entry as applied."""
     first: dict[Index, Entry] = {}
     applied = (output for step in steps for output in step.outputs if isinstance(output, Apply))
-    differs = any(first.setdefault(it.index, it.entry) != it.entry for it in applied)
+    differs = any(
+        first.setdefault(output.index, output.entry) != output.entry for output in applied
+    )
     return None if differs else NOT_YET_APPLIED
 
 

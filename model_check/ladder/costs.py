@@ -65,7 +65,7 @@ DIVERGENCE_DIVISOR = 5
 """The divisor of the steps for which a search goes on after two leaders of one term have committed
 different entries. That happens soon, and a lost commit would be the worse finding."""
 KNOWN_DIVISOR = 5
-"""The divisor of a search's steps if its cause's findings `Subject.are_known`."""
+"""The divisor of a search's steps if its cause is a documented bug; see `Subject.are_known`."""
 CUT_SHORT = "--depth quick cuts it short for a known bug"
 
 
@@ -125,7 +125,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         self._done: set[str] = set()
         """The names of the causes whose own search has ended."""
         self._cut_short: set[str] = set()
-        """Those of them whose search was the brief one for a known bug."""
+        """The names of the causes whose search was shortened because they are known bugs."""
         self._failed: dict[str, str] = {}
         """By the name of a cause, the adapter failure that ended its search."""
         self.stopped_by: str | None = None
@@ -212,7 +212,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
     # --- searches ------------------------------------------------------------------------------
 
     def drop_old_harm(self) -> None:
-        """Drop each finding that adds only an old harm to breaches with findings of their own."""
+        """Drop each finding whose harm is old or in the baseline, if the rules that its run breaks
+        have findings of their own."""
         findings = self._groups.findings
         reported = {finding.name for finding in findings}
         self._groups.findings = [

@@ -145,8 +145,11 @@ def _with_result(
 
 
 class _WorkerResult(NamedTuple):
+    """A worker's answer for one rung."""
+
     pickled: bytes | None = None
-    """None if the result holds classes of a user's file that cannot be pickled."""
+    """The rung's result, the worker's copy of the subject, and why the time ended, if it did. None
+    if these hold classes of a user's file that cannot be pickled."""
     is_deterministic: bool = True
 
 
@@ -218,7 +221,9 @@ class _Queue(Generic[CounterexampleT]):
     def _require_determinism(self) -> None:
         """Stop if any rung has met nondeterminism, without waiting for the rungs before it."""
         results = (_result_so_far(future) for _, future in self._begun)
-        if not (self._subject.is_deterministic and all(it.is_deterministic for it in results)):
+        if not (
+            self._subject.is_deterministic and all(result.is_deterministic for result in results)
+        ):
             raise OutOfTime(NONDETERMINISM)
 
     def results_at_hand(self, why: str) -> Iterator[RungResult[CounterexampleT]]:

@@ -119,7 +119,8 @@ class ForeignSubject(Subject[Finding]):
         self._has_old_crash_in_self_test |= other._has_old_crash_in_self_test
 
     def stop_if_nondeterministic(self, failed: ExternalFailure, deadline: Deadline) -> None:
-        """As for any subject. The step that differs becomes its `failure`."""
+        """End the check if ``failed`` is due to nondeterminism, and keep the step that differs as
+        `failure`."""
         if not (self.is_deterministic and isinstance(failed, AdapterFailed)):
             return
         cause = diagnosed(failed)
@@ -193,7 +194,8 @@ class ForeignSubject(Subject[Finding]):
     def complete(
         self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
     ) -> RungResult[Finding]:
-        """As for any subject, with the violations that the base shows too."""
+        """Run ``rung``, and return its new findings, with counts of the violations that the *base*,
+        the build before a change, shows too."""
         if self.base is None:
             return super().complete(rung, known, deadline, stop_at_first=stop_at_first)
         with closing(self.base):
@@ -211,14 +213,17 @@ class ForeignSubject(Subject[Finding]):
 
     @property
     def searches(self) -> AdapterSearches:
-        """Its searches, under the profile that is now in force."""
+        """The runner of this subject's searches, with the deviations that are allowed now."""
         return AdapterSearches(self, self.setup, self.init, self.tested)
 
     def _with_old_marked(self, result: RungResult[Finding]) -> RungResult[Finding]:
         """Compare the findings of an exploration with the base. Runs are compared as they go."""
         if self.base is None or not result.rung.is_exploration:
             return result
-        marked = (replace(it, is_old=self.is_shown_by(self.base, it)) for it in result.findings)
+        marked = (
+            replace(finding, is_old=self.is_shown_by(self.base, finding))
+            for finding in result.findings
+        )
         return replace(result, findings=tuple(marked))
 
     def observed(self, counterexample: Finding) -> ObservedRun:
@@ -327,8 +332,12 @@ class ForeignSubject(Subject[Finding]):
         return rung_finding(confirmed(self._setup_like(shape_of(initial), initial), run))
 
     def is_accepted_harm(self, finding: RungFinding[Finding], deadline: Deadline) -> bool:
-        """As for any subject. Shortening refuses old and known runs, so it keeps a breach that
-        only makes the run look new. Here it goes on without the base and the baseline."""
+        """Whether a part of the run of ``finding`` does the same harm without its new breaches of
+        rules, and is old or in the baseline.
+
+        Ordinary shortening rejects old and known runs, so it keeps a breach that only makes the run
+        look new. Here the run is shortened again without the base and the baseline.
+        """
         if deadline.ended or not ((self.base or self.baseline) and _has_new_breach(finding)):
             return False
         found, name = finding.counterexample, finding.names[0]
@@ -364,7 +373,8 @@ class ForeignSubject(Subject[Finding]):
 
 
 def _has_new_breach(finding: RungFinding[Finding]) -> bool:
-    """Whether its run breaks a rule in a way that is neither in the baseline nor old."""
+    """Whether the run of ``finding`` breaks a rule in a way that is neither in the baseline nor
+    old."""
     return len(finding.accepted_breaches) < len(finding.signatures.breaches)
 
 

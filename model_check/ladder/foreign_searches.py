@@ -51,19 +51,21 @@ from raft_ref.features import MEMBERSHIP
 
 @dataclass(frozen=True)
 class AdapterSearches:
-    """The searches on ``subject``; `model_check.ladder.foreign.ForeignSubject` has the fields."""
+    """Runs searches on ``subject``, the system under test. ``init`` has its adapter's declarations,
+    and ``tested`` the result of the adapter's self-test."""
 
     subject: Subject[Finding]
     setup: ForeignSetup
     init: InitOk
     tested: SelfTest
     confirmed: dict[str, RungFinding[Finding]] = field(default_factory=dict)
-    """The findings of its runs so far, by label. They still count if the adapter fails later."""
+    """The confirmed findings so far, by label. They still count if the adapter fails later."""
 
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool
     ) -> RungResult[Finding]:
-        """See `Subject.search`.
+        """Run ``rung`` once, and return its findings except those with ``ignored`` labels. With
+        ``goes_on``, random and played runs continue after a finding.
 
         Raises:
             AdapterFailed: if the adapter is at fault.
@@ -101,8 +103,9 @@ class AdapterSearches:
     def random_search(
         self, rung: Rung, before_each: Callable[[], None]
     ) -> Iterator[tuple[ContinuingSearch[ForeignMessage], int, Sequence[Stratum]]]:
-        """Give the search of a random ``rung``, with its steps and strata, to a caller that needs
-        no findings. It has the runs that `search` takes."""
+        """Provide the unstarted search of a random ``rung``, its number of steps, and the
+        descriptions of its large runs. A benchmark can so take the runs of `search` without
+        shortening findings."""
         servers, _, _ = self._servers_for(rung, frozenset(), shortcuts=not self._is_exact(rung))
         with closing(servers):
             if self.subject.base:
@@ -113,16 +116,20 @@ class AdapterSearches:
             yield search, sized.steps, sized.strata
 
     def _is_exact(self, rung: Rung) -> bool:
+        """Whether states must be restored by repeating whole runs, not by a shorter path to the
+        same fingerprint."""
         return self.tested.failure is not None or repeats_whole_runs(rung)
 
     def _sized(self, rung: Rung) -> Rung:
+        """Return ``rung``, scaled down unless the adapter can widen the library's limits."""
         return rung if WIDE_LIMITS in self.init.provided else smaller(rung)
 
     def _servers_for(
         self, rung: Rung, ignored: frozenset[str], *, shortcuts: bool
     ) -> tuple[AdapterServers, ForeignSetup, str | None]:
-        """Return the servers of a random ``rung`` and their setup; those of the self-test with a
-        remark, if the adapter cannot start the rung's."""
+        """Return the servers for a random ``rung``, their setup, and perhaps a remark. If the
+        adapter cannot start the rung's cluster, the self-test's cluster is used, and the remark
+        says so."""
         voters = rung.bounds.voters if self.subject.features & MEMBERSHIP else None
         setup = self.setup_for(replace(rung.bounds, voters=voters), ignored)
         usual, remark = self.setup_for(self.setup.space.bounds, ignored), None
@@ -228,7 +235,9 @@ class AdapterSearches:
         # No table of steps is shared: the result would depend on the worker's earlier rungs.
         explored = conform(setup, budget, means, max_steps=rung.max_adapter_steps)
         if explored.nondeterminism:
-            self.confirmed.update((it.label, rung_finding(it)) for it in explored.findings)
+            self.confirmed.update(
+                (finding.label, rung_finding(finding)) for finding in explored.findings
+            )
             raise explored.nondeterminism
         found = explored.exploration
         cut = _describe_cut(rung, found.stopped_by)
@@ -275,7 +284,8 @@ def _describe_cut(rung: Rung, stopped_by: str | None) -> str | None:
 
 
 def _simulated_steps(rung: Rung, servers: AdapterServers) -> int:
-    """The steps that ``servers`` take by themselves. Their speed may depend on their number."""
+    """Return the number of steps that the adapter should simulate by itself in ``rung``. Its
+    declared speed may depend on the number of servers."""
     init = servers.reader.init
     speed = init.simulation_speed if can_simulate(init, servers.setup) else 0
     return ceil(rung.simulation_seconds * speed)

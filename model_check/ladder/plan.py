@@ -71,8 +71,8 @@ _MOST_ADAPTER_STEPS = 1_000_000
 """The limit on the adapter's steps in one exhaustive search of ``deep``. States do not measure the
 work: a server is led to each of its states by repeating all events before it."""
 _MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS = 20_000
-"""The same for an adapter that simulates. A search that is cut gives no certainty, so the time is
-better spent on simulation."""
+"""The limit on the steps in such a search if the adapter simulates. A search that is cut gives no
+certainty, so the time is better spent on simulation."""
 _MOST_WALKS_BESIDE_SIMULATIONS = 100
 """The limit on the played random runs of each kind in one rung, for an adapter that simulates."""
 

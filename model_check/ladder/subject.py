@@ -166,14 +166,15 @@ class Subject(ABC, Generic[CounterexampleT]):
     """The features that it is checked with; ``async_disk`` counts as one."""
     seed: int = 0
     simulates: bool = False
-    """Whether it takes random runs by itself; see `model_check.oracle.simulation`."""
+    """Whether its adapter takes random runs by itself; see `model_check.oracle.simulation`."""
     network: NetworkName = "replayable"
     fallbacks: Fallbacks = FALLBACKS
     baseline: Baseline = ()
     base: BaseComparison | None = None
     """The comparison with the build from before a change, whose violations do not count."""
     are_known: Callable[[Sequence[RungFinding[CounterexampleT]]], bool] | None = None
-    """Tells the findings of documented bugs, if less time is to be spent on those."""
+    """Returns whether some findings are documented bugs. It is set only if such bugs should get
+    less time."""
     claims: FindingClaims | None = None
     """The violations that parallel rungs are about to report; set only in a worker's copy."""
     tolerated: tuple[RungFinding[CounterexampleT], ...] = ()

@@ -122,7 +122,7 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
     if result.simulated_steps:
-        replayed = sum(it.size for it in result.results if it.rung.simulation_seconds)
+        replayed = sum(search.size for search in result.results if search.rung.simulation_seconds)
         inside = f"{result.simulated_steps:,} steps inside the adapter, without the rules"
         yield "simulated", f"{inside}; {replayed:,} of the guided steps replay and check such runs"
     yield "sizes", _describe_sizes(result)[0] if runs else ""

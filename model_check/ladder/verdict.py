@@ -185,8 +185,13 @@ class PlanResult(Generic[CounterexampleT]):
         are timed apart from other rungs, since their time depends on the declared speed."""
         timed = [result for result in self.results if self._work_in(result)]
         simulates = bool(rung.simulation_seconds)
-        timed = [it for it in timed if bool(it.rung.simulation_seconds) == simulates] or timed
-        return _usual_pace([(it.seconds, self._work_in(it)) for it in timed]) / self.workers
+        timed = [
+            result for result in timed if bool(result.rung.simulation_seconds) == simulates
+        ] or timed
+        return (
+            _usual_pace([(result.seconds, self._work_in(result)) for result in timed])
+            / self.workers
+        )
 
     def _work_in(self, result: RungResult[CounterexampleT]) -> float:
         """Return the work that a rung has done, in `estimated_seconds`."""

@@ -1,7 +1,8 @@
 """Finds the *base* that ``--against`` names: a directory, a revision of the checkout, or a release.
 
-A revision is copied out of Git's objects by commands that only read. So neither the checkout nor
-its ``.git`` changes, no hook or filter runs, and nothing is fetched.
+The base is the Raft library as it was before the user's change. A revision is copied out of Git's
+objects by commands that only read. So neither the checkout nor its ``.git`` changes, no hook or
+filter runs, and nothing is fetched.
 """
 
 from __future__ import annotations
@@ -155,7 +156,7 @@ class _Blob(NamedTuple):
 
 
 def _blobs_of(commit: str, root: Path) -> list[_Blob]:
-    """Return the files for `_copy_revision`."""
+    """Return the files below ``root`` at ``commit``, except hidden and large files."""
     blobs = []
     for line in _git(root, "ls-tree", "-r", "-l", "-z", commit).split(b"\0")[:-1]:
         details, _, path = line.partition(b"\t")

@@ -1,6 +1,7 @@
 """Says why the adapter for a Raft library does not build: broken sources, or another API.
 
-An adapter has a variant for each API of its library, so a build that fails has one error for each.
+An adapter has a variant for each API of its library, so a build that fails has one error per
+variant.
 """
 
 from __future__ import annotations
@@ -41,7 +42,9 @@ def build_error(failures: Sequence[CompileError], toolchain: Toolchain) -> Libra
     broken = [failure for failure in failures if _is_in_library(failure, toolchain)]
     others = [failure for failure in failures if not re.search(_LACKS_PART, failure.output)]
     # The variant with the shortest errors is probably the one for this version.
-    nearest = min(mismatches or broken or others or failures, key=lambda it: len(it.output))
+    nearest = min(
+        mismatches or broken or others or failures, key=lambda failure: len(failure.output)
+    )
     log.write_text(nearest.output, "utf-8")
     message = str(nearest)
     if choice.source is not None and broken and not mismatches and choice.library.generated:

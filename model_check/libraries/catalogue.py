@@ -68,7 +68,8 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     profile: str = "paper"
     """The name of the set of safe deviations from the Raft paper that the library is allowed."""
     profile_with: dict[str, str] = {}
-    """The profile that replaces it if an option, written as ``NAME=VALUE``, makes more safe."""
+    """The replacement for `profile` under each option, written as ``NAME=VALUE``, that makes
+    further deviations safe."""
     network: NetworkName = "once"
     """The weakest network that the library's documentation allows."""
     options: dict[str, str] = {}

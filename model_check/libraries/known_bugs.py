@@ -31,22 +31,23 @@ class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=Tr
     kind: KnownKind
     summary: str
     versions: Annotated[tuple[str, ...], msgspec.Meta(min_length=1)]
-    """The tested releases that have it."""
+    """The tested releases that have the bug."""
     settings: tuple[Annotated[str, msgspec.Meta(pattern="^[^=]+=[^=]+$")], ...] = ()
     """The settings that some server must have, as a finding prints them: ``NAME=VALUE``."""
     harm: str
-    """The worst that one of its runs shows."""
+    """The worst consequence that a run with this bug has shown."""
     upstream: str
     """Reports and fixes in the library's own project."""
     page: str | None = None
     """The name of its page in ``docs/findings/``."""
     found_by: Literal["search", "reading", "both"] = "search"
-    """`reading`: it was first found in the source or in a report. `both`: a search finds the broken
-    rule, and the run to the harm was written from the source."""
+    """How the bug was discovered. `reading`: it was first found in the source or in a report.
+    `both`: a search finds the broken rule, and the run to the harm was written from the source."""
     more_schedules: tuple[str, ...] = ()
-    """The names of its schedules besides the one of its own name."""
+    """The names of further schedules, besides the schedule that is named after the bug."""
     seeds: dict[str, int] = {}
-    """For a library with threads, which has no schedules: a run that shows it, by version."""
+    """For a library with threads, which has no schedules: the seed of a run that shows the bug, by
+    version."""
     corrupts_state: bool = False
     """Whether its breach of a rule leaves wrong entries or members behind, on which correct code
     fails in many ways. It must not be set for a breach that ordinary runs make in passing."""
@@ -119,8 +120,9 @@ def without_consequences(
 ) -> tuple[Signature, ...]:
     """Return the signatures that ``bugs`` must explain to name the finding of a shortened run.
 
-    These are the finding's own. But if it is unknown, and follows the breach of a bug that
-    `KnownBug.corrupts_state`, all breaches up to that step stand for what comes after it.
+    Usually these are the finding's own signatures. But an unknown finding may follow a known bug
+    that `KnownBug.corrupts_state`, as a panic may follow a wrong truncation. The broken rules up to
+    that bug's step then replace the signatures of what follows.
     """
     if matching_bugs(bugs, [(found, settings) for found in run.of_finding]):
         return run.of_finding
@@ -128,7 +130,11 @@ def without_consequences(
         if any(bug.corrupts_state for bug in matching_bugs(bugs, [(signature, settings)])):
             early = [found for breach, found in run.breaches if breach.action <= origin.action]
             breaches, after = {found for _, found in run.breaches}, AFTER + signature.violates
-            others = (it for it in run.of_finding if it not in breaches and after not in it.needs)
+            others = (
+                found
+                for found in run.of_finding
+                if found not in breaches and after not in found.needs
+            )
             return *early, *others
     return run.of_finding
 

@@ -23,11 +23,13 @@ _LITERALS = {
 _RUST_PATTERN = re.compile(r"\blet\b[^=]*$|^\s*for\b(?!.*\bin\b)", re.DOTALL)
 """Matches a header whose brace belongs to a pattern, as in ``if let Vote {``."""
 _RUST_VERBATIM = re.compile(r"\w!\s*$|\bmacro_rules!|(?<![*<])\b(?:const|(?<!')static)\s")
+"""Matches the header of a macro or a constant, into which no call may be inserted."""
 _BRANCHES = {
     "rs": r"(?:=>|\belse|\bloop|\b(?:if|while|for)\b(?:(?!=>|\bmatch\b).)*)\s*$",
     "java": r"(?:\belse|->|\b(?:if|while|for|catch)\s*\(\))\s*$",
 }
 _MUST_BE_FIRST = re.compile(r"\s*(?:#!\[|(?:this|super)\s*\()")
+"""Matches code that no call may precede: Rust's inner attribute, or Java's ``super(...)``."""
 
 
 class SourceFunction(NamedTuple):
@@ -100,6 +102,7 @@ def _functions_by_line(file: str, text: str) -> dict[int, SourceFunction]:
 
 
 def _outline(file: str, text: str) -> Iterator[SourceFunction | SourceBlock]:
+    """Return the functions and blocks of a source file, in order."""
     suffix, code = file.rpartition(".")[2], _tokens(file).sub(_blank, text)
     newlines = [found.start() for found in re.finditer("\n", code)]
 
@@ -109,6 +112,8 @@ def _outline(file: str, text: str) -> Iterator[SourceFunction | SourceBlock]:
     def walk(
         parent: _Bracket, owner: str, *, runs: bool, is_verbatim: bool
     ) -> Iterator[SourceFunction | SourceBlock]:
+        """Yield the parts inside ``parent``, which belongs to the type ``owner``. ``runs`` is true
+        within a function's body, and ``is_verbatim`` within a macro or a constant."""
         for pair in parent.children:
             header = pair.header
             verbatim = is_verbatim or bool(suffix == "rs" and _RUST_VERBATIM.search(header))

@@ -39,6 +39,9 @@ def _platform() -> str:
 
 @dataclass(frozen=True)
 class _PackedBuild:
+    """The files of a build, with its command, cache key and platform on the machine that built
+    it."""
+
     choice: LibraryChoice
     command: tuple[str, ...]
     key: str
@@ -66,6 +69,8 @@ class _PackedBuild:
             raise AdapterFailed(f"{problem}: {error}; {remedy}") from None
 
     def _installed(self, program: str) -> Path:
+        """Return the build's directory in this machine's cache, where it is first written if need
+        be."""
         # A copy may need a newer C library, so it must not pass for this machine's own build.
         builds, key = BuildCache(self.choice.name), f"{self.key}-copy"
         while (build := builds.use(self.key, program) or builds.use(key, program)) is None:

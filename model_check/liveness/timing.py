@@ -128,7 +128,9 @@ class TimingNetwork:
         """All servers have started, and their timers have expired."""
         states = [*map(self.servers.node.initial, self.topology.ids)]
         for first in self.operator.configurations[:1]:
-            states = [each.with_log(replace(each.log, snapshot_members=first)) for each in states]
+            states = [
+                state.with_log(replace(state.log, snapshot_members=first)) for state in states
+            ]
         limits = self.assumptions.max_losses, self.assumptions.max_transfers
         return QuietState(tuple(map(self.servers.states.number, states)), self._all, False, *limits)
 
@@ -163,7 +165,7 @@ class TimingNetwork:
         log = own.log
         if "read_index" in self.servers.features and own.role.reads == _NO_READS:
             yield Stimulus("read", leader)  # one for each term, so that rounds stay bounded
-        changes = self.operator.count and sum(each.members is not None for each in log.entries)
+        changes = self.operator.count and sum(entry.members is not None for entry in log.entries)
         if log.last_index - changes < self.assumptions.max_log:
             yield Stimulus("request", leader)
         for number in self.operator.askable(log):
@@ -211,8 +213,8 @@ class TimingNetwork:
 
     def _tick(self, state: QuietState) -> dict[QuietState, Trail]:
         events, leaders = self.servers.events, self.leaders[state.nodes]
-        aged = state._replace(expired=self._all - sum(1 << each for each in leaders))
-        heard = self._settle(aged, [events[each, HeartbeatTimeout()] for each in leaders])
+        aged = state._replace(expired=self._all - sum(1 << leader for leader in leaders))
+        heard = self._settle(aged, [events[leader, HeartbeatTimeout()] for leader in leaders])
         return {
             after: (*first, *second)
             for middle, first in heard.items()
@@ -222,11 +224,11 @@ class TimingNetwork:
     def _retries(self) -> list[ServerInput]:
         """The request timeouts of all servers, if they have that timer."""
         ids = self.topology.ids if RequestTimeout() in self.servers.timers else ()
-        return [self.servers.events[each, RequestTimeout()] for each in ids]
+        return [self.servers.events[node, RequestTimeout()] for node in ids]
 
     def _due(self, state: QuietState) -> list[ServerInput]:
         """The timers of extensions that fire at the end of a tick."""
-        expired = [each for each in self.topology.ids if state.expired >> each & 1]
+        expired = [node for node in self.topology.ids if state.expired >> node & 1]
         leaders = self.leaders[state.nodes]
         due = (ContactLost(), expired), (TransferTimeout(), leaders), (QuorumCheck(), leaders)
         return self._retries() + [
@@ -243,7 +245,7 @@ class TimingNetwork:
         after = self._in_order(state, handled, self._dead[state.has_changed])
         if self.assumptions.order == "any" or state.losses_left or self._flaky[state.has_changed]:
             return self._in_every_way(state, inputs)
-        return {after: [(each, False) for each in handled]}
+        return {after: [(server_input, False) for server_input in handled]}
 
     def _in_order(
         self, state: QuietState, queue: list[ServerInput], dead: frozenset[DirectedLink]
@@ -254,7 +256,7 @@ class TimingNetwork:
             nodes[server - 1], caused, resets = steps[nodes[server - 1], action]
             expired &= ~(resets << server)
             if caused:
-                queue += [each for each in caused if each[:2] not in dead]
+                queue += [effect for effect in caused if effect[:2] not in dead]
                 if len(queue) > MOST_MESSAGES:
                     raise OutsideModel(_ENDLESS)
         return QuietState(tuple(nodes), expired, *state[2:])
@@ -271,13 +273,13 @@ class TimingNetwork:
             for (state, queue), trail in current.items():
                 if not queue:
                     quiet.setdefault(state, trail)
-                for position, each in enumerate(queue[:1] if is_ordered else queue):
+                for position, server_input in enumerate(queue[:1] if is_ordered else queue):
                     rest = queue[:position] + queue[position + 1 :]
-                    for after, caused, is_lost in self._fates(state, each):
+                    for after, caused, is_lost in self._fates(state, server_input):
                         waiting = (*rest, *caused)
                         key = after, waiting if is_ordered else tuple(sorted(waiting))
                         if key not in level:
-                            level[key] = (*trail, (each, is_lost))
+                            level[key] = (*trail, (server_input, is_lost))
             if not level:
                 return quiet
         raise OutsideModel(_ENDLESS)
@@ -290,7 +292,7 @@ class TimingNetwork:
         nodes, dead = list(state.nodes), self._dead[state.has_changed]
         nodes[server - 1], caused, resets = self.servers.steps[nodes[server - 1], action]
         after = QuietState(tuple(nodes), state.expired & ~(resets << server), *state[2:])
-        yield after, [each for each in caused if each[:2] not in dead], False
+        yield after, [effect for effect in caused if effect[:2] not in dead], False
         if (sender, server) in self._flaky[state.has_changed]:
             yield state, [], True
         elif state.losses_left and sender != server:
@@ -355,9 +357,9 @@ class TimingNetwork:
         for _ in range(1 + PROBE_HEARTBEATS + 2 * own.log.last_index):
             states = self.states(state.nodes)
             members = self.servers.members(leader, states[leader - 1]).servers | {leader}
-            reached = (states[each - 1] for each in members & self.reliable.neighbours(leader))
+            reached = (states[node - 1] for node in members & self.reliable.neighbours(leader))
             if leader not in self.leaders[state.nodes] or all(
-                each.commit_index >= own.log.last_index for each in reached
+                server.commit_index >= own.log.last_index for server in reached
             ):
                 return False
             heartbeat = self.servers.events[leader, HeartbeatTimeout()]
@@ -386,8 +388,8 @@ class TimingNetwork:
             state = self._in_order(state, [self.servers.events[leader, event]], self.reliable.dead)
         states = self.states(state.nodes)
         members = self.servers.members(leader, states[leader - 1]).servers
-        reached = (states[each - 1] for each in members & self.reliable.neighbours(leader))
-        is_waiting = any(each.forwarding and each.forwarding.waiting for each in reached)
+        reached = (states[node - 1] for node in members & self.reliable.neighbours(leader))
+        is_waiting = any(server.forwarding and server.forwarding.waiting for server in reached)
         return is_waiting and leader in self.leaders[state.nodes]
 
     def _probe(

@@ -23,24 +23,29 @@ _ABOUT_STATE = {
     "VOTE-REQUEST-DURABLE": ("RequestVote", "AppendEntries", "raft.InstallSnapshot"),
     "ACK-DURABLE": ("AppendEntriesReply",),
 }
-"""The rules that compare the log or the disk with a message, which `Rule.concerns` does not say."""
+"""The kinds of messages with which each of these rules compares the log or the disk.
+`Rule.concerns` does not list them."""
 
 
 def core_kinds(sent: Iterable[str]) -> frozenset[str]:
-    """Return the core's kinds of messages as which the rules read the kinds that were ``sent``."""
+    """Return the standard kinds of messages that the ``sent`` kinds count as. For example, the
+    rules read the reply to a fetch as an AppendEntries."""
     types = [ADAPTER_TYPES[kind] for kind in sent if kind in ADAPTER_TYPES]
     return frozenset(
-        kind for kind, base in MESSAGE_TYPES.items() if any(issubclass(it, base) for it in types)
+        kind
+        for kind, base in MESSAGE_TYPES.items()
+        if any(issubclass(sent_type, base) for sent_type in types)
     )
 
 
 @cache
 def kinds_read_by(rule_id: str) -> tuple[str, ...]:
-    """Return the kinds of which a step needs one to break a rule; none if it needs no message."""
+    """Return the kinds of messages without which no step can break a rule; empty if the rule needs
+    no message."""
     concerns = RULES_BY_ID[rule_id].concerns
     aspects = {
-        kind: {"Send", f"sends_{each.__name__}", f"receives_{each.__name__}"}
-        for kind, each in MESSAGE_TYPES.items()
+        kind: {"Send", f"sends_{message_type.__name__}", f"receives_{message_type.__name__}"}
+        for kind, message_type in MESSAGE_TYPES.items()
     }
     if concerns.difference(*aspects.values()):
         return _ABOUT_STATE.get(rule_id, ())
@@ -51,4 +56,6 @@ def rules_without_messages(space: Setup, sent: Iterable[str]) -> tuple[str, ...]
     """Return the ids of the rules of ``space`` that read none of the kinds that were ``sent``."""
     seen = core_kinds(sent)
     ids = [rule.id for rule in reported_rules(space.bounds.features)] if space.rules else []
-    return tuple(it for it in ids if (kinds := kinds_read_by(it)) and seen.isdisjoint(kinds))
+    return tuple(
+        rule_id for rule_id in ids if (kinds := kinds_read_by(rule_id)) and seen.isdisjoint(kinds)
+    )

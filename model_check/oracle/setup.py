@@ -84,7 +84,8 @@ class ForeignSetup:
         return replace(self, adapter=replace(self.adapter, options=options))
 
     def configured_like(self, initial: Sequence[NodeState]) -> ForeignSetup:
-        """With the limits, settings and features of the run that begins in these states."""
+        """Return this setup with the limits, settings and features of the run that begins in these
+        states."""
         first = cast(ObservedState, initial[0])
         setup = self.widened(first.has_wide_limits)
         if first.settings is None:
@@ -107,7 +108,8 @@ class ForeignSetup:
         return foreign_checker(self.space, self.profile, hidden)
 
     def checker_of(self, run: ForeignReplay, hidden: frozenset[str]) -> RuleChecker:
-        """`checker` for a ``run`` that may have its own settings, and so other rules."""
+        """Return the rule checker for a ``run`` that may have its own settings, and so other
+        rules."""
         if (settings := run.initial[0].settings) is None:
             return self.checker(hidden)
         return self.declaring(settings.features).checker(settings.hidden)

@@ -81,7 +81,7 @@ class EventDeclaration(Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     @property
     def needs_field(self) -> bool:
-        """Whether it is like a standard event with a field, such as a command."""
+        """Whether the event is like a standard event with a field, such as a command."""
         return self.like is not None and EVENT_KINDS[self.like].argument is not None
 
     def event(
@@ -94,22 +94,24 @@ class EventDeclaration(Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
 
 class CustomEvent:
-    """One custom event; `custom_event` makes it."""
+    """An instance of a declared event, with its argument. Create it with `custom_event`."""
 
     name: str
     argument: int | None
     like: EnvironmentEvent | None
     declaration: EventDeclaration | None
-    """None if it was read from a file, and no adapter has declared it yet. It is not compared."""
+    """The adapter's declaration; None for an event from a file that no adapter has declared yet. It
+    is not compared."""
 
     @property
     def for_rules(self) -> EnvironmentEvent:
-        """The event that the rules see. `ApplyTurn` is the one that allows and demands nothing."""
+        """The standard event that the rules see: `like`, or else `ApplyTurn`, which allows and
+        demands nothing."""
         return self.like or ApplyTurn()
 
     @property
     def description(self) -> str:
-        """The adapter's words for it."""
+        """The adapter's description of the event."""
         return self.declaration.description if self.declaration else ""
 
     def in_place_of(self, like: EnvironmentEvent) -> EnvironmentEvent:
@@ -117,10 +119,12 @@ class CustomEvent:
         return custom_event(self.name, self.argument, like, self.declaration)
 
     def simpler(self) -> list[EnvironmentEvent]:
-        """Return the events to try in its place: the standard event, then lower numbers."""
+        """Return the replacements that shortening tries: the standard event, then lower numbers."""
         found, kind = [self.like] if self.like else [], self.declaration
         if kind and kind.argument == "number" and (number := self.argument):
-            found += (kind.event(it, self.like) for it in sorted({0, number // 2, number - 1}))
+            found += (
+                kind.event(lower, self.like) for lower in sorted({0, number // 2, number - 1})
+            )
         return found
 
     @property

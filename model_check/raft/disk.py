@@ -91,7 +91,9 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
                 if taken := self._node.after_write(node, server, own.durable):
                     written = filter(None, [self._written(own, taken[0])])
                     leaving += taken[1]
-                    return tuple(replace(it, messages=leaving + it.messages) for it in written)
+                    return tuple(
+                        replace(outcome, messages=leaving + outcome.messages) for outcome in written
+                    )
             return (Outcome(with_disk(server, own), messages=leaving),)
         if isinstance(event, Restart):
             # The core restarts with this alone. A mutant may also keep volatile state.
@@ -134,7 +136,7 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
         """Also after a crash, which may return the server to an earlier term."""
         server, own = _parts(state)
         restarted = NodeState(own.durable)
-        return all(self._node.is_dead_message(each, message) for each in (server, restarted))
+        return all(self._node.is_dead_message(variant, message) for variant in (server, restarted))
 
     def is_restart(self, event: ServerEvent) -> bool:
         return isinstance(event, Restart)
@@ -201,7 +203,9 @@ def _with_released(
     drop a message instead, or send a copy of a message that still waits.
     """
     state, own = _parts(outcome.state)
-    made = [(each.message, state.persistent) for each in outcome.outputs if isinstance(each, Send)]
+    made = [
+        (output.message, state.persistent) for output in outcome.outputs if isinstance(output, Send)
+    ]
     assumed = {message for message, _ in no_longer_waiting(earlier, made, own.writes)}
     left = frozenset(outcome.messages)
     if left == {message for message in assumed if not is_waiting(message, own)}:

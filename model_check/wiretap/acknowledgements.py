@@ -81,7 +81,8 @@ class TermActivity:
     rejections: dict[int, LogClaim] = field(default_factory=dict)
     """By life, the one-way rejection of the lowest index."""
     resumed_with: RequiredEntry | None = None
-    """The last entry that it had sent when it restarted, and then went on leading."""
+    """The last entry that the server had sent before a restart, if it then went on leading this
+    term."""
 
 
 @dataclass(slots=True)

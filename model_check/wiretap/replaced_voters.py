@@ -6,11 +6,12 @@ module adds the order of time. For example, entry 5 adds d to the voters a, b an
 take effect on apply. Leader a applies entry 6, and only then does b acknowledge entry 7. If a
 commits entry 7 with b alone, it violates COMMIT-QUORUM.
 
-A leader's switch to new voters is *due* once it has sent the change, or on apply has committed it.
-A correct leader may still switch a little later. The switch is *proved* once the leader has applied
-a later entry, or has sent a snapshot with the change. In between, a commit by the old voters is
-noted if the new ones catch up, and otherwise makes the verdict inconclusive. On append, old voters
-can commit only up to the change itself, which is safe, and so is never a violation.
+A leader's switch to new voters is *due* once it has sent the change; if changes take effect on
+apply, once it has committed the change. A correct leader may still switch a little later. The
+switch is *proved* once the leader has applied a later entry, or has sent a snapshot with the
+change. In between, a commit by the old voters is noted if the new ones catch up, and otherwise
+makes the verdict inconclusive. If changes take effect on append, old voters can commit only up to
+the change itself, which is safe, and so is never a violation.
 """
 
 from __future__ import annotations
@@ -33,7 +34,8 @@ class _Switch(NamedTuple):
     since: int
     sign: Citation
     committable: int
-    """The highest index that it can have committed until then. It may show that commit later."""
+    """The highest index that the leader can have committed until then. It may show that commit
+    later."""
 
 
 class ReplacedVoterChecks:
@@ -76,7 +78,8 @@ class ReplacedVoterChecks:
             self.apply(applied, term)
 
     def apply(self, applied: TappedApply, term: int) -> None:
-        """Record a command that a server applies, which has last led ``term``."""
+        """Record that a server applies a command. ``term`` is the last term that the server has
+        led."""
         server, index = applied.server, applied.index + self._origins.apply.least
         self._applied[server] = applied
         if self._members.is_on_apply and term != NO_TERM:
@@ -106,7 +109,7 @@ class ReplacedVoterChecks:
         progress = self._knowledge.progress
         for (server, term, since), (index, line) in self._undecided.items():
             held = self._members.held_since(term, progress[server, term].matches, since)
-            later = (it.announced[0] for (_, led), it in progress.items() if led > term)
+            later = (leader.announced[0] for (_, led), leader in progress.items() if led > term)
             commits = f"line {line} commits index {index} by the voters before entry {since}"
             if held >= index or any(announced > index for announced in later):
                 self._findings.note(

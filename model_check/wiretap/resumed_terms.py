@@ -1,4 +1,4 @@
-"""Checks on recorded messages a server that restarts, and then leads without a new election.
+"""Checks the recorded messages of a server that restarts, and then leads without a new election.
 
 In the paper, a server starts as a follower (Figure 4). Some libraries, such as openraft, let a
 leader resume its term. That is safe only if it has kept every entry that it has sent. Otherwise it
@@ -66,6 +66,8 @@ class ResumedTermChecks:
     def _check(
         self, request: TappedRequest, restart: TappedStart, led: _LedTerm | None
     ) -> RequiredEntry | None:
+        """Judge a leader's first request since ``restart``. If it resumes a term, return the last
+        entry that the leader had sent in that term."""
         server, term, late_start = request.sender, request.term, self._late_start
         campaign = self._elections.campaigns.get((server, term))
         earlier: Citation | None = None

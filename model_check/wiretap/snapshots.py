@@ -1,10 +1,10 @@
 """Works out from recorded replies to InstallSnapshot which snapshots a server must hold (§7).
 
 The reply of Figure 13 has only a term. Some servers send it once the snapshot is stored. Others
-send it first, and install the snapshot later or never, which is safe: its entries are committed.
-So a reply *proves* the installation only if it has a success flag or a match index, or if the
-server's start has ``"async_snapshots": false``. `losses` compares the snapshots with the server's
-later votes. If one is missing, but its installation was not proved, the verdict is inconclusive.
+send it first, and install the snapshot later or never, which is safe: its entries are committed. So
+a reply *proves* the installation only if it has a success flag or a match index, or if the server's
+start has ``"async_snapshots": false``. `losses` compares the snapshots with the server's later
+votes. If a snapshot is missing, but its installation was not proved, the verdict is inconclusive.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ class AnsweredSnapshot(NamedTuple):
     term: int
     """The server's term in the last of the citations."""
     citations: tuple[Citation, ...]
+    """The lines of the recording that show this, each with a remark."""
     is_proved: bool
     start: TappedStart
     """The server's last start before the citations."""
@@ -34,7 +35,7 @@ class AnsweredSnapshot(NamedTuple):
 
 class SnapshotReplies:
     """Keeps two snapshots for each server: the highest whose installation is proved, and the
-    highest other one. No later leader may replace their entries."""
+    highest without such proof. No later leader may replace their entries."""
 
     def __init__(self, wire: WireRecording, tree: EntryTree) -> None:
         self._origins, self._messages, self._tree = wire.origins, wire.messages, tree

@@ -11,7 +11,7 @@ import psutil
 
 
 class ProcessorClock:
-    """Counts from its creation. The time for reading it does not count."""
+    """A stopwatch that starts when it is created. The time spent reading it does not count."""
 
     def __init__(self) -> None:
         self._children_origin, self._own_origin = _children_seconds(), time.process_time()

@@ -1,7 +1,10 @@
 """Compares the times in which the plans with and without simulation find each bug.
 
-A bug that is called slow for its bad luck on some seeds would seem to gain from any other search.
-So a seed counts towards the gain on slow bugs only if the bug is slow on the *other* seeds.
+The gain matters most for *slow* bugs. But a bug that was merely unlucky on a seed would seem to
+gain from any other search (regression to the mean). So a seed counts towards that gain only if the
+bug is slow on the *other* seeds.
+
+*Simulation* means that a library's adapter takes random runs by itself, which is much faster.
 """
 
 from __future__ import annotations
@@ -17,6 +20,7 @@ from model_check.present.json.report import Duration, ReportPart
 SLOW_SECONDS = 20
 """The median time without simulation above which a bug is slow."""
 _BySeed: TypeAlias = Mapping[int, float | None]
+"""The seconds until a bug was found, by seed; None for a miss."""
 
 
 class BugTimes(ReportPart, frozen=True, kw_only=True):
@@ -51,7 +55,12 @@ def compare_trials(trials: Sequence[TrialResult], limit: float) -> SearchCompari
 
     A failure of the adapter cuts a search short, so that seed of that build counts for no plan.
     """
-    failed = {(it.release, bug, it.seed) for it in trials if it.failures for bug in it.found_after}
+    failed = {
+        (trial.release, bug, trial.seed)
+        for trial in trials
+        if trial.failures
+        for bug in trial.found_after
+    }
     times = defaultdict[tuple[str, str], list[dict[int, float | None]]](lambda: [{}, {}])
     for trial in trials:
         for bug, seconds in trial.found_after.items():

@@ -15,7 +15,8 @@ from model_check.oracle.adapter.settings import SettingPart
 
 
 class BenchTarget(NamedTuple):
-    """A release with its known findings, or else with one ``bug`` of the corpus put back."""
+    """A build to time: a library's release with its known bugs, or with one historical ``bug`` of
+    the corpus put back."""
 
     release: LibraryChoice
     bug: RealBug | None = None
@@ -25,7 +26,7 @@ class BenchTarget(NamedTuple):
 
     @property
     def known(self) -> list[KnownBug]:
-        """The known findings that the release may have: all, if it is not a tested one."""
+        """The known findings that the release may have: all, if the release was not tested."""
         library, version = self.release.library, self.release.version
         bugs = known_bugs_of(library)
         return [bug for bug in bugs if version in bug.versions or version not in library.versions]

@@ -37,14 +37,19 @@ def rates_table(trials: Sequence[TrialResult]) -> Table:
     headings = "release", "simulation", "checked", "simulated", "in the adapter"
     table = Table(*headings, title="Steps a processor second")
     for release, simulates in sorted({(trial.release, trial.simulates) for trial in trials}):
-        own = [it for it in trials if (it.release, it.simulates) == (release, simulates)]
-        seconds, simulated = sum(it.seconds for it in own), sum(it.simulated_steps for it in own)
+        own = [
+            trial for trial in trials if (trial.release, trial.simulates) == (release, simulates)
+        ]
+        seconds, simulated = (
+            sum(trial.seconds for trial in own),
+            sum(trial.simulated_steps for trial in own),
+        )
         table.add_row(
             release,
             "with" if simulates else "without",
-            _rate(sum(it.checked_steps for it in own), seconds),
+            _rate(sum(trial.checked_steps for trial in own), seconds),
             _rate(simulated, seconds),
-            _rate(simulated, sum(it.simulating_seconds for it in own)),
+            _rate(simulated, sum(trial.simulating_seconds for trial in own)),
         )
     return table
 
@@ -73,5 +78,7 @@ def conclusions(comparison: SearchComparison, limit: float) -> Iterator[str]:
         yield f"Median ratio of {bugs} ({slow}): {comparison.slow_ratio:.1f}"
     missed = [bug for bug in comparison.bugs if not bug.found_with]
     for heading, is_lost in (("Found only without simulation", True), ("Found by neither", False)):
-        names = (f"{it.bug} ({it.release})" for it in missed if bool(it.found_without) == is_lost)
+        names = (
+            f"{bug.bug} ({bug.release})" for bug in missed if bool(bug.found_without) == is_lost
+        )
         yield f"{heading}: {', '.join(names) or 'none'}"

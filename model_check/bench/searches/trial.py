@@ -1,7 +1,8 @@
 """Times the random searches of one plan, on one build and one seed, until they find its bugs.
 
 The time of a bug ends at its first violation in a run that Python has checked. Nothing is shortened
-or confirmed. A bug of the corpus is any violation that its release does not show.
+or confirmed. If a historical bug was put back into a release, any violation that the unchanged
+release does not show counts as finding it.
 """
 
 from __future__ import annotations
@@ -59,12 +60,12 @@ class UntimedComparison(BaseComparison):
         self._clock = clock
 
     def is_old(self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool) -> bool:
-        """As in any comparison, but untimed."""
+        """Return whether the release shows this violation too, with the clock paused."""
         with self._clock.paused():
             return super().is_old(occurrence, run, follows_old=follows_old)
 
     def repeats(self, occurrence: Occurrence) -> bool:
-        """As in any comparison, but untimed."""
+        """Return whether a suspected stall needs no further waiting, with the clock paused."""
         with self._clock.paused():
             return super().repeats(occurrence)
 
@@ -72,7 +73,8 @@ class UntimedComparison(BaseComparison):
 class SearchTrial:
     """Looks for the bugs of ``target`` that the ``declared`` settings allow, for ``limit`` seconds.
 
-    Searches must call `check` before each step. For a bug of the corpus, they need a base.
+    Searches must call `check` before each step. For a bug that was put back, they must compare
+    their violations with the unchanged release.
     """
 
     def __init__(self, target: BenchTarget, declared: Sequence[SettingPart], limit: float) -> None:
@@ -101,7 +103,8 @@ class SearchTrial:
     def take(
         self, start: AbstractContextManager[tuple[ContinuingSearch[Any], int, Sequence[Stratum]]]
     ) -> None:
-        """Run the search that ``start`` gives with its steps and strata, while the trial lasts."""
+        """Run a search until it or the trial ends. ``start`` provides the search, its number of
+        steps, and the descriptions of its large runs."""
         try:
             with start as (search, steps, strata):
                 self._search(search, steps, strata)
@@ -125,7 +128,8 @@ class SearchTrial:
                 self._simulating_seconds += self.clock.adapter_seconds() - before
 
     def _notice(self, broken: set[Signature], run: Run[Any]) -> None:
-        """Credit the violation at the end of ``run``, and the rules and promises it has broken."""
+        """Mark the bugs as found that explain the violation at the end of ``run``, or its
+        ``broken`` rules and promises."""
         if self._target.bug:
             self._credit(self._target.bug.commit, run.label)
             return

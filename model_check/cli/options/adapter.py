@@ -45,9 +45,15 @@ def refuse_bad_options(adapter: Adapter, failed: AdapterFailed | None) -> None:
     options = adapter.options
     if not (options and isinstance(failed, OptionsRefused)):
         return
-    blamed = [it for it in options if starts_with(*(other for other in options if other != it))]
+    blamed = [
+        option
+        for option in options
+        if starts_with(*(other for other in options if other != option))
+    ]
     if (blamed or starts_with()) and not starts_with(*options):
-        words = " ".join(f"--option {shlex.quote('='.join(it))}" for it in blamed or options)
+        words = " ".join(
+            f"--option {shlex.quote('='.join(option))}" for option in blamed or options
+        )
         raise click.ClickException(
             f"the adapter refuses {words} ({failed}): give another value, or leave it out"
         )

@@ -63,7 +63,9 @@ class _ListingChecker(RunChecker):
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> None:
         names = self._violated_properties(step, states) if self.checks_properties else ()
         breaches = [self.known.of_breach(*broken) for broken in self.rules.observe(step)]
-        promises = (self.known.of_promise(it.promise) for it in broken_promises(step.outputs))
+        promises = (
+            self.known.of_promise(output.promise) for output in broken_promises(step.outputs)
+        )
         self.signatures = [*breaches, *promises, *map(self.known.of_last_step, names)]
 
 

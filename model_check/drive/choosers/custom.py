@@ -67,7 +67,9 @@ class CustomEventMixer(Generic[MessageT]):
         kinds = run.servers.custom_events.values()
         if kinds and chance.random() >= PLAIN_SHARE:
             self._left, self._rate = MOST_EVENTS, scale * chance.choice(RATES)
-            self._enabled_offers = {it.name for it in kinds if chance.random() < it.weight / 2}
+            self._enabled_offers = {
+                kind.name for kind in kinds if chance.random() < kind.weight / 2
+            }
             if free := [kind for kind in kinds if not kind.listed_only]:
                 weights = [kind.weight for kind in free]
                 self._enabled = chance.choices(free, weights, k=chance.choice(SUBSET_SIZES))

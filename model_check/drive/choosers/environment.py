@@ -181,7 +181,9 @@ class Environment(NetworkChooser[MessageT]):
         if not self._due_rate:
             return None
         run, chance = self.run, self._chance
-        due = [(node, it) for node in run.nodes for it in run.servers.due(run.states[node - 1])]
+        due = [
+            (node, event) for node in run.nodes for event in run.servers.due(run.states[node - 1])
+        ]
         if not due:
             return None
         node, event = chance.choice(due)

@@ -356,7 +356,9 @@ class PhaseHealer(Generic[MessageT]):
             self._periods_left, self._is_endless = self._periods_left - 1, True
             self._lose([sent for sent in run.pending if self._linked.issuperset(sent.link)])
         elif run.network != "fifo":
-            run.links.discard(it for it in run.pending if not self._linked.issuperset(it.link))
+            run.links.discard(
+                sent for sent in run.pending if not self._linked.issuperset(sent.link)
+            )
 
     def _take_unless_circular(
         self, start: int, met: dict[MessageT, deque[NodeState]], move: RunMove[MessageT]

@@ -47,6 +47,8 @@ class JacocoMeter(CoverageMeter):
     def _restrict_file(
         self, report: ElementTree.Element, package: ElementTree.Element, source: ElementTree.Element
     ) -> None:
+        """Remove the lines and methods of the file ``source`` that are no protocol code, and
+        correct the counters."""
         file = f"{SOURCES}/{package.get('name')}/{source.get('name')}"
         classes = package.findall(f"class[@sourcefilename='{source.get('name')}']")
         for line in source.findall("line"):

@@ -1,4 +1,8 @@
-"""The base class for measuring a library's code coverage, and the result of a measurement."""
+"""The base class for measuring a library's code coverage, and the result of a measurement.
+
+Only *protocol code* counts: the library's manifest leaves out generated code, transports and the
+like.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +40,7 @@ class CodeCoverage(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
 
 
 class CoverageFile(NamedTuple):
-    """The text of a coverage file, and its sums."""
+    """The text of a coverage file, and its numbers of covered and of all statements or lines."""
 
     text: str
     covered: int
@@ -74,7 +78,8 @@ class CoverageMeter(ABC):
         """Return the coverage of the protocol code so far."""
 
     def launcher(self) -> Path:
-        """`start`, and return a script that runs its command, since a harness is a single file."""
+        """Call `start`, and return a script that runs the resulting command. A harness must be a
+        single executable file."""
         script = self.directory / "adapter"
         script.write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(self.start())} "$@"\n'))
         script.chmod(0o700)
@@ -87,7 +92,7 @@ class CoverageMeter(ABC):
 
     @cached_property
     def table(self) -> ProbeTable:
-        """The library's code in that build."""
+        """The library's source files in the measured build, with any probes in them."""
         if (table := read_probe_table(self.build)) is None:
             raise LibraryError(
                 f"{self.choice} does not compile with counters: leave out --coverage"

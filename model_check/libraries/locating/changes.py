@@ -24,7 +24,8 @@ def changed_lines(
         numbers, code = [*lines, function.last_line], [*lines.values()]
         if "".join(code) not in map("".join, old[function.name]):
             namesakes = (
-                SequenceMatcher(None, it, code, False) for it in old[function.name] or [[]]
+                SequenceMatcher(None, old_code, code, False)
+                for old_code in old[function.name] or [[]]
             )
             edits = max(namesakes, key=SequenceMatcher.ratio).get_opcodes()
             changed[function] = [

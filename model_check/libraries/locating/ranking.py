@@ -3,7 +3,9 @@
 A block of code is suspicious if few passing steps execute it, and a step near the finding does.
 Classic formulas such as Ochiai's consider only the failing step. But a Raft bug often spoils hidden
 state some steps earlier, and a shortened run needs all its steps, so each has a weight. A missing
-line has no block, so a function collects the suspicion of all the blocks that it has executed.
+line has no block, so a function collects the suspicion of all the blocks that it has executed. For
+example, with equal weights and texts, a block that no passing step executes scores about 40 times
+as much as a block that all execute.
 
 The text of a block counts too, as in localisation by information retrieval: long blocks, those that
 assign to a field, and those that share words with the finding are likelier. The constants were
@@ -26,9 +28,12 @@ from model_check.libraries.source_code import SourceFunction, code_lines
 from model_check.oracle.adapter.observed import ForeignReplay
 
 SAME_SERVER, OTHER_SERVER = 0.3, 0.05
-"""The weights of the steps before the decisive step, whose own weight is 1."""
+"""The weights of the steps before the *decisive* step, which breaks the rule and weighs 1. The step
+that sent its message counts as a step of the same server."""
 LEAST_SHARE, RARITY_EXPONENT = 0.002, 0.6
-"""A block's score is divided by a power of the share of the passing steps that execute it."""
+"""The constants for rarity: a block's score is divided by
+``(LEAST_SHARE + share) ** RARITY_EXPONENT``, where ``share`` is the share of the passing steps that
+execute it."""
 ON_STACK = 3
 """The factor for a function on the stack of a crash."""
 _ASSIGNS_FIELD = re.compile(r"[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
@@ -44,7 +49,8 @@ class SuspectFunction(NamedTuple):
 
 
 def step_weights(run: ForeignReplay, decisive: int) -> list[float]:
-    """Return the weight of the servers' start, and of each action, given the ``decisive`` one.
+    """Return the weight of the servers' start, and of each action, given the number of the
+    ``decisive`` action.
 
     In a stall, all steps that repeat are decisive. So is a crash, also after a broken rule.
     """
@@ -102,7 +108,8 @@ class FunctionRanking:
 
 
 def _prior(code: Sequence[str], function: str, stems: Set[str]) -> float:
-    """Return the factor for the text of a block, given the ``stems`` of the finding's words."""
+    """Return the factor for the text of a block, given the ``stems`` of the finding's words. For
+    example, four lines that assign to a field and share one word with the finding get 2 * 2 * 3."""
     shared = len(_stems(" ".join([function, *code])) & stems)
     assigns = any(map(_ASSIGNS_FIELD.match, code))
     return sqrt(len(code) or 1) * (1 + assigns) * (1 + 2 * min(shared, 2))
@@ -121,7 +128,7 @@ def _code_of_blocks(table: ProbeTable) -> defaultdict[int, list[str]]:
     """Return the lines of each block, without those of inner blocks and those of mere brackets."""
     owners: dict[tuple[str, int], int] = {}
     for block, probe in sorted(
-        enumerate(table.probes), key=lambda it: it[1].line - it[1].last_line
+        enumerate(table.probes), key=lambda numbered: numbered[1].line - numbered[1].last_line
     ):
         owners |= {(probe.file, line): block for line in range(probe.line, probe.last_line + 1)}
     lines = {file: code_lines(file, text) for file, text in table.sources.items()}

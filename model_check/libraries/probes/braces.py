@@ -45,7 +45,7 @@ def library_sources(checkout: Checkout, language: str) -> dict[str, str]:
 
 
 def with_probes(checkout: Checkout, language: str) -> tuple[Checkout, ProbeTable]:
-    """Return ``checkout`` with probes in the library's sources, and the table of those."""
+    """Return ``checkout`` with probes in the library's sources, and the table of these probes."""
     syntax, sources = _SYNTAX[language], library_sources(checkout, language)
     files, probes = dict(checkout.files), list[SourceProbe]()
     for name, text in sources.items():

@@ -30,7 +30,7 @@ class SourceProbe(NamedTuple):
 
 
 class ProbeTable(msgspec.Struct, frozen=True):
-    """The library's code in one build."""
+    """The library's source files in one build, and its probes in the order of their numbers."""
 
     sources: Mapping[str, str]
     """The text of each source file without probes, by its path in the library's package."""

@@ -30,7 +30,9 @@ def has_independent_keys(invocations: Sequence[JepsenEvent]) -> bool | None:
     The alternative is one register whose values are pairs. Its reads name no key, and its
     compare-and-set has two values of one kind.
     """
-    open_ended = (each for each in invocations if type(each[4]) is tuple and None in each[4][1:])
+    open_ended = (
+        event for event in invocations if type(event[4]) is tuple and None in event[4][1:]
+    )
     if any(e[3] is None and len(e[4]) == 2 and function_of(e[2]) == "read" for e in open_ended):
         return True  # so a value without its key is an error, and changes no other
     has_keyless_read = has_keyed_swap = has_others = False
@@ -54,13 +56,13 @@ def has_keys_of_one_kind(calls: Sequence[JepsenCall]) -> bool:
 
     Otherwise it swaps the pairs of one register. Reads of nil count only if no read gets a pair.
     """
-    values: list[Any] = [ok[4] if it[4] is None else it[4] for it, _, ok, _ in calls if ok]
-    if any(ok and is_pair(ok[4]) and function_of(it[2]) == "read" for it, _, ok, _ in calls):
-        values = [each for each in values if each is not None]
+    values: list[Any] = [ok[4] if asked[4] is None else asked[4] for asked, _, ok, _ in calls if ok]
+    if any(ok and is_pair(ok[4]) and function_of(asked[2]) == "read" for asked, _, ok, _ in calls):
+        values = [value for value in values if value is not None]
     if not values or not all(map(is_pair, values)):
         return False
     has_swaps = any(function_of(call[0][2]) == "cas" for call in calls)
-    return not has_swaps or len({is_pair(each[0]) for each in values}) == 1
+    return not has_swaps or len({is_pair(value[0]) for value in values}) == 1
 
 
 def has_named_locks(calls: Sequence[JepsenCall]) -> bool:
@@ -83,7 +85,10 @@ def as_pairs(
         InputError: if the history leaves open which part of an answer is the value.
     """
     if has_named_locks(calls):
-        return [(_with_value(it, (it[4], None)), start, ok, end) for it, start, ok, end in calls]
+        return [
+            (_with_value(asked, (asked[4], None)), start, ok, end)
+            for asked, start, ok, end in calls
+        ]
     first = next(_updates(calls, failed), None)
     if first is None or first[3] is not None:
         return calls
@@ -95,7 +100,7 @@ def as_pairs(
         field = _key_field(first[4], next(iter(asked), None))
         if len(first[4]) == 1:
             spell = (lambda key: json_key(str(content(key)))) if is_json else as_text
-            maps = (each[4] for each in _updates(calls, failed) if type(each[4]) is dict)
+            maps = (update[4] for update in _updates(calls, failed) if type(update[4]) is dict)
             if not set().union(*maps).isdisjoint(map(spell, asked)):
                 field = ""
         if field is None:
@@ -130,7 +135,9 @@ def _has_bare_answers(
             stored.add((name == "append", as_text(pair[0]), as_text(new)))
 
     def is_stored(key: str, value: Any) -> bool:
-        is_list = type(value) is tuple and all((True, key, as_text(it)) in stored for it in value)
+        is_list = type(value) is tuple and all(
+            (True, key, as_text(item)) in stored for item in value
+        )
         return is_list or (False, key, as_text(value)) in stored
 
     forms: dict[tuple[bool, bool], JepsenEvent] = {}  # by whether it may be bare, and keyed
@@ -171,7 +178,9 @@ def _may_name_the_whole(pairs: Sequence[JepsenCall], update: JepsenEvent) -> boo
     """
     if function_of(update[2]) == "append":
         return not _keys(pairs, "append") & _keys(pairs, "read")
-    answered = ((it[4], ok[4]) for it, _, ok, _ in pairs if ok and it[4] and is_pair(ok[4]))
+    answered = (
+        (asked[4], ok[4]) for asked, _, ok, _ in pairs if ok and asked[4] and is_pair(ok[4])
+    )
     if all(asked[0] == answer[0] for asked, answer in answered):
         return False
     return _keys(pairs, "read").isdisjoint(_keys(pairs, "write") | _keys(pairs, "cas"))
@@ -182,22 +191,24 @@ def unread_key(
 ) -> JepsenEvent | None:
     """A read with an argument, if collections are written: it may name a part of them."""
     found = next((call[0] for call in calls if _has_argument(call) or _has_gap(call[0])), None)
-    is_nested = found and any(_is_collection(each[4]) for each in _updates(calls, failed))
+    is_nested = found and any(_is_collection(update[4]) for update in _updates(calls, failed))
     return found if is_nested else None
 
 
 def _updates(calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent]) -> Iterator[JepsenEvent]:
     """The invocations that show how values are written, the writes first."""
     for name in ("write", "append", "cas"):
-        for each in chain((call[0] for call in calls), failed):
-            is_plain_swap = name == "cas" and is_pair(each[4]) and not is_pair(each[4][1])
-            if function_of(each[2]) == name and not is_plain_swap:
-                yield each
+        for event in chain((call[0] for call in calls), failed):
+            is_plain_swap = name == "cas" and is_pair(event[4]) and not is_pair(event[4][1])
+            if function_of(event[2]) == name and not is_plain_swap:
+                yield event
 
 
 def _keys(pairs: Sequence[JepsenCall], function: str) -> set[str]:
-    values = (it[4] or (ok and ok[4]) for it, _, ok, _ in pairs if function_of(it[2]) == function)
-    return {as_text(each[0]) for each in values if type(each) is tuple and each}
+    values = (
+        asked[4] or (ok and ok[4]) for asked, _, ok, _ in pairs if function_of(asked[2]) == function
+    )
+    return {as_text(value[0]) for value in values if type(value) is tuple and value}
 
 
 def _is_collection(value: Any) -> bool:
@@ -225,7 +236,7 @@ def _key_field(written: dict[str, Any], asked: Any) -> str | None:
     if len(written) == 1:
         return "" if asked is None or type(asked) is dict or str(asked).startswith(":") else None
     given = [name for name in asked if asked[name] is not None] if type(asked) is dict else []
-    return next((each for each in given or _KEY_FIELDS if each in written and not given[1:]), None)
+    return next((name for name in given or _KEY_FIELDS if name in written and not given[1:]), None)
 
 
 def _split_pair(value: Any) -> Any:
@@ -238,7 +249,7 @@ def _split_map(field: str, value: Any, *, is_whole: bool) -> tuple[Any, Any] | N
         return None
     if not field:
         return next(iter(value.items())) if len(value) == 1 else None
-    rest = {name: each for name, each in value.items() if name != field}
+    rest = {name: content for name, content in value.items() if name != field}
     if len(rest) == len(value):
         return None
     for names in _SWAP_FIELDS:

@@ -74,7 +74,7 @@ class Adapter:
     voters: int | None = None
     """How many of the servers are members at the start; by default, all."""
     age: ClusterAge | None = None
-    """That of the cluster at the start; by default, it is new."""
+    """The term and index at which the cluster starts; by default, it is new."""
     settings: ChosenSettings = ()
     """The options that a search has chosen. The user's `options` overrule them."""
 
@@ -131,7 +131,7 @@ RESET = -1
 _REPEATED = -2
 """The position of any event in a ``repeat``."""
 _MOST_REPEATED = 256
-"""Events in one ``repeat``, to which one step timeout applies."""
+"""The maximum number of events in one ``repeat``, to which one step timeout applies."""
 _repeated = lru_cache(maxsize=1 << 13)(repeated_event)
 
 
@@ -201,12 +201,12 @@ class Cluster(AdapterProcess):
         self.begin(adapter)
 
     def begin(self, adapter: Adapter) -> None:
-        """Start the servers of ``adapter`` in this process, or else close it."""
+        """Start the servers of ``adapter`` in this process. If that fails, close the process."""
         self.age: ClusterAge | None = None
         """The age to which a reset returns a server."""
         self._adapter = adapter
         self.settings: ChosenSettings | None = None
-        """Those that were chosen for the present servers; None after a refusal."""
+        """The settings that were chosen for the present servers; None after a refusal."""
         try:
             self.configure(adapter.settings)
             if adapter.age is not None and not starts_at(self.init.states[0].state, adapter.age):
@@ -404,7 +404,8 @@ class Cluster(AdapterProcess):
         return wanted
 
     def _require_shape(self, node: NodeId, reply: ImpossibleReply) -> None:
-        """The server is blamed for a number only if the adapter got all else right."""
+        """Raise `AdapterFailed` if a reply with an impossible number is also malformed. The server
+        is blamed for the number only if the adapter got all else right."""
         mended, provided = reply.mended, self.init.provided
         try:
             observed_state(mended.state, mended.fingerprint, provided, custom=self.init.custom)

@@ -1,4 +1,9 @@
-"""An adapter's custom events and promises, by which the names in replies and schedules are read."""
+"""Resolves the names of custom events and promises in an adapter's replies, and in saved runs.
+
+A *custom event* is a call or a fault that only one library has. A state lists it as *due* if the
+application owes it, and as *offered* if it matters now. A *promise* is a guarantee in the library's
+documentation, which the adapter checks. The adapter declares both at ``init``.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +51,9 @@ def check_declarations(
     Raises:
         ValueError: if they do not fit together.
     """
-    names = [f"event {it.name}" for it in events] + [f"promise {it.name}" for it in promises]
+    names = [f"event {event.name}" for event in events] + [
+        f"promise {promise.name}" for promise in promises
+    ]
     for name, count in Counter(names).items():
         if count > 1:
             raise ValueError(f"init_ok declares the {name} twice: give each its own name")
@@ -98,11 +105,13 @@ class CustomDeclarations:
 
     def broken(self, parts: Iterable[BrokenPromisePart]) -> tuple[BrokenPromise, ...]:
         """Return the broken promises of a reply."""
-        return tuple(BrokenPromise(self._promise(it.promise), _line(it.details)) for it in parts)
+        return tuple(
+            BrokenPromise(self._promise(part.promise), _line(part.details)) for part in parts
+        )
 
     def open_calls(self, parts: Iterable[OpenCallPart]) -> tuple[OpenCall, ...]:
         """Return the open calls of a state."""
-        return tuple(OpenCall(self._promise(it.promise), _line(it.call)) for it in parts)
+        return tuple(OpenCall(self._promise(part.promise), _line(part.call)) for part in parts)
 
     def _promise(self, name: str) -> LibraryPromise:
         if name not in self._promises:

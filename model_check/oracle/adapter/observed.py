@@ -106,7 +106,7 @@ class ObservedState(ReportedState):
     has_wide_limits: bool = False
     """Whether the adapter was started with the option `WIDE_LIMITS`."""
     settings: RunSettings | None = field(default=None, compare=False, repr=False)
-    """Those of the run, if this is an initial state of an adapter that declares settings."""
+    """The settings of the run, if this is an initial state of an adapter that declares settings."""
     due: tuple[EnvironmentEvent, ...] = ()
     """The custom events that the application owes."""
     offered: tuple[tuple[EventDeclaration, int | None], ...] = ()

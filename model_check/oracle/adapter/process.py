@@ -41,7 +41,8 @@ STDOUT_IS_FOR_REPLIES = (
 
 
 _KEPT_STDERR_LINES = 1000
-"""Enough for the message of a panic, which comes before its stack."""
+"""The number of lines of standard error that are kept: enough for the message of a panic, which
+comes before its stack."""
 _CHUNK = 1 << 16
 _BRIEF_POLL = 20
 """Milliseconds."""

@@ -19,7 +19,8 @@ from model_check.oracle.adapter.replies import AnyReply
 from model_check.oracle.adapter.requests import AnyRequest
 
 MOST_IDLE = 3
-"""A search, the shortening of its findings, and the base of a comparison each need a process."""
+"""The maximum number of idle processes. A search, the shortening of its findings, and the base of a
+comparison each need a process."""
 _idle: list[_ReusableCluster] = []
 """The processes that wait for another search, the most recently used last."""
 _lock = Lock()
@@ -61,7 +62,8 @@ def _take_idle(adapter: Adapter) -> _ReusableCluster | None:
 
 
 def _fixed_for_process(adapter: Adapter) -> object:
-    """Return what ``init`` may be unable to change. A user's option may affect class loading."""
+    """Return the parts of ``adapter`` that must be equal for a process to be reused. A user's
+    option may affect class loading."""
     options = {name: value for name, value in adapter.options if name != WIDE_LIMITS}
     return adapter.command, adapter.step_timeout, options
 

@@ -204,7 +204,8 @@ def _decode_event(part: EventPart, servers: int) -> ForeignEvent:
 
 
 def within_cluster(event: EnvironmentEvent, servers: int) -> EnvironmentEvent:
-    """``event``, once it is checked against a cluster of this many ``servers``."""
+    """Return ``event``, after checking that the servers which it names are among this many
+    ``servers``."""
     kind = kind_of(event)
     argument = kind.argument_of(event)
     if kind.argument_kind is Kind.SERVER:

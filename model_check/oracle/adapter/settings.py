@@ -1,6 +1,8 @@
 """The settings that an adapter declares: options that raft-ref may choose anew for each run.
 
-See ``spec/formats/adapter_settings.md``.
+A setting has a *default*, the library's own value, and a *fixed* value, which the adapter uses
+unless raft-ref chooses. A *preset* is a named set of values. See
+``spec/formats/adapter_settings.md``.
 """
 
 from __future__ import annotations
@@ -40,7 +42,7 @@ class SettingPart(ProtocolPart, frozen=True, kw_only=True):
 
     @property
     def in_force(self) -> SettingValue:
-        """Its names and present values."""
+        """The setting with the value that each server has now."""
         return SettingValue(self.option, self.name, self.default, self.values)
 
 
@@ -70,7 +72,7 @@ def preset_names(settings: Iterable[SettingPart]) -> list[str]:
 
 def free_settings(settings: Iterable[SettingPart], given: Collection[str]) -> list[SettingPart]:
     """Return the ``settings`` that the user has not pinned by the ``given`` options."""
-    return [] if BASE in given else [each for each in settings if each.option not in given]
+    return [] if BASE in given else [setting for setting in settings if setting.option not in given]
 
 
 def unmet_options(settings: Sequence[SettingPart], options: Mapping[str, str]) -> str | None:

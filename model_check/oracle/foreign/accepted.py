@@ -29,8 +29,12 @@ class ReplayBaseline:
     def played_on(
         self, play: Callable[[ForeignSetup], _R], first: _R, replayed: Callable[[_R], ReplayResult]
     ) -> _R:
-        """Return the result of ``play`` without the properties at whose accepted violation the run
-        ends. ``first`` is its result with all checks."""
+        """Return the result of a replay that goes on past accepted violations of properties.
+
+        ``first`` is the result of ``play`` with all checks, and ``replayed`` extracts the run from
+        a result. While the run ends at an accepted violation, it is played again with that property
+        ignored.
+        """
         result = replayed(first)
         violation, setup = result.uncut.violation, result.setup
         if (
@@ -43,8 +47,8 @@ class ReplayBaseline:
         return self.played_on(play, play(replace(setup, space=space)), replayed)
 
     def without_accepted(self, result: ReplayResult, saved: str) -> ReplayResult:
-        """Return ``result`` with a finding that is not accepted, if its run has any: preferably one
-        that violates ``saved``."""
+        """Return ``result`` with a finding that is not accepted, if its run has any: preferably a
+        violation of ``saved``, the name for which the run was saved."""
         new = [finding for finding in _all_findings(result) if not self._accepts(finding, result)]
         result = replace(result, setup=replace(result.setup, baseline=self.entries))
         if not new:
@@ -53,7 +57,9 @@ class ReplayBaseline:
             )
         shown = max(new, key=lambda finding: saved in (finding.label, finding.violation.property))
         if shown.run is result.uncut:
-            shown = replace(shown, breach=next(filter(None, (it.breach for it in new)), None))
+            shown = replace(
+                shown, breach=next(filter(None, (finding.breach for finding in new)), None)
+            )
         return replace(result, findings=(shown,), breach=shown.breach, run=shown.run)
 
     def _accepts(self, finding: Finding, result: ReplayResult) -> bool:

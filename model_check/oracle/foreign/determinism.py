@@ -1,8 +1,9 @@
 """Decides whether a run that did not repeat shows nondeterminism, and finds the step that differs.
 
-A search often notices a difference long after its cause, and an incomplete fingerprint looks the
-same. So it raises `NotRepeated` with the inputs of its run. `diagnosed` gives exactly these inputs
-to several new processes. That involves no fingerprint, so any difference is nondeterminism.
+A search often notices a difference long after its cause, and an incomplete *fingerprint*, the
+adapter's digest of a server's state, has the same symptoms. So the search raises `NotRepeated` with
+the inputs of its run. `diagnosed` gives exactly these inputs to several new processes. That
+involves no fingerprint, so any difference is nondeterminism.
 """
 
 from __future__ import annotations
@@ -33,8 +34,9 @@ from raft_ref import NodeId
 PROCESSES = 8
 """The most processes that are compared. They miss a choice between two orders once in 128 times."""
 FEW_PROCESSES = 2
-"""Those that are compared before work is repeated without trust in fingerprints. An incomplete
-fingerprint pays for them in every search."""
+"""The number of processes that are compared before a search is repeated without trust in
+fingerprints. It is low, since an adapter with incomplete fingerprints needs them in every
+search."""
 PASSES = 3
 """How often each process takes the run, with resets in between."""
 
@@ -92,7 +94,7 @@ class NotDeterministic(AdapterFailed, ServersUnusable):
             options=adapter.all_options,
             network=NetworkPart(name="replayable"),
             finding=f"{DETERMINISM}: {self.reason}",
-            actions=tuple(Occur(*each) for each in self.inputs.events),
+            actions=tuple(Occur(*node_event) for node_event in self.inputs.events),
         )
 
 
@@ -168,6 +170,7 @@ def _passes(inputs: RunInputs, cluster: Cluster) -> Iterator[_Pass]:
 
 
 def _compared(inputs: RunInputs, first: _Pass, now: _Pass, where: str) -> NotDeterministic | None:
+    """Return the first step in which two passes differ, if any. ``where`` describes the second."""
     servers = inputs.adapter.servers
     for number, pair in enumerate(zip(first, now, strict=False), start=1 - servers):
         if change := _change(*pair):
@@ -186,7 +189,8 @@ def _compared(inputs: RunInputs, first: _Pass, now: _Pass, where: str) -> NotDet
 
 
 def _change(before: ForeignStep | StepFailed, now: ForeignStep | StepFailed) -> str:
-    """Return how two results differ. The words of failures may, since they can name addresses."""
+    """Return how two results of a step differ; empty if they do not. Any two failures count as
+    equal, since their texts can name memory addresses."""
     if isinstance(now, StepFailed):
         return "" if isinstance(before, StepFailed) else f"it fails now: {now.how}"
     if isinstance(before, StepFailed):

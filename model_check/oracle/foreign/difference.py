@@ -46,12 +46,16 @@ def _as_reply(step: ForeignStep) -> dict[str, object]:
             }
             for message in step.messages
         ],
-        "applied": [{"index": each.index, **_as_entry(each.entry)} for each in step.applied],
+        "applied": [
+            {"index": applied.index, **_as_entry(applied.entry)} for applied in step.applied
+        ],
         "redirect": step.redirect,
         "restored": msgspec.to_builtins(step.restored),
-        "read_ready": [{"read": each.id, "index": each.index} for each in step.answers],
+        "read_ready": [{"read": answer.id, "index": answer.index} for answer in step.answers],
         "answers": [*map(_as_data, step.write_answers)],
-        "broken": [{"promise": it.promise.name, "details": it.details} for it in step.broken],
+        "broken": [
+            {"promise": broken.promise.name, "details": broken.details} for broken in step.broken
+        ],
         "fingerprint": step.state.fingerprint,
     }
 
@@ -59,8 +63,8 @@ def _as_reply(step: ForeignStep) -> dict[str, object]:
 def _as_state(state: ObservedState) -> dict[str, object]:
     disk = state.disk and {
         "durable": _as_stored(state.disk.durable),
-        "writes": [{"durable": _as_stored(each.persistent)} for each in state.disk.writes],
-        "messages": [each.payload for each in state.waiting],
+        "writes": [{"durable": _as_stored(write.persistent)} for write in state.disk.writes],
+        "messages": [message.payload for message in state.waiting],
     }
     volatile: dict[str, object] = {
         "role": role_name(state.role),
@@ -77,8 +81,10 @@ def _as_state(state: ObservedState) -> dict[str, object]:
         volatile["skips_pre_vote"] = True
     volatile["backlog"] = state.backlog
     volatile["due"] = [*map(str, state.due)]
-    volatile["offered"] = [{"name": kind.name, "argument": it} for kind, it in state.offered]
-    volatile["open_calls"] = [each.call for each in state.open_calls]
+    volatile["offered"] = [
+        {"name": kind.name, "argument": argument} for kind, argument in state.offered
+    ]
+    volatile["open_calls"] = [open_call.call for open_call in state.open_calls]
     volatile["reads"] = _as_data(state.reads.as_data())
     volatile["members"] = _as_data(state.members)
     in_order = dict.fromkeys(get_args(StateField))

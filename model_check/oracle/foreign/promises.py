@@ -1,7 +1,8 @@
 """Finds the broken promises of a library in a finished run, or in an exploration.
 
-A broken promise ends no run. It is the finding of a run only if that violates nothing else, or was
-saved for it.
+A *promise* is a guarantee in the library's documentation, which its adapter checks. A broken
+promise ends no run. It becomes the run's finding only if the run violates nothing else, or was
+saved for that promise.
 """
 
 from __future__ import annotations
@@ -21,9 +22,10 @@ from spec.property_forms import StepProperty
 
 
 def promise_findings(run: ForeignReplay, setup: ForeignSetup) -> Iterator[Finding]:
-    """Yield ``run`` up to each broken promise that ``setup`` neither ignores nor knows."""
+    """Yield ``run`` up to each broken promise that ``setup`` neither ignores nor has in its
+    baseline."""
     outcomes = (moment.outcome for moment in run.moments if moment.outcome)
-    if not setup.space.rules or not any(broken_promises(it.outputs) for it in outcomes):
+    if not setup.space.rules or not any(broken_promises(outcome.outputs) for outcome in outcomes):
         return
     known = BaselineMonitor(setup.baseline, len(run.initial))
     for length, step in enumerate(monitored_steps(run), start=1):
@@ -41,7 +43,7 @@ def promise_finding(
     run: ForeignReplay, setup: ForeignSetup, label: str | None = None
 ) -> Finding | None:
     """Return the first of the worst `promise_findings`, or the first with this ``label``."""
-    found = (it for it in promise_findings(run, setup) if label in (None, it.label))
+    found = (finding for finding in promise_findings(run, setup) if label in (None, finding.label))
     return min(found, key=lambda finding: rank(finding.violation.property), default=None)
 
 
@@ -54,4 +56,4 @@ class PromiseKept(StepProperty[NodeState, Event, Output]):
     def violation(self, step: RaftStep) -> str | None:
         """The details of the breach, if there is one."""
         broken = broken_promises(step.outputs)
-        return next((it.details for it in broken if it.promise == self._promise), None)
+        return next((output.details for output in broken if output.promise == self._promise), None)

@@ -41,8 +41,8 @@ class ForeignResult(ABC):
 
     def __post_init__(self) -> None:
         # A rule that some steps leave undecided has been judged if another one breaks it.
-        violated = {each.violation.property for each in self.findings}
-        violated |= {each.breach.rule.id for each in self.findings if each.breach}
+        violated = {finding.violation.property for finding in self.findings}
+        violated |= {finding.breach.rule.id for finding in self.findings if finding.breach}
         others = {name: why for name, why in self.unjudged.items() if name not in violated}
         object.__setattr__(self, "unjudged", others)
 
@@ -90,7 +90,7 @@ class ReplayResult(ForeignResult):
             setup=setup,
             name=reader.init.name,
             hidden=reader.hidden,
-            judged=tuple(each.name for each in judged),
+            judged=tuple(prop.name for prop in judged),
             unjudged={**(undecided or {}), **unjudged(setup.space, reader.hidden)},
             findings=() if finding is None else (finding,),
             run=run if finding is None else finding.run,
@@ -98,9 +98,9 @@ class ReplayResult(ForeignResult):
             uncut=run,
             sent=frozenset(
                 message.kind
-                for it in run.moments
-                if it.outcome
-                for message in leaving(it.outcome.outputs)
+                for moment in run.moments
+                if moment.outcome
+                for message in leaving(moment.outcome.outputs)
             ),
         )
 

@@ -191,8 +191,8 @@ def monitored_step(
     after: NodeState,
     outputs: tuple[ForeignOutput, ...],
 ) -> MonitoredStep:
-    """`in_core_terms` of the step with these parts. A custom event, which the rules see as a
-    standard event, is noted among the outputs."""
+    """Return the step with these parts in the core's types, as the rules read it. A custom event,
+    which the rules see as a standard event, is noted among the outputs."""
     seen: list[Output | Released] = [*filter(None, map(as_core_output, outputs))]
     if disk_of(after) is not None:
         left = frozenset(filter(None, map(understood, leaving(outputs)))) if outputs else None

@@ -87,9 +87,11 @@ class AdapterServers(Servers[ForeignMessage]):
         self.given, self._adapter = setup, setup.adapter
         self.process = SharedProcess(self._adapter)
         self._memoized: list[MemoizedServers] = []
-        """The last that were asked for, if any. Servers of all ages share the list."""
+        """The servers that `memoized` has returned last, if any. Servers of all ages share the
+        list."""
         self._checkers: dict[tuple[frozenset[str], frozenset[str]], RuleChecker] = {}
-        """By features and hidden fields. They are shared, since each has caches."""
+        """The rule checkers, by features and hidden fields. They are shared, since each has
+        caches."""
         reader = StepReader.of(self._adapter, self._cluster)
         try:
             self._declare(reader)
@@ -106,7 +108,7 @@ class AdapterServers(Servers[ForeignMessage]):
         if (checker := self._checkers.get(key := (setup.features, reader.hidden))) is None:
             checker = self._checkers[key] = setup.checker(reader.hidden)
         self._free = free_settings(reader.init.settings, dict(self._adapter.options))
-        self.setup, self.settings = setup.space, tuple(it.in_force for it in self._free)
+        self.setup, self.settings = setup.space, tuple(setting.in_force for setting in self._free)
         self.checks = Checks(
             checker=checker,
             properties=judgeable(setup.space.run_properties, reader.hidden)[0],
@@ -114,7 +116,9 @@ class AdapterServers(Servers[ForeignMessage]):
             baseline=setup.baseline,
             base=setup.base.of_new_run if setup.base else None,
             monitor=MemoizedMonitor,
-            promises=frozenset(it.label for it in reader.init.promises if setup.space.rules),
+            promises=frozenset(
+                promise.label for promise in reader.init.promises if setup.space.rules
+            ),
         )
         self.events = provided_events(reader.init)
         self.custom_events = reader.custom.events
@@ -125,7 +129,7 @@ class AdapterServers(Servers[ForeignMessage]):
     def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
         """Set all that depends on the age, at which the process has just begun."""
         self.reader, self.initial, self._age = reader, reader.initial, self._cluster.age
-        fingerprints = [each.fingerprint for each in reader.initial]
+        fingerprints = [state.fingerprint for state in reader.initial]
         self._shortcuts = Shortcuts(fingerprints) if shortcuts else None
 
     @property
@@ -140,11 +144,12 @@ class AdapterServers(Servers[ForeignMessage]):
     def close(self) -> None:
         """End the processes."""
         self._cluster.close()
-        for each in self._memoized:
-            each.close()
+        for servers in self._memoized:
+            servers.close()
 
     def drawn(self, chance: Random) -> Self:
-        """With settings and an age, if the adapter offers them. What it refuses is drawn again."""
+        """Return servers with random settings and a random initial term and index, as far as the
+        adapter offers these. A draw that it refuses is repeated."""
         return self._with_drawn_settings(chance)._with_drawn_age(chance)
 
     def _with_drawn_settings(self, chance: Random) -> Self:
@@ -165,13 +170,15 @@ class AdapterServers(Servers[ForeignMessage]):
         return self
 
     def aged(self, age: ClusterAge | None) -> Self | None:
-        """In the same process."""
+        """Return servers that start at this term and index, in the same process; None if they
+        cannot."""
         return self.started(age, self._chosen)
 
     def with_settings(
         self, settings: Sequence[SettingValue], *, others: Literal["default", "fixed"] = "default"
     ) -> Self | None:
-        """In the same process."""
+        """Return servers with these ``settings``, in the same process; None if the adapter refuses.
+        The ``others`` get the library's defaults, or the adapter's fixed values."""
         if others == "default":
             return self.started(self.setup.age, options_for(settings))
         return self.started(self.setup.age, tuple(setting.as_option for setting in settings))
@@ -205,8 +212,9 @@ class AdapterServers(Servers[ForeignMessage]):
         self.process.resetting(self._age, self._chosen, work)
 
     def memoized(self) -> Servers[ForeignMessage] | None:
-        """In a process of their own, until those of another age or other settings are asked for;
-        None once they were misled."""
+        """Return these servers with cached steps, in a process of their own; None once the cache
+        has proved wrong. They are valid until servers of another age or other settings are asked
+        for."""
         if not self._memoized:
             self._memoized.append(MemoizedServers(self.given))
         (last,) = self._memoized
@@ -223,12 +231,14 @@ class AdapterServers(Servers[ForeignMessage]):
     ) -> None:
         """Reset the servers and repeat the actions, all in one exchange."""
         if self._shortcuts is None:
-            events = [each for each in map(local_event, actions) if each is not None]
+            events = [
+                node_event for node_event in map(local_event, actions) if node_event is not None
+            ]
         else:
             events = [
-                (node, each)
+                (node, event)
                 for node, state in enumerate(cast("Sequence[ObservedState]", states), start=1)
-                for each in self._shortcuts.to(node, state.fingerprint)
+                for event in self._shortcuts.to(node, state.fingerprint)
             ]
         self._resetting(partial(self._repeat, events, states))
 

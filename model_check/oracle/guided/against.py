@@ -1,6 +1,7 @@
 """Compares the implementation behind an adapter with a *base*: another build of the same adapter.
 
-See `model_check.drive.against`.
+A violation that the base shows too is *old*. This module provides the processes for the comparison,
+whose method is in `model_check.drive.against`.
 """
 
 from __future__ import annotations
@@ -27,7 +28,8 @@ from spec.properties import PROPERTY_NAMES
 
 
 class AdapterBuild:
-    """The base's adapter with this ``command``; by default, the checked adapter once more."""
+    """A build in a process of its own: the base that ``command`` starts, or by default the checked
+    build."""
 
     def __init__(self, command: tuple[str, ...] | None = None) -> None:
         self._command = command
@@ -38,8 +40,9 @@ class AdapterBuild:
         return AdapterBuild, (self._command,)
 
     def like(self, servers: Servers[Any]) -> AdapterServers | None:
-        """Return its servers with the size, age and settings of ``servers``; None if it refuses.
-        Settings that this build lacks are left out."""
+        """Return servers of this build with the number, settings and initial term and index of
+        ``servers``; None if the build refuses these. Settings that this build lacks are left
+        out."""
         given = cast(AdapterServers, servers).given
         adapter = replace(
             given.adapter, command=self._command or given.adapter.command, settings=()
@@ -62,7 +65,7 @@ class AdapterBuild:
         )
 
     def close(self) -> None:
-        """End its process. The next call of `like` starts another."""
+        """End the build's process. The next call of `like` starts another."""
         if self._root is not None:
             self._root.close()
             self._root = None
@@ -88,8 +91,8 @@ class ComparedFinding(NamedTuple):
 def compare_finding(
     setup: ForeignSetup, finding: Finding, checker: RuleChecker, *, is_thorough: bool
 ) -> ComparedFinding:
-    """Try a finished run of the cluster ``setup`` on its base. Only if it ``is_thorough``, runs
-    near it are searched."""
+    """Return which violations in the run of ``finding`` the base of ``setup`` shows too. With
+    ``is_thorough``, variations of the run are tried as well."""
     assert setup.base is not None
     judge, name, old = setup.base.of_new_run(), finding.violation.property, list[RuleViolation]()
     judge.is_thorough, signatures = is_thorough, signatures_in(finding.run, checker)

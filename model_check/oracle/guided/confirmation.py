@@ -38,7 +38,8 @@ from spec.rules import RULES_BY_ID
 
 
 def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
-    """The violation of ``run``, as `recheck` finds it on new servers and a new process repeats it.
+    """Return the finding of ``run``, after checking its moves again on new servers, and repeating
+    them on a new process.
 
     Raises:
         AdapterFailed: if it does not.
@@ -53,7 +54,7 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
         alone = replace(setup, space=space, baseline=baseline).declaring(reader.init.features)
         servers = LiveServers(cluster, reader)
         servers.reset()
-        taken, breach, _ = recheck(alone, reader, (it.action for it in run.moves), servers.step)
+        taken, breach, _ = recheck(alone, reader, (move.action for move in run.moves), servers.step)
     finding = promise_finding(taken, alone, name) if is_promise(name) else finding_in(taken, breach)
     if setup.base and finding is not None:  # earlier violations of the same kind were old
         finding = _last_like(finding, taken, alone, reader.hidden)
@@ -74,11 +75,15 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
 def _last_like(
     first: Finding, run: ForeignReplay, alone: ForeignSetup, hidden: frozenset[str]
 ) -> Finding:
-    """The last breach in ``run`` of the rule or promise that is checked ``alone``."""
+    """Return the last breach in ``run`` of the rule or promise that ``first`` breaks. The setup
+    ``alone`` checks no other rule."""
     if first.is_broken_rule:
         *_, last = rule_violations(run.initial, monitored_steps(run), alone.checker(hidden))
         return Finding(cut_after(run, last), last)
-    return [first, *(it for it in promise_findings(run, alone) if it.label == first.label)][-1]
+    return [
+        first,
+        *(finding for finding in promise_findings(run, alone) if finding.label == first.label),
+    ][-1]
 
 
 def _ends_in(replay: ForeignReplay, run: Run[ForeignMessage]) -> bool:

@@ -1,4 +1,5 @@
-"""The process that the runs of all ages and settings share."""
+"""The adapter process that all runs of a search share, whatever their settings and *age*: the term
+and index at which their cluster starts."""
 
 from __future__ import annotations
 
@@ -23,7 +24,8 @@ class SharedProcess:
         self.waste = 0
         """See `model_check.drive.servers.Servers.waste`."""
         self.failed_start: str | None = None
-        """How the servers have first failed to begin in a way that the adapter did not refuse."""
+        """The first failure to start servers with an age and settings that the adapter had not
+        refused."""
         self.sent: set[str] = set()
         """The kinds of the messages that its servers have sent."""
         self.generation = 0

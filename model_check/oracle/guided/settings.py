@@ -1,4 +1,9 @@
-"""Draws the settings of a run from those that an adapter declares."""
+"""Draws the settings of a run from those that an adapter declares.
+
+A run has one of five kinds of settings: the adapter's *fixed* values, the library's *defaults*, a
+named *preset*, random values that are *uniform* across the servers, or random values that may be
+*mixed* among them.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +18,8 @@ SHARES = {"fixed": 15, "default": 8, "preset": 12, "uniform": 30, "mixed": 35}
 """The percentage of the runs with each kind of settings. The defaults and presets get few: a short
 run reaches none of their limits, and shortening tries each finding with the defaults anyway."""
 MIXED_SHARE = 0.6
-"""The probability that a setting of a mixed cluster is drawn for each server, if it may be."""
+"""The probability that a setting of a mixed cluster is drawn for each server separately, if servers
+may differ in it."""
 VARIED_APPLICATION_SHARE = 0.7
 """The share of the runs with the defaults or a preset that still draw the application's choices,
 such as a slow disk."""

@@ -27,8 +27,8 @@ from model_check.oracle.setup import ForeignSetup
 def simplest_settings(
     setup: ForeignSetup, finding: Finding, deadline: Deadline
 ) -> tuple[SettingValue, ...]:
-    """Return all settings of a shortened run to ``finding``; none if they are no simpler, or if
-    its own were chosen.
+    """Return the simplest settings with which a shortened run still shows ``finding``. Return none
+    if they are the run's own, or if the run was saved with explicitly chosen settings.
 
     Raises:
         AdapterFailed: if the adapter is at fault.

@@ -234,8 +234,8 @@ class _RepeatingCluster:
         return reply
 
     def _not_repeated(self, failed: AdapterFailed, past: _PastOf, key: LocalEvent) -> NotRepeated:
-        """``failed`` with its inputs. A fingerprint may be at fault: a step may have been learnt
-        after another history."""
+        """Return ``failed`` with the events that the server has got. A fingerprint may be at fault:
+        a step may have been learnt after another history."""
         node, before, event = key
         history = *(earlier for earlier, _ in past(node, before)), event
         return RunInputs.at(self._adapter, node, history).not_repeated(failed, is_certain=False)

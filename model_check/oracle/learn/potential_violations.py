@@ -43,7 +43,7 @@ from spec.rule_forms import Mismatch, NotDecidable, Rule
 SINGLE_PASS = 4
 """A pass with all evidence is given up after a quarter of the steps that separate passes need."""
 MOST_REPEATS = 2
-"""It is also given up after this many times the steps of the table."""
+"""The limit on a pass with all evidence, as a multiple of the steps in the table."""
 
 _LearntStep: TypeAlias = Step[NodeState, ForeignEvent, ForeignOutput]
 
@@ -125,7 +125,7 @@ def check_rules(
             rules = groups.pop(names)
             own = _monitored_steps(node, table, checker, rules, deadline)
             _check(own, rules, StepChecker(node.count, checker), result, deadline)
-    result.violations.sort(key=lambda each: checker.rules.index(each.rule))
+    result.violations.sort(key=lambda violation: checker.rules.index(violation.rule))
     return result
 
 
@@ -147,10 +147,12 @@ def _monitored_steps(
 def _varying_evidence(steps: Iterable[_LearntStep]) -> set[str]:
     """The variables of the evidence that have several values in one state of a server."""
     first: dict[tuple[NodeId, NodeState], Evidence] = {}
-    names, varying = [each.name for each in fields(Evidence)], set[str]()
+    names, varying = [variable.name for variable in fields(Evidence)], set[str]()
     for node, state in {(step.node, cast(MonitoredState, step.after)) for step in steps}:
         other = first.setdefault((node, state.server), state.evidence)
-        varying.update(it for it in names if getattr(other, it) != getattr(state.evidence, it))
+        varying.update(
+            name for name in names if getattr(other, name) != getattr(state.evidence, name)
+        )
     return varying
 
 
@@ -168,7 +170,9 @@ def _check(
         result.steps += 1
         for rule in rules:
             match checker.verdict(rule, step):
-                case Mismatch() as broken if all(it.rule != rule for it in result.violations):
+                case Mismatch() as broken if all(
+                    violation.rule != rule for violation in result.violations
+                ):
                     before = cast(ObservedState, server_of(foreign.before))
                     result.violations.append(
                         PotentialViolation(rule, foreign.node, before, foreign.event, broken)

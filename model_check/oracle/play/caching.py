@@ -51,7 +51,7 @@ class CachingServers(AdapterServers):
         self._in_adapter: dict[NodeId, _EventTree] = {}
         """The history that each server has really executed in the adapter, where that is known."""
         self._generation = self.process.generation
-        """That of the servers which `_in_adapter` describes."""
+        """The process's count of replaced clusters at the time that `_in_adapter` describes."""
 
     def restore(
         self,

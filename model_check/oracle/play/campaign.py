@@ -44,7 +44,8 @@ from spec.rules import RULES_BY_ID
 
 PLAYING = "playing runs"
 CONTEST_DELIVERIES = 24
-"""Enough for the pre-votes and votes of two candidates among three servers."""
+"""The number of deliveries in a contested election: enough for the pre-votes and votes of two
+candidates among three servers."""
 
 
 @dataclass(kw_only=True)
@@ -93,7 +94,8 @@ class Campaign(ForeignResult):
 
 
 def _lacks_contest(setup: ForeignSetup, plan: Plan, coverage: Coverage) -> bool:
-    """Whether runs that script rival candidates have had none. Other runs only get a warning."""
+    """Whether the played runs should have had two candidates in one term, but never did. Other runs
+    only get a warning."""
     has_three = setup.adapter.servers == len(setup.adapter.initial_voters) == 3
     is_wanted = has_three and "mutants" in plan.kinds and "ElectionSafety" in setup.space.properties
     return is_wanted and not coverage.contests and "contested_election" not in coverage.reached
@@ -102,7 +104,7 @@ def _lacks_contest(setup: ForeignSetup, plan: Plan, coverage: Coverage) -> bool:
 def _contest(driver: RecordingDriver) -> None:
     """Let two servers time out, then deliver messages in the order of their sending.
 
-    In a translated run, pre-votes may stop the second candidate. Here both win theirs.
+    In a translated run, pre-votes may stop the second candidate. Here both win their pre-votes.
     """
     run = driver.run
     for node in (1, 2):
@@ -295,8 +297,9 @@ def _findings(
     violating: Finding,
     deadline: Deadline,
 ) -> tuple[tuple[Finding, ...], NotDeterministic | None]:
-    """The finding, if there is time to confirm it; before it, an escalation, if one is found.
-    With them comes the nondeterminism that the search for an escalation has met, if any."""
+    """Return the confirmed findings, and any nondeterminism that was met. A run in which the broken
+    rule violates a property comes first, if such a run is found. Without time to confirm, there are
+    no findings."""
     finding: Finding | None = None
     try:
         finding = confirmed_finding(player, violating, deadline)

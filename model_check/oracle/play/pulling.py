@@ -1,4 +1,4 @@
-"""The further moves that a run of the core needs on a Raft that pulls.
+"""Adapts the runs of the *core*, the reference Raft, to a Raft whose followers pull entries.
 
 A leader of the core sends entries unasked. Here, the follower must first learn of the leader,
 fetch, and perhaps truncate its log and fetch again.
@@ -32,8 +32,8 @@ def has_pulled(driver: RecordingDriver) -> bool:
 
 
 def fetch_until_sent(driver: RecordingDriver, wanted: LeaderRequest, term: Term) -> None:
-    """Let two servers exchange messages until the leader of ``term`` has sent one that brings as
-    much as ``wanted``. That message stays in flight."""
+    """Let two servers exchange messages until the leader of ``term`` has sent a message with as
+    much of its log as the core's message ``wanted``. That message stays in flight."""
     run, leader, follower = driver.run, wanted.source, wanted.destination
 
     def is_over() -> bool:
@@ -42,12 +42,16 @@ def fetch_until_sent(driver: RecordingDriver, wanted: LeaderRequest, term: Term)
         if driver.state(follower).current_term > term:
             return True  # the run of the core decides when the leader learns that
         sent = (
-            content(it) for it in (*run.pending, *run.delivered) if it.link == (leader, follower)
+            content(message)
+            for message in (*run.pending, *run.delivered)
+            if message.link == (leader, follower)
         )
-        return any(_brings(each, wanted, term) for each in sent)
+        return any(_brings(message, wanted, term) for message in sent)
 
-    current = (it for it in run.pending if getattr(content(it), "term", None) == term)
-    since = next((each.origin for each in current), driver.now)
+    current = (
+        message for message in run.pending if getattr(content(message), "term", None) == term
+    )
+    since = next((message.origin for message in current), driver.now)
     driver.exchange(leader, follower, since, is_over, ELECTION_MESSAGES)
     # A fetch may have been lost, and the leader may hold one until its long poll ends.
     # A follower that looks for the leader may ask one peer at a time.
@@ -59,7 +63,8 @@ def fetch_until_sent(driver: RecordingDriver, wanted: LeaderRequest, term: Term)
 
 
 def cause_divergence(driver: RecordingDriver, variant: int) -> None:
-    """Let the leader commit one entry, keep the next to itself, restart, and follow a successor.
+    """Give the leader a conflicting log: it commits one entry, keeps the next to itself, restarts,
+    and follows a successor.
 
     It must then remove some of the entries beyond its commit index, and keep the rest. The known
     runs seldom get there by themselves, since the core has no separate step of truncation.
@@ -94,7 +99,7 @@ def _begin_term(driver: RecordingDriver, node: NodeId, voters: list[NodeId]) -> 
     """Let a server win a new term, and append an entry. Returns whether it leads."""
     if driver.leads(node):
         driver.occur(node, Restart())
-    driver.start_election(node, voters, max(it.current_term for it in driver.run.states) + 1)
+    driver.start_election(node, voters, max(state.current_term for state in driver.run.states) + 1)
     driver.ask(node, voters)
     if driver.leads(node):
         driver.occur(node, ClientRequest("v3"))
@@ -104,11 +109,13 @@ def _begin_term(driver: RecordingDriver, node: NodeId, voters: list[NodeId]) -> 
 def _delay_responses(
     driver: RecordingDriver, leader: NodeId, follower: NodeId, voters: list[NodeId]
 ) -> None:
-    """Let a divergence, and then entries, arrive once the follower is in the leader's next term.
-    Its log is still that of the fetch, so only the term shows that they are stale."""
+    """Delay a `FetchDiverged`, and then a `FetchReply`, until the follower is in the leader's next
+    term. Its log is still that of the fetch, so only the term shows that they are stale."""
 
     def is_sent(kind: type, since: int) -> bool:
-        return any(isinstance(content(it), kind) for it in _responses(driver, follower, since))
+        return any(
+            isinstance(content(message), kind) for message in _responses(driver, follower, since)
+        )
 
     def has_term() -> bool:
         return driver.state(follower).current_term == driver.state(leader).current_term

@@ -83,7 +83,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         """A sending of ``message`` that can still arrive."""
         run = self.run
         if run.network == "fifo":
-            return next((each for each in run.pending if each.message == message), None)
+            return next((sent for sent in run.pending if sent.message == message), None)
         last = self._sendings.get(message)
         return None if last and run.network == "once" and not run.links.is_pending(last) else last
 
@@ -156,7 +156,9 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         coverage = self.coverage
         if isinstance(step.after.role, Candidate):
             roles = (
-                it.role for it in self.run.states if it.current_term == step.after.current_term
+                state.role
+                for state in self.run.states
+                if state.current_term == step.after.current_term
             )
             coverage.contests += sum(isinstance(role, Candidate | Leader) for role in roles) > 1
         for milestone in self._reached_by(step):

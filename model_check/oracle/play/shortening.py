@@ -41,7 +41,9 @@ def confirmed_finding(player: Player, found: Finding, deadline: Deadline | None 
         raise NotRepeated(
             "the servers are not deterministic: a run violated something, but not when it was "
             "played again",
-            inputs=RunInputs.of(player.setup.adapter, (it.action for it in found.run.moments)),
+            inputs=RunInputs.of(
+                player.setup.adapter, (moment.action for moment in found.run.moments)
+            ),
         )
     with deadline.sparing(3 * cost):
         finding = _shortened(player, run, found, deadline)
@@ -65,7 +67,7 @@ def _shortened(
     if len(moves) == _length(found):
         return found
     with deadline.finishing(REPLAY_GRACE):
-        shortest = player.take((each.action for each in moves), deadline.check).finding
+        shortest = player.take((move.action for move in moves), deadline.check).finding
     if shortest is not None and shortest.labels == found.labels:
         return shortest
     # That run has another cause, which may be a known one.
@@ -76,7 +78,7 @@ def minimal_finding(player: Player, finding: Finding, deadline: Deadline) -> Fin
     """``finding`` with a run of which no single action can be left out, all else being equal."""
 
     def without(longer: Finding, places: Collection[int]) -> Finding | None:
-        rest = omitting((each.action for each in longer.run.moments), places)
+        rest = omitting((moment.action for moment in longer.run.moments), places)
         found = player.take(rest, deadline.check, expires_leases=True).finding
         if found is None or found.labels != finding.labels or _length(found) > len(rest):
             return None

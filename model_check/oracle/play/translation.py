@@ -90,7 +90,7 @@ class Translation:
 
     def __init__(self, driver: RecordingDriver, *, is_literal: bool = False) -> None:
         self._driver = driver
-        self._first_term = max(each.current_term for each in driver.run.states)
+        self._first_term = max(state.current_term for state in driver.run.states)
         self._first_index = driver.state(1).log.last_index
         self._terms = TermMap()
         self._is_literal = is_literal
@@ -138,8 +138,8 @@ class Translation:
                 link = wanted.source, wanted.destination
                 self._unknown_until(
                     never,
-                    lambda each, _: (
-                        (each.source, each.destination) == link and not understood(each)
+                    lambda message, _: (
+                        (message.source, message.destination) == link and not understood(message)
                     ),
                 )
             case Deliver(message):
@@ -158,11 +158,15 @@ class Translation:
             event = Compact(event.index + self._first_index)
         self._driver.occur(node, event)
         if isinstance(event, ReadRequest) and not self._driver.leads(node):
-            self._unknown_until(never, lambda each, sent: sent > start and not understood(each))
+            self._unknown_until(
+                never, lambda message, sent: sent > start and not understood(message)
+            )
         if isinstance(event, ElectionTimeout):
             self._until_votes_requested(node, start)
             states = before, self._driver.state(node)
-            self._terms.note_timeout(node, *(it.current_term - self._first_term for it in states))
+            self._terms.note_timeout(
+                node, *(state.current_term - self._first_term for state in states)
+            )
         if isinstance(event, ClientRequest) and not self._driver.leads(node):
             self._unknown_until(never, lambda _, sent: sent == start + 1)
 
@@ -178,7 +182,11 @@ class Translation:
         found, log = self._most_similar(wanted), driver.state(leader).log
         snapshot = understood(found[0]) if found else None
         # All chunks of that snapshot; if there is none, the messages that may be one.
-        requests = [it for it in dict.fromkeys(driver.sent_since(0)) if understood(it) == snapshot]
+        requests = [
+            message
+            for message in dict.fromkeys(driver.sent_since(0))
+            if understood(message) == snapshot
+        ]
         if isinstance(snapshot, InstallSnapshot):
             log = Log((), snapshot.last_included_index, snapshot.last_included_term)
         for _ in range(MOST_TURNS):
@@ -190,7 +198,7 @@ class Translation:
                 return
             driver.complete_writes(follower)
             self._on_link([*driver.sent_since(start)], follower, leader)
-            if not any(each.destination == follower for each in driver.sent_since(start)):
+            if not any(message.destination == follower for message in driver.sent_since(start)):
                 driver.occur(leader, HeartbeatTimeout())
             driver.complete_writes(leader)
             requests = [*driver.sent_since(start)]
@@ -249,7 +257,7 @@ class Translation:
         return self._most_similar(wanted)
 
     def _until_fetched(self, wanted: Message) -> None:
-        """If followers pull, the fetches and timers that ``wanted`` needs."""
+        """If followers pull, cause the fetches and timers that ``wanted`` needs."""
         if not has_pulled(self._driver):
             return
         if isinstance(wanted, AppendEntries | InstallSnapshot):
@@ -287,9 +295,9 @@ class Translation:
             self._delivery(found[0])
             self._driver.complete_writes(wanted.destination)
             requests = [
-                each
-                for each in self._driver.sent_since(start)
-                if (each.kind, each.destination) == ("AppendEntries", wanted.source)
+                message
+                for message in self._driver.sent_since(start)
+                if (message.kind, message.destination) == ("AppendEntries", wanted.source)
             ]
             if not requests or not self._driver.sent_copy_of(requests[-1]):
                 return
@@ -314,7 +322,8 @@ class Translation:
 
         # Refusals come last: one that names a leader or a later term may end the attempt.
         self._unknown_until(
-            has_requested, lambda it, sent: is_caused(it, sent) and not _refuses_pre_vote(it)
+            has_requested,
+            lambda message, sent: is_caused(message, sent) and not _refuses_pre_vote(message),
         )
         if any(map(_refuses_pre_vote, self._driver.sent_since(start))):
             self._unknown_until(has_requested, is_caused)
@@ -349,7 +358,7 @@ class Translation:
 
     def _most_similar(self, wanted: Message) -> tuple[ForeignMessage, Similarity] | None:
         run, link = self._driver.run, (wanted.source, wanted.destination)
-        in_flight = [each.message for each in (*run.delivered, *run.pending) if each.link == link]
+        in_flight = [sent.message for sent in (*run.delivered, *run.pending) if sent.link == link]
         if run.network != "fifo":  # a tie must not depend on what was delivered before
             in_flight.sort(key=attrgetter("fields", "payload"))
         return most_similar(wanted, in_flight, self._first_term)
@@ -357,7 +366,7 @@ class Translation:
 
 def may_wait(state: ObservedState) -> bool:
     """Whether the writes of a server can be left until one of its messages is wanted."""
-    return all(each.kind in SCRIPTED_KINDS for each in state.waiting)
+    return all(message.kind in SCRIPTED_KINDS for message in state.waiting)
 
 
 def _refuses_pre_vote(message: ForeignMessage) -> bool:

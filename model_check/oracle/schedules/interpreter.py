@@ -79,7 +79,8 @@ class PlayedSchedule:
     """The verdict apart from the findings."""
 
     def with_replay(self, replay: ReplayResult, schedule: TextSchedule) -> PlayedSchedule:
-        """Return it with the findings of ``replay``, the same run without accepted violations."""
+        """Return this result with the findings of ``replay``, the same run without accepted
+        violations."""
         verdict, reason = self.verdict_on_lines, self.reason
         if replay.findings:
             verdict = "failed-step" if replay.findings[0].is_failure else "violates"
@@ -274,7 +275,8 @@ class _Interpreter:
         raise _EndOfRun("inconclusive", f"no such message; the newest on that link: {newest}")
 
     def _selected(self, step: MessageStep) -> list[ForeignMessage]:
-        """The messages of a line; without any, those that say the same in a Raft that pulls."""
+        """Return the messages that ``step`` selects; if there are none, their counterparts in a
+        Raft that pulls."""
         if (found := self._mailbox.selected(step)) or not (pulled := step.pulled()):
             return found
         return [] if pulled.kind in self._manual else self._mailbox.selected(pulled)

@@ -150,8 +150,8 @@ class MessageStep:
         # Another implementation need not have names of its own.
         optional = "name" if message.kind in ADAPTER_TYPES else None
         return is_of_kind and all(
-            each.accepts(fields[each.name]) if each.name in fields else each.name == optional
-            for each in self.tests
+            test.accepts(fields[test.name]) if test.name in fields else test.name == optional
+            for test in self.tests
         )
 
     def pulled(self) -> MessageStep | None:
@@ -159,9 +159,9 @@ class MessageStep:
         if self.kind not in _PULLED or FieldTest("success", "=", False) in self.tests:
             return None
         tests = (
-            each._replace(name="last_log_index") if each.name == "match_index" else each
-            for each in self.tests
-            if each.name != "success"
+            test._replace(name="last_log_index") if test.name == "match_index" else test
+            for test in self.tests
+            if test.name != "success"
         )
         return replace(self, kind=_PULLED[self.kind], tests=tuple(tests))
 

@@ -87,15 +87,17 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
     network = NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss)
     mailbox, steps = Mailbox(network), []
     manual = {WRITES} if disk_of(run.initial[0]) is not None else set()
-    states = (each.outcome.state for each in run.moments if each.outcome is not None)
-    if any(isinstance(each, ObservedState) and each.backlog for each in states):
+    states = (moment.outcome.state for moment in run.moments if moment.outcome is not None)
+    if any(isinstance(state, ObservedState) and state.backlog for state in states):
         manual.add(APPLIES)
     manual |= {LEASES} if space.bounds.clocks == "arbitrary" else set()
-    in_bursts = {at for each in bursts_in(it.action for it in run.moments) for at in each.positions}
+    in_bursts = {
+        at for burst in bursts_in(moment.action for moment in run.moments) for at in burst.positions
+    }
     for place, (action, sent) in enumerate(_actions(run)):
         steps.append(_line(action, mailbox, is_in_burst=place in in_bursts))
         mailbox.record(action, sent)
-        manual |= {each.kind for each in sent if each.kind not in FIGURE_2_KINDS}
+        manual |= {message.kind for message in sent if message.kind not in FIGURE_2_KINDS}
     if isinstance(stall := run.violation, Stall):
         down = ["without", *map(str, sorted(stall.down))] if stall.down else []
         steps[stall.begins :] = [" ".join(["heal", *down])]
@@ -111,7 +113,9 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         lines.insert(0, f"# {finding[1:-1]}")
     if manual:
         lines.append(f"manual {' '.join(map(_word, sorted(manual)))}")
-    events = (as_custom(it.action.event) for it in run.moments if isinstance(it.action, Occur))
+    events = (
+        as_custom(moment.action.event) for moment in run.moments if isinstance(moment.action, Occur)
+    )
     about = {event.name: printable_json(event.description)[1:-1] for event in events if event}
     lines += (f"# {name}: {description}" for name, description in about.items())
     counted = ((line, len([*equal])) for line, equal in groupby(_with_bursts(steps)))
@@ -208,7 +212,7 @@ def _describing(
         return oldest  # the same line then serves for all messages that arrive in order
     while (found := mailbox.selected(step)) != [message]:
         other = fields_of(found[0])
-        name = next((each for each in fields if fields[each] != other.get(each)), None)
+        name = next((name for name in fields if fields[name] != other.get(name)), None)
         if name is None:  # they differ only in their payloads or entries
             every = mailbox.selected(replace(step, position=None))
             return replace(step, position=every.index(message))

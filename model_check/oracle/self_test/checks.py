@@ -129,8 +129,8 @@ class SelfTest:
     @property
     def kinds(self) -> dict[str, bool]:
         """The kinds of the messages sent, and whether the rules can read each."""
-        messages = (each for step in self.steps for each in step.result.messages)
-        return {each.kind: understood(each) is not None for each in messages}
+        messages = (message for step in self.steps for message in step.result.messages)
+        return {message.kind: understood(message) is not None for message in messages}
 
 
 def self_test(
@@ -171,8 +171,9 @@ def self_test(
 
 
 def with_five_servers(result: SelfTest) -> SelfTest:
-    """Return a passed ``result`` with that of five servers, or the latter if the adapter fails
-    there. With more peers, more sets have an order. An adapter need not support five."""
+    """Repeat a passed self-test with five servers, and return ``result`` with the outcome; or the
+    new result, if the adapter fails. More peers expose more unordered sets. An adapter need not
+    support five servers."""
     if result.verdict != "passed":
         return result
     five = self_test(replace(result.adapter, servers=5), is_brief=True)
@@ -254,7 +255,9 @@ def _shortfalls(result: SelfTest) -> Iterator[str]:
     states = [step.result.state for step in result.steps]
     if not result.kinds and result.adapter.servers > 1:
         yield "no server sent a message: election_timeout must start an election"
-    elif "role" not in result.hidden and not any(isinstance(each.role, Leader) for each in states):
+    elif "role" not in result.hidden and not any(
+        isinstance(state.role, Leader) for state in states
+    ):
         yield "no leader was elected, although all messages were delivered"
     elif "commit_index" not in result.hidden and not any(
         step.result.state.commit_index > step.before.commit_index for step in result.steps
@@ -275,18 +278,20 @@ def _shortfalls(result: SelfTest) -> Iterator[str]:
 
 def _invisible_changes(result: SelfTest) -> Iterator[str]:
     """The places in which configurations never appeared. The rules would count wrong quorums."""
-    steps = [each.result for each in result.steps]
-    sent = (understood(each) for step in steps for each in step.messages)
-    carried = [entry for each in sent if isinstance(each, AppendEntries) for entry in each.entries]
-    applied = [each.entry for step in steps for each in step.applied]
+    steps = [step.result for step in result.steps]
+    sent = (understood(message) for step in steps for message in step.messages)
+    carried = [
+        entry for message in sent if isinstance(message, AppendEntries) for entry in message.entries
+    ]
+    applied = [applied.entry for step in steps for applied in step.applied]
     if all(
-        last_members(each.before.log) == last_members(each.result.state.log)
-        for each in result.steps
+        last_members(step.before.log) == last_members(step.result.state.log)
+        for step in result.steps
     ):
         yield "the adapter provides change, but no log got an entry with other members"
         return
     for place, entries in (("an AppendEntries", carried), ("applied", applied)):
-        if entries and not any(each.members for each in entries):
+        if entries and not any(entry.members for entry in entries):
             yield f"the members changed, but no entry in {place} had members"
 
 
@@ -294,15 +299,15 @@ def _idle_events(result: SelfTest) -> Iterator[str]:
     """The compactions and reads that had no visible effect, so that their rules are not tested."""
     steps = result.steps
     if "compact" in result.events and all(
-        each.result.state.log.base == each.before.log.base for each in steps
+        step.result.state.log.base == step.before.log.base for step in steps
     ):
         yield "the adapter provides compact, but no server's snapshot_index rose"
     if "read" not in result.events:
         return
-    sent = (understood(each) for step in steps for each in step.result.messages)
-    if not any(each.result.answers for each in steps):
+    sent = (understood(message) for step in steps for message in step.result.messages)
+    if not any(step.result.answers for step in steps):
         yield "the adapter provides read, but no server answered one in read_ready"
-    elif not any(isinstance(each, AppendEntriesReply) and each.round for each in sent):
+    elif not any(isinstance(message, AppendEntriesReply) and message.round for message in sent):
         yield "reads were answered, but no AppendEntriesReply had a round to confirm them"
 
 
@@ -312,13 +317,13 @@ def _endless_fingerprints(
     """A warning if a repeated event changes the fingerprint each time, and neither a message nor
     anything that bounds limit."""
     for kind in (HeartbeatTimeout, Restart):
-        step = next((each for each in steps if isinstance(each.history[-1], kind)), None)
+        step = next((step for step in steps if isinstance(step.history[-1], kind)), None)
         if step is None:
             continue
         history = step.history + step.history[-1:] * REPETITIONS
         with suppress(StepFailed):  # a new step, so a matter of the Raft
             replies = cluster.perform(step.node, history, from_start=True)[-REPETITIONS:]
-            states = [ForeignStep(step_in(each, step.node, cluster).state) for each in replies]
+            states = [ForeignStep(step_in(reply, step.node, cluster).state) for reply in replies]
             if len(set(states)) < REPETITIONS or len(set(map(without_fingerprint, states))) > 1:
                 continue
             if _counts_tokens(cluster, step.node, history, replies):
@@ -342,4 +347,6 @@ def _counts_tokens(
             cluster.perform(node, [*events, ElectionTimeout()], from_start=True)[-1]
             for events in (history[:-1], history)
         )
-    return [it.payload for it in one.messages] != [it.payload for it in other.messages]
+    return [message.payload for message in one.messages] != [
+        message.payload for message in other.messages
+    ]

@@ -87,11 +87,11 @@ class RunRecorder:
                 if name == "read":  # a follower's read has messages of its own
                     yield from self._cause(node % len(self._states) + 1, name)
                     yield from self._settle()
-            for each in self._states:
-                yield from self._cause(each, "contact_lost")
-                yield from self._cause(each, "restart")
+            for server in self._states:
+                yield from self._cause(server, "contact_lost")
+                yield from self._cause(server, "restart")
                 if "lease_reads" in self._cluster.init.features:  # it restarts in contact
-                    yield from self._cause(each, "contact_lost")
+                    yield from self._cause(server, "contact_lost")
 
     def lagging(self) -> Iterator[RecordedStep]:
         """The last server is down while the first commits and compacts; then it catches up."""
@@ -120,8 +120,8 @@ class RunRecorder:
                     yield self._take(1, request)
                     yield from self._in_turn(*["heartbeat_timeout"] * 2)
             yield from self._in_turn("compact")
-        for each in self._states:
-            yield from self._cause(each, "restart")
+        for server in self._states:
+            yield from self._cause(server, "restart")
 
     def _in_turn(self, *names: str) -> Iterator[RecordedStep]:
         """Events at the first server, each followed by all messages."""
@@ -130,20 +130,20 @@ class RunRecorder:
             yield from self._settle()
 
     def _retry(self, node: NodeId) -> Iterator[RecordedStep]:
-        """Request timeouts, until ``node`` leads and has committed its log. A server may send only
-        on that timer, and try one peer at a time."""
-        for each in [*self._states] * len(self._states):
+        """Yield the steps of request timeouts, until ``node`` leads and has committed its log. A
+        server may send only on that timer, and try one peer at a time."""
+        for server in [*self._states] * len(self._states):
             state = self._states[node]
             is_done = isinstance(state.role, Leader) and state.commit_index == state.log.last_index
             if is_done or not self._provided("request_timeout"):
                 return
-            yield from self._cause(each, "request_timeout")
+            yield from self._cause(server, "request_timeout")
             yield from self._settle()
 
     def _settle(self, without: NodeId | None = None) -> Iterator[RecordedStep]:
         for _ in range(MOST_DELIVERIES):
-            pending = [each for each in self._pending() if each[0] != without]
-            yield from (self._take(*each) for each in pending[:1])
+            pending = [work for work in self._pending() if work[0] != without]
+            yield from (self._take(*work) for work in pending[:1])
 
     def random(self, seed: int) -> Iterator[RecordedStep]:
         """A random walk, which reaches the same states in other ways."""
@@ -161,7 +161,7 @@ class RunRecorder:
             yield from self._cause(node, choices.choice((*names, *more)))
 
     def _provided(self, *names: str) -> list[str]:
-        return [each for each in names if each in self._cluster.init.provided]
+        return [name for name in names if name in self._cluster.init.provided]
 
     def _pending(self) -> list[tuple[NodeId, ForeignEvent]]:
         """Each server's next write, apply turn and due event; then each link's oldest message."""
@@ -182,7 +182,8 @@ class RunRecorder:
         ]
 
     def custom(self) -> Iterator[RecordedStep]:
-        """Each custom event at the first server that allows it, once a command is committed."""
+        """Yield the steps of a run that commits a command, and then causes each custom event at the
+        first server that allows it."""
         yield from self._in_turn("election_timeout", "propose")
         for kind in self._cluster.init.events:
             for node, state in self._states.items():
@@ -220,7 +221,9 @@ class RunRecorder:
             self._in_flight.remove(event.message)
         if isinstance(event, Restart):
             self._in_flight = [
-                each for each in self._in_flight if node not in (each.source, each.destination)
+                message
+                for message in self._in_flight
+                if node not in (message.source, message.destination)
             ]
         (reply,) = self._cluster.perform(node, [event], from_start=False)
         result = step_in(reply, node, self._cluster)

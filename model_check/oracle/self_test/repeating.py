@@ -1,7 +1,8 @@
-"""Repeats the recorded steps of the self-test, and compares the replies.
+"""Tests an adapter by repeating recorded steps in several ways, and comparing the replies.
 
-Each check changes one thing more than the check before it: the process, then a reset, then the
-other servers, then the way to a state. So the first that fails names the cause.
+Each check changes one thing more than the check before it: a new process, then a reset, then each
+server alone, then another history with the same *fingerprint*, the adapter's digest of a state. So
+the first check that fails names the cause.
 """
 
 from __future__ import annotations
@@ -52,13 +53,13 @@ class StepRepeater:
     ) -> None:
         self._adapter, self._cluster, self._check_time = adapter, cluster, check_time
         self._events: list[tuple[NodeId, ForeignEvent]] = []
-        """Those of the last run that was repeated, as far as it has come."""
+        """The events of the last run that was repeated, as far as it has come."""
         self._initial = dict(enumerate(map(ForeignStep, initial), start=1))
         self._unstable: AdapterFailed | None = None
         """The first difference of fingerprints alone, which only the last check reports."""
 
     def checks(self, runs: Sequence[Sequence[RecordedStep]]) -> Iterator[AdapterCheck]:
-        """The checks as they are passed."""
+        """Run the checks on the recorded ``runs``, and yield the name of each that passes."""
         try:
             yield from self._checks(self._adapter, runs)
         except StepFailed as failed:
@@ -112,6 +113,8 @@ class StepRepeater:
             self._compare(step.result, now, fault, step.when, reply)
 
     def _repeat_at_once(self, last_steps: Iterable[RecordedStep]) -> None:
+        """Check that the request ``repeat`` with a server's whole history leads to its recorded
+        state."""
         for step in last_steps:
             self._events = [(step.node, event) for event in step.history]
             reply = self._cluster.catch_up([step.node], {step.node: step.history})[step.node]
@@ -140,9 +143,10 @@ class StepRepeater:
         if self._unstable is not None:
             raise self._unstable
         shortest: dict[tuple[NodeId, str], tuple[tuple[ForeignEvent, ...], ObservedState]] = {
-            (node, each.state.fingerprint): ((), each.state) for node, each in self._initial.items()
+            (node, start.state.fingerprint): ((), start.state)
+            for node, start in self._initial.items()
         }
-        for step in sorted(steps, key=lambda each: len(each.history)):
+        for step in sorted(steps, key=lambda step: len(step.history)):
             state = step.result.state
             _, other = shortest.setdefault((step.node, state.fingerprint), (step.history, state))
             if other != state:

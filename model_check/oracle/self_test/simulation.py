@@ -1,5 +1,8 @@
-"""Tries the request ``simulate`` for ``raft-ref adapter test``. Each search that uses the request
-begins with the same trial, so the self-test of ``conform`` leaves it out."""
+"""Tests the request ``simulate``, with which an adapter takes random runs by itself.
+
+Only ``raft-ref adapter test`` does this. In ``conform``, each search that uses the request begins
+with the same trial.
+"""
 
 from __future__ import annotations
 
@@ -31,6 +34,8 @@ WARM_UP_SECONDS = 3
 
 
 class _TimedSimulation(SimulationSearch):
+    """A simulation that can also measure the adapter's speed."""
+
     def low_speed(self) -> float | None:
         """Return the most steps a second in some short requests, if all were far slower than
         declared. Return None if a server hangs or exits, since that distorts the time."""

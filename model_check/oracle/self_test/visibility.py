@@ -80,7 +80,7 @@ def visibility_after(tested: SelfTest) -> Visibility | None:
 def _unsent_kinds(bug: str, sent: frozenset[str]) -> list[str]:
     """The kinds that were not ``sent``, but that the run of ``bug`` delivers or its rule reads."""
     run, rule = recorded_runs().get(bug, ()), MUTANTS[bug].breaks
-    needed = {kind_name(type(each.message)) for each in run if isinstance(each, Deliver)}
+    needed = {kind_name(type(action.message)) for action in run if isinstance(action, Deliver)}
     if rule and sent.isdisjoint(read := kinds_read_by(rule)):
         needed.update(read[:1])
     return sorted(needed - sent)
@@ -106,19 +106,20 @@ def _is_visible(bug: str, lacking: frozenset[str]) -> bool:
         )
     unsupported = tuple(kind for name, kind in EVENT_TYPES.items() if name in lacking)
     is_possible = [
-        not (isinstance(each, Occur) and isinstance(each.event, unsupported))
-        for each in recorded_runs()[bug]
+        not (isinstance(action, Occur) and isinstance(action.event, unsupported))
+        for action in recorded_runs()[bug]
     ]
     rule = RULES_BY_ID.get(MUTANTS[bug].breaks or "")
     if rule is not None and all(is_possible) and lacking.isdisjoint(rule.observes):
         return True  # the run breaks that rule, and taking all runs costs a second
     run, breaches = _checked_run(bug)
     if any(
-        all(is_possible[: each.action]) and not each.rule.observes & lacking for each in breaches
+        all(is_possible[: breach.action]) and not breach.rule.observes & lacking
+        for breach in breaches
     ):
         return True
     judged, _ = judgeable(ALL_PROPERTIES, lacking | {"last_applied"})
-    names = {each.name for each in judged} - JUDGED_AS_RULES
+    names = {prop.name for prop in judged} - JUDGED_AS_RULES
     return all(is_possible) and run.violation is not None and run.violation.property in names
 
 

@@ -2,8 +2,8 @@
 
 A run is a sequence of randomly drawn *scripts*. Most have one action, such as a command to the
 leader. The longer scripts set up states that single actions seldom reach, such as a follower that
-needs a snapshot. Each is about one *chosen* server. As in swarm testing, each run has its own *mix*
-of weights, many of which are zero.
+needs a snapshot. Each script is about one *chosen* server. As in swarm testing, each run has its
+own *mix* of weights, many of which are zero.
 """
 
 from __future__ import annotations
@@ -43,7 +43,9 @@ _SNAPSHOT = _COMMIT + _settled("compact") + _REJOIN
 _ANNOUNCE = _settled("heartbeat_timeout", "any_leader")
 _CHANGE = _at_once("choose", "other") + _settled("change") + _ANNOUNCE
 _CAUGHT_UP = _FOLLOWER + _ISOLATE + _SNAPSHOT + _ANNOUNCE
+"""A cut-off follower misses a commit and a compaction, and then catches up."""
 _WHILE_WRITING = _at_once("pause_disk") + _settled("custom", "chosen") + _at_once("rarest") * 2
+"""A server gets a custom event and two rare steps while its disk is paused."""
 _DIVERGED = (
     *_LEADER,
     *_ISOLATE,
@@ -53,6 +55,7 @@ _DIVERGED = (
     *_settled("restart"),
     *_at_once("connect"),
 )
+"""A cut-off leader appends two entries and is replaced. Both leaders restart, and meet again."""
 _CRASH_TWICE = (
     *_settled("isolate", "chosen"),
     *_settled("restart", "chosen"),
@@ -178,9 +181,11 @@ _THEMES: Sequence[set[str]] = (
 )
 """The groups of actions on which a run may concentrate, since most bugs need several of a kind."""
 THEME_FACTOR = 6
+"""The factor on the weight of each script that has an action of the run's theme."""
 FRESH_MOVES, EXTENDING_MOVES = 45, 30
 """The number of moves for each server in a new run, and in the extension of a run."""
 EXTENDING_SHARE = 0.5
+"""The share of the runs that continue an earlier run from a rare step."""
 _WORKLOADS: Mapping[HealingWorkload | None, float] = {
     None: 7,
     "none": 4,

@@ -1,4 +1,8 @@
-"""Repeats a run that an adapter has simulated, and verifies that it is legal and repeats."""
+"""Replays a random run that an adapter has taken by itself, so that all rules can check it.
+
+Each *move* (an event, a delivery or a loss) must be legal, and have the result that the adapter has
+reported for it.
+"""
 
 from __future__ import annotations
 
@@ -102,6 +106,7 @@ def _describe(number: int, part: SimulatedMove) -> str:
 def _move(
     part: SimulatedMove, run: Run[ForeignMessage], sent: list[SentMessage[ForeignMessage]]
 ) -> RunMove[ForeignMessage]:
+    """Return the move that ``part`` encodes. It names a message by its position in ``sent``."""
     if part.node not in run.nodes:
         raise AdapterProtocolError("there is no such server")
     if (part.event, part.deliver, part.lose).count(None) != 2:

@@ -1,7 +1,8 @@
 """Sends the request ``simulate``, and recovers the run in which a server hangs or exits.
 
-A process that has ended returns nothing. But its runs follow from its requests alone. So a new
-process gets the same requests, and *traces* the last: it prints each move before it takes it.
+On that request, an adapter takes random runs by itself, and returns the unusual runs. A process
+that has ended returns nothing. But its runs follow from its requests alone. So a new process gets
+the same requests, and *traces* the last: it prints each move before it takes it.
 """
 
 from __future__ import annotations
@@ -23,7 +24,8 @@ from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.guided.process import SharedProcess
 
 TRACED = inf
-"""The surprise of a run that was read from a trace. JSON has no such number, so no reply has it."""
+"""The *surprise*, or priority for a replay, of a run that was read from a trace. JSON has no such
+number, so no reply has it."""
 MOST_REMEMBERED = 2_000
 """The number of requests after which the adapter forgets their steps. It bounds the memory of both
 processes, and the work that is repeated after a hang or an exit."""
@@ -32,13 +34,14 @@ MOST_EXTRA_LINES = 1_000_000
 
 
 class SimulationRequests:
-    """The requests of one search. All their servers must share one process."""
+    """Sends the ``simulate`` requests of one search. All their servers must share one process."""
 
     def __init__(self) -> None:
         self._history: list[bytes] = []
-        """The requests whose kinds of steps the process has counted: compressed, with settings."""
+        """The compressed requests, with their settings, since the process last forgot its counts of
+        steps. Later runs depend on these counts."""
         self._counting: Cluster | None = None
-        """That process."""
+        """The process that has got the requests in `_history`."""
         self._traces = False
         self._moves: list[bytes] = []
         """The traced moves of the present run."""
@@ -77,7 +80,8 @@ class SimulationRequests:
         return reply
 
     def _repeat_history(self, process: SharedProcess, *, traces: bool = False) -> None:
-        """Give a new process the counts of the one that has ended."""
+        """Send the earlier requests to a new process, so that it has the counts of steps that the
+        ended process had."""
         try:
             for earlier in map(zlib.decompress, self._history):
                 settings, request = json.decode(
@@ -107,6 +111,7 @@ class SimulationRequests:
             self._moves.append(line)
 
     def _last_run(self, unanswered: Unanswered, process: SharedProcess) -> SimulateOk:
+        """Return a reply with the traced run in which the process has hung or exited."""
         if not self._moves:
             raise _failed(unanswered, "before the first move of a simulated run")
         has_hung = unanswered.how.startswith(NO_ANSWER)

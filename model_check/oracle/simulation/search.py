@@ -1,8 +1,10 @@
 """A search that lets the adapter simulate runs, and checks the most surprising of them in full.
 
-The adapter gives each returned run a *surprise*: roughly, how many steps in the same context had
-shown nothing new before. A crash, a broken promise or a stall is *suspect*: it is replayed at once.
-Other runs wait, since more surprising runs may follow, and the steps for replays are limited.
+The adapter gives each returned run a *surprise*: roughly, how many similar steps had shown nothing
+new before one of its steps did. For example, the first commit without a stored quorum, after
+thousands with one, has a high surprise. A crash, a broken promise or a stall is *suspect*: it is
+replayed at once. Other runs wait, since more surprising runs may follow, and the steps for replays
+are limited.
 """
 
 from __future__ import annotations
@@ -29,11 +31,11 @@ from model_check.raft.check import Setup
 REQUEST_STEPS = 4_000
 """The most steps of one request, all of whose runs have the same settings."""
 MIXES = 12
-"""The number of mixes in one request, which its runs take in turn."""
+"""The number of *mixes*, or sets of random rates, in one request. Its runs take them in turn."""
 SUSPECT = 1e9
 """The surprise above which a run is suspect."""
 VERY_SURPRISING = 1e4
-"""The surprise above which a run does not wait."""
+"""The surprise above which a run is replayed without waiting for better runs."""
 WEIGHTS = {
     **dict.fromkeys(("effect", "answer", "log"), 1.0),
     **dict.fromkeys(("term", "durability"), 5.0),
@@ -41,8 +43,9 @@ WEIGHTS = {
     **dict.fromkeys(("election", "commit", "transfer", "receiver"), 300.0),
     **dict.fromkeys(("read", "truncation", "restart", "restore"), 3000.0),
 }
-"""The factor on the surprise in each family of contexts. The first families have thousands of
-kinds, and keep finding more in a correct Raft. The last have so few that all can be replayed."""
+"""The factor on the surprise for each aspect by which the adapter classifies steps. The first
+aspects have thousands of classes, and keep showing more in a correct Raft. The last have so few
+that all can be replayed."""
 MIN_SURPRISE = 100.0
 """The surprise below which no run is returned. Guided runs check the common kinds of steps."""
 TRIAL_STEPS = 100
@@ -59,26 +62,33 @@ def can_simulate(init: InitOk, space: Setup) -> bool:
 
 
 def _share(surprise: float, progress: float) -> float:
-    """Return the share of the planned steps up to which a run with this ``surprise`` is replayed,
-    when this share of the simulation is done. Frequent old bugs must leave steps for a new bug."""
+    """Return the budget for replaying a run with this ``surprise``, as a multiple of the planned
+    steps. ``progress`` is the share of the simulation that is done.
+
+    For example, halfway through, an ordinary run is replayed only if less than a quarter of the
+    steps is spent. Frequent old bugs must leave steps for a new bug.
+    """
     if surprise > SUSPECT:
         return inf if surprise == TRACED else 5
     return 2 if surprise > VERY_SURPRISING else progress**2
 
 
 class _WaitingRun(NamedTuple):
+    """A simulated run that waits for its replay, with servers that have its settings."""
+
     returned: ReturnedRun
     servers: AdapterServers
 
     @property
     def priority(self) -> float:
-        """Its surprise. But a repeated stall does not wait: the adapter only guesses at stalls, so
-        the first run with its symptom may have recovered."""
+        """The run's surprise, raised for a suspected stall so that it does not wait. The adapter
+        only guesses at stalls, so an earlier run with the same symptom may have recovered."""
         return max(self.returned.surprise, 2 * VERY_SURPRISING if self.returned.heal else 0)
 
 
 class SimulationSearch(ContinuingSearch[ForeignMessage]):
-    """Has ``servers`` simulate this many steps. The base class collects the violations."""
+    """A search in which the adapter takes ``simulated`` steps by itself. The base class collects
+    the violations."""
 
     _servers: AdapterServers
 
@@ -92,7 +102,7 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
             1, min(REQUEST_STEPS, simulated, servers.reader.init.simulation_speed)
         )
         self._waiting: list[_WaitingRun] = []
-        """The most surprising run is last."""
+        """The runs that wait for a replay, the most surprising last."""
 
     @property
     def unreplayed_suspects(self) -> int:
@@ -151,6 +161,8 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         del waiting[:-MOST_WAITING]
 
     def _replay(self, returned: ReturnedRun, servers: AdapterServers) -> Run[ForeignMessage]:
+        """Return a simulated run, taken again with all checks. A suspected stall gets a fault-free
+        phase."""
         run, coverage = self._begin(servers).resume(), self.coverage
         for move in replayed_moves(returned, run):
             self._before_each()

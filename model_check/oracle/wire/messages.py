@@ -1,4 +1,5 @@
-"""Messages as JSON. The rules can read those whose kind is one of the core, or of pulling."""
+"""Messages as JSON. The rules can read the core's kinds, and the fetches and answers of a Raft that
+pulls."""
 
 from __future__ import annotations
 
@@ -60,14 +61,18 @@ FORMAT = Format(
 
 
 FIGURE_2_KINDS = frozenset(map(kind_name, members_of(BasicMessage)))
-MESSAGE_TYPES: Mapping[str, type[Message]] = {kind_name(each): each for each in members_of(Message)}
+MESSAGE_TYPES: Mapping[str, type[Message]] = {
+    kind_name(message_type): message_type for message_type in members_of(Message)
+}
 """The messages of the core, by kind."""
 MESSAGE_FIELDS: Mapping[str, type[Struct]] = {
     kind: FORMAT.message_fields(message_type) for kind, message_type in MESSAGE_TYPES.items()
 }
 """The fields of these messages, by kind. Only a rejection may have a hint, and only if the
 implementation sends hints."""
-PULL_KINDS: Mapping[str, type[Message]] = {f"raft.{each.__name__}": each for each in PULL_TYPES}
+PULL_KINDS: Mapping[str, type[Message]] = {
+    f"raft.{message_type.__name__}": message_type for message_type in PULL_TYPES
+}
 ADAPTER_TYPES: Mapping[str, type[Message]] = {**MESSAGE_TYPES, **PULL_KINDS}
 """The messages of an adapter that the rules can read, by kind. Traces have those of the core."""
 
@@ -87,9 +92,10 @@ def _with_name(fields: type[Struct]) -> type[Struct]:
 
 ADAPTER_FIELDS: Mapping[str, type[Struct]] = {
     kind: _with_name(
-        MESSAGE_FIELDS.get(kind) or FORMAT.message_fields(it, IMPLIED_FIELDS.get(it, ()))
+        MESSAGE_FIELDS.get(kind)
+        or FORMAT.message_fields(message_type, IMPLIED_FIELDS.get(message_type, ()))
     )
-    for kind, it in ADAPTER_TYPES.items()
+    for kind, message_type in ADAPTER_TYPES.items()
 }
 
 

@@ -54,7 +54,7 @@ class Format:
 
     def union(self, members: tuple[type, ...]) -> Any:
         """The type of the objects that represent values of a sum type."""
-        return Union[tuple(self._part(each, self.member) for each in members)]  # noqa: UP007 - they are known only here
+        return Union[tuple(self._part(member, self.member) for member in members)]  # noqa: UP007 - they are known only here
 
     def message_fields(self, kind: type, without: tuple[str, ...] = ()) -> type[Struct]:
         """The type of an object with the fields of a message, without its source and
@@ -63,9 +63,9 @@ class Format:
         return self._defined(
             f"{kind.__name__}Fields",
             [
-                each
-                for each in fields_of(kind)
-                if each.name not in ("source", "destination", *without)
+                field
+                for field in fields_of(kind)
+                if field.name not in ("source", "destination", *without)
             ],
             self.record,
             f"The fields of {article} ``{kind.__name__}``.",
@@ -111,7 +111,7 @@ class Format:
     ) -> type[Struct]:
         return msgspec.defstruct(
             name,
-            [self._field(each) for each in declared],
+            [self._field(field) for field in declared],
             bases=(base,),
             namespace={"__doc__": doc},
             module=__name__,
@@ -144,7 +144,7 @@ _Conversion: TypeAlias = Callable[[Any], object] | None
 @cache
 def _conversions(value_type: type) -> tuple[tuple[str, str, _Conversion], ...]:
     declared = fields_of(value_type)
-    return tuple((each.name, each.json_name, _conversion(each.shape)) for each in declared)
+    return tuple((field.name, field.json_name, _conversion(field.shape)) for field in declared)
 
 
 def _conversion(shape: Shape) -> _Conversion:

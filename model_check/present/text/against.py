@@ -1,4 +1,7 @@
-"""Adds to a verdict how it compares with the *base* of ``--against``: the build before a change."""
+"""Adds to a verdict how it compares with the *base* of ``--against``: the build before a change.
+
+A violation that the base shows too is *old*.
+"""
 
 from __future__ import annotations
 

@@ -141,7 +141,9 @@ def _caveats(text: VerdictText) -> Iterator[Caveat]:
         name: describe_undecidable(lacking, text.hidden) for name, lacking in text.unjudged.items()
     }
     yield from unjudged_rows(reasons)
-    unread = {name for name, it in text.unjudged.items() if unknown_kinds(it, text.hidden)}
+    unread = {
+        name for name, lacking in text.unjudged.items() if unknown_kinds(lacking, text.hidden)
+    }
     if unread == {"TERM-ADOPT"}:
         yield (
             "hint",

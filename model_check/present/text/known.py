@@ -1,4 +1,4 @@
-"""Marks the causes in an answer that are named bugs of a library's releases."""
+"""Marks each *cause* in the output, a group of findings, that is a known bug of the library."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from model_check.present.text.answer import AnswerCause, Caveat
 
 
 def marked(cause: AnswerCause, matches: Sequence[KnownMatch]) -> AnswerCause:
-    """Return ``cause`` with its names at the start of each wording."""
+    """Return ``cause`` with the names of its known bugs at the start of each wording."""
     if not matches:
         return cause
     mark = f"({known_text(matches)})"
@@ -24,7 +24,8 @@ def marked(cause: AnswerCause, matches: Sequence[KnownMatch]) -> AnswerCause:
 
 
 def known_caveat(causes: Iterable[Sequence[KnownMatch]]) -> Caveat:
-    """Return the row that counts the known among several ``causes``, since not all may be shown."""
+    """Return the row that says how many of the ``causes`` are known bugs, since the output may not
+    show them all."""
     are_known = [bool(cause) and all(match.is_confirmed for match in cause) for cause in causes]
     if len(are_known) < 2 or not any(are_known):
         return "known", ""

@@ -9,7 +9,7 @@ from model_check.present.text.answer import AnswerRow
 from raft_ref.entry.github import annotation
 
 BRIEF_FRAMES = 4
-"""The frames of a stack in the default answer."""
+"""The maximum number of stack frames in the default output."""
 
 
 def location_rows(location: CauseLocation | None, *, is_brief: bool = False) -> list[AnswerRow]:
@@ -32,7 +32,7 @@ def location_annotations(location: CauseLocation, summary: str) -> Iterator[str]
     """Yield a warning at the line of a crash, and at each suspicious line.
 
     GitHub shows only ten warnings of a step. So if some of the functions were changed, the others
-    are left out, as are all but the first for the causes after the worst.
+    are left out. Each cause but the worst gets only its first function.
     """
     suspects = [place for place in location.functions if place.changed] or location.functions
     remarks = [(place, "fails here") for place in location.stack[:1]]

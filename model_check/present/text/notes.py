@@ -50,7 +50,7 @@ class HarmfulDeviationNote(Note):
 def notes_on_unsent(rules: Iterable[str], *named: Container[str]) -> Iterator[Note]:
     """Yield a warning on the ``rules`` that saw no message of their kind, without those that other
     warnings have ``named``."""
-    if names := [rule for rule in rules if not any(rule in each for each in named)]:
+    if names := [rule for rule in rules if not any(rule in warned for warned in named)]:
         text = f"nothing could have broken {', '.join(names)}: no message of their kind was sent"
         yield UntestedNote(text, "warning", names=names)
 

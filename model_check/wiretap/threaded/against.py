@@ -8,9 +8,12 @@ The test is sequential, by betting. Its hypothesis is that the changed build sho
 `MARGIN` times as often as the base; or just as often, while the base has never shown it. Each pair
 multiplies the *evidence* by a factor whose mean is then at most 1. By Ville's inequality, the
 evidence reaches `SIGNIFICANT` with a probability of at most its inverse, whenever the test stops.
+For example, if only the changed build shows the kind, each such pair multiplies the evidence by
+1.9, so 11 are enough.
 
-A kind is new if it gets that far. It is also new if it is no known bug, and the base shows it in no
-run at all, which is the standard for a stepped library, too. Its text then says what was tried.
+A kind is new if its evidence reaches `SIGNIFICANT`. It is also new if it is no known bug, and the
+base shows it in no run at all, as for a library that is driven step by step. Its text then says
+what was tried.
 """
 
 from __future__ import annotations
@@ -34,11 +37,13 @@ SIGNIFICANT, FUTILE = 1000, 0.05
 STAKE = 0.9
 """The share of the evidence that is lost if only the base shows the kind in a pair."""
 SAMPLED = 5
-"""The interval between the plan's seeds that the base takes, to count its own findings."""
+"""The sampling interval: the base runs one in this many of the plan's seeds, to estimate its own
+rate of each finding."""
 OWN_SEEDS = 3
 """The number of a kind's runs whose seeds the base takes, if that sample lacks the kind."""
 MOST_PAIRS, PAIRS_PER_HIT, PAIRS_AT_ONCE = 300, 16, 2
-"""The pairs of one test: at most, after each that shows the kind, and made in parallel."""
+"""The maximum number of pairs in one test, the further pairs for each unit of `PairedTest.lead`,
+and the pairs that run in parallel."""
 
 MakeRuns: TypeAlias = Callable[[Sequence[tuple[Path, int]]], Iterable[frozenset[Signature]]]
 """Makes a run for each harness and seed, and returns the signatures of each run's findings."""
@@ -53,7 +58,8 @@ class ThreadedBase(NamedTuple):
 
 
 class _Kind(NamedTuple):
-    """A rule with its key, and whether the run had met a rare condition that known races need."""
+    """A kind of finding: the broken part of a rule, and whether the run had met a rare condition
+    that the library's known races need."""
 
     violation: Signature
     follows_race: bool
@@ -84,6 +90,8 @@ class PairedTest:
 
 @dataclass
 class _KindRecord:
+    """The seeds on which the changed build has shown one kind of finding, and the verdict on it."""
+
     seeds: list[int] = field(default_factory=list)
     is_known: bool = True
     """Whether all its findings fit known bugs."""
@@ -154,6 +162,8 @@ class FrequencyComparison:
                 self._judge(kind, record, sample)
 
     def _judge(self, kind: _Kind, record: _KindRecord, sample: Sequence[int]) -> None:
+        """Decide whether ``kind`` is new, and note that in ``record``. It is tested if the base has
+        never shown it, or shows it far less often on the seeds in ``sample``."""
         record.why_new, record.is_absent = "", False
         for seed in record.seeds[:OWN_SEEDS]:
             if not self._in_base(kind, self._of_base):
@@ -208,7 +218,8 @@ class FrequencyComparison:
         return _Kind(kind_of(found), bool(found.needs & self._unusual))
 
     def _has(self, kind: _Kind, findings: Iterable[Signature]) -> bool:
-        """Whether a run shows ``kind``. A violation after a race explains none without a race."""
+        """Whether a run shows ``kind``. A violation without a known race also counts for the kind
+        with a race, but not the reverse."""
         return any(self._kind_of(found) in (kind, (kind.violation, False)) for found in findings)
 
     def _in_base(self, kind: _Kind, seeds: Iterable[int]) -> int:

@@ -47,12 +47,12 @@ class FoundCause:
     also: frozenset[str] = frozenset()
     """The rules that the group's other findings violate without a further unusual condition."""
     common_settings: frozenset[str] = frozenset()
-    """The options of the settings that none of its runs has at the default."""
+    """The option names of the settings that differ from the default in all runs of the group."""
     exceeded: Signature | None = None
     """The baseline entry that matches these findings, but allows them in fewer runs."""
     known: tuple[KnownMatch, ...] = ()
     why_new: str = ""
-    """The evidence that the base of ``--against`` lacks it."""
+    """The evidence that the base of ``--against`` lacks this cause, or shows it far less often."""
 
     @property
     def runs(self) -> int:

@@ -1,7 +1,7 @@
 """Finds a run with fewer non-default settings for a finding in a library with threads.
 
 Almost any other setting gives a seed another run, so a run cannot be shortened step by step.
-Instead, its kinds of faults are repeated under fresh schedules, with some settings at their
+Instead, its kinds of faults are repeated with fresh random timing, with some settings at their
 defaults. A run that shows the same finding with the same harm becomes the example. So the settings
 that are printed always suffice, but a rare finding may keep some that it does not need.
 """
@@ -20,7 +20,7 @@ from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.runs import HarnessRun, RefusedSettings, varied
 
 _TRIES = 16
-"""The number of runs without a setting that must lack the finding, for the setting to be kept."""
+"""The number of failed attempts to drop a setting, after which it is kept."""
 
 MakeRun: TypeAlias = Callable[[int, Mapping[str, str]], HarnessRun]
 """Makes the run of a seed with some options, in files of its own."""
@@ -29,7 +29,8 @@ MakeRun: TypeAlias = Callable[[int, Mapping[str, str]], HarnessRun]
 def simpler_examples(
     cause: FoundCause, pinned: Mapping[str, str], make_run: MakeRun, most_runs: int
 ) -> Iterator[FoundCause]:
-    """Yield ``cause`` with ever fewer non-default settings. The ``pinned`` options stay."""
+    """Yield ``cause``, a group of findings, with example runs that have ever fewer non-default
+    settings. The ``pinned`` options stay."""
     misses, variations = Counter[frozenset[str]](), count(1)
     random = Random(cause.run.seed)  # noqa: S311 - no secret
     for attempt in range(0 if "settings" in pinned else most_runs):
@@ -59,7 +60,8 @@ def simpler_examples(
 
 
 def _shown_by(run: HarnessRun, cause: FoundCause) -> FoundCause | None:
-    """Return ``cause`` with ``run`` as its example, if that shows it as well."""
+    """Return ``cause`` with ``run`` as its example, if the run has the same finding with no less
+    harm."""
     wanted = cause.finding.signature
     for finding in run.findings:
         other, found = replace(cause, run=run, finding=finding), finding.signature

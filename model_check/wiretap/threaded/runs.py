@@ -83,7 +83,7 @@ class HarnessRun:
     unusual: frozenset[str]
     """All unusual conditions of the library; see `model_check.findings.races`."""
     options: Mapping[str, str] = field(default_factory=dict)
-    """The options with which its seed repeats it."""
+    """The options that are needed, besides the seed, to repeat the run."""
     settings: Sequence[SettingValue] = ()
 
     @property

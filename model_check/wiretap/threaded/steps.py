@@ -46,12 +46,15 @@ _CHECKER = RuleChecker(
     ignored=frozenset({"VOTE-SELF", "SNAPSHOT-APPLIED"}),
 )
 _REQUIRING_ANSWERS = "REJOIN", "VOTE-STRANGER"
+"""The rules that a step breaks by sending no reply."""
 _NO_MEMBERS = Members(frozenset())
 _DECODERS = {kind.__name__: msgspec.json.Decoder(kind) for kind in get_args(Message)}
 _SHOWN_STEPS = 6
 
 
 class _NotedState(NamedTuple):
+    """A server's state without its log, as the harness writes it."""
+
     term: int
     vote: int
     """Negative for none."""
@@ -61,6 +64,8 @@ class _NotedState(NamedTuple):
 
 
 class _NotedLog(NamedTuple):
+    """A server's log, written as the difference from its last step."""
+
     snapshot_index: int
     snapshot_term: int
     snapshot_members: Members | None
@@ -97,7 +102,7 @@ class BrokenStep(NamedTuple):
 
 
 class _ObservedLife:
-    """One server, from a start to its next crash."""
+    """Checks the steps of one server, from a start to its next crash."""
 
     def __init__(self, start: _NotedServerStep) -> None:
         self._skips_pre_vote = start.skips_pre_vote
@@ -186,7 +191,11 @@ def _describe(step: ObservedStep) -> str:
     if isinstance(step.event, Receive):
         message = step.event.message
         parts.insert(0, f"gets {describe_message(message)} from server {message.source}")
-    parts += (f"sends {describe_message(it.message)}" for it in step.outputs if type(it) is Send)
+    parts += (
+        f"sends {describe_message(output.message)}"
+        for output in step.outputs
+        if type(output) is Send
+    )
     unchanged = (
         "reports its members"
         if type(step.after.state) is ReportedState
@@ -196,6 +205,7 @@ def _describe(step: ObservedStep) -> str:
 
 
 def _facts(state: NodeState) -> tuple[str, ...]:
+    """Return phrases that describe ``state``. A step is described by the phrases that change."""
     log, vote = state.log, state.voted_for
     return (
         f"is {role_name(state.role).replace('_', '-')} in term {state.current_term}",
