@@ -29,7 +29,7 @@ from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.foreign import ForeignSubject
-from model_check.ladder.subject import RungFinding
+from model_check.ladder.results import RungFinding
 from model_check.ladder.verdict import PlanResult
 from model_check.libraries.catalogue import LibraryChoice, LibraryError, choice_of
 from model_check.libraries.known_bugs import (

@@ -37,8 +37,9 @@ from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.measure import CellKey, measure_cell, measure_matrix
 from model_check.ladder.plan import ladder
 from model_check.ladder.plan_table import rungs_table
+from model_check.ladder.results import CounterexampleT
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
-from model_check.ladder.subject import CounterexampleT, Subject
+from model_check.ladder.subject import Subject
 from model_check.ladder.text import (
     CORE_VERDICTS,
     describe_last_rung,

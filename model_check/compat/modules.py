@@ -592,7 +592,7 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.ladder.searches": "model_check.ladder.searches: Scouts=SpeculativeSearches",
     "model_check.ladder.subject": (
-        "model_check.ladder.subject: F=CounterexampleT RungFault=RungFinding"
+        "model_check.ladder.results: F=CounterexampleT RungFault=RungFinding"
     ),
     "model_check.ladder.text": (
         "model_check.ladder.notes: notes_on_uncombined",

@@ -8,7 +8,7 @@ implementation that is driven through an adapter (`foreign`, `foreign_searches`)
   list those that take random or scripted runs; `explorations`, `membership` and `features` list
   small exhaustive searches.
 - Running it. `execution` spreads the searches over workers, and `guided` runs one random search.
-  `garbage` frees memory between searches.
+  `results` has what a search returns, and `garbage` frees memory between searches.
 - The `verdict` is positive only if the whole plan was done, and every feature that the subject
   declares had an effect. Running out of time can only make it inconclusive.
 - Findings. `grouping` sorts them by presumed bug, and `costs` looks for the worst consequence of

@@ -26,8 +26,9 @@ from model_check.kernel.means import Means
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES, features_in
 from model_check.ladder.guided import GuidedRung
+from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import ObservedRun, RungFinding, RungResult, Subject
+from model_check.ladder.subject import ObservedRun, Subject
 from model_check.ladder.watchdog import watchdog
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import CheckResult, Setup, check

@@ -43,9 +43,10 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.ladder.execution import Workers
 from model_check.ladder.grouping import FindingGroups, PresumedCause
+from model_check.ladder.results import CounterexampleT, RungFinding
 from model_check.ladder.rungs import Depth
 from model_check.ladder.searches import PlannedSearch, SpeculativeSearches
-from model_check.ladder.subject import CounterexampleT, RungFinding, Subject
+from model_check.ladder.subject import Subject
 from model_check.ladder.verdict import PlanResult
 from raft_ref.files.text import printable
 from spec.rules import RULES_BY_ID

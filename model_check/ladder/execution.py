@@ -30,8 +30,9 @@ from model_check.kernel.stop_reason import StopReason
 from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interrupts_to_the_parent
 from model_check.ladder.claims import FindingClaims
 from model_check.ladder.reference import missed_situations
+from model_check.ladder.results import CounterexampleT, RungResult
 from model_check.ladder.rungs import Depth, Rung
-from model_check.ladder.subject import NONDETERMINISM, CounterexampleT, RungResult, Subject
+from model_check.ladder.subject import NONDETERMINISM, Subject
 from model_check.ladder.verdict import PlanResult
 
 POLL = 0.2

@@ -31,8 +31,9 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.ladder.foreign_results import rung_finding
 from model_check.ladder.foreign_searches import AdapterSearches
+from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import NONDETERMINISM, ObservedRun, RungFinding, RungResult, Subject
+from model_check.ladder.subject import NONDETERMINISM, ObservedRun, Subject
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.foreign.determinism import (

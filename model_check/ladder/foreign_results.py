@@ -11,8 +11,8 @@ from dataclasses import replace
 
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import Stall
+from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import RungFinding, RungResult
 from model_check.oracle.coverage import UNCONTESTED
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.learn.exploration import Conformance

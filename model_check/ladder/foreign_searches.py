@@ -24,9 +24,10 @@ from model_check.ladder.foreign_results import played_result, rung_finding, rung
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.large import smaller
 from model_check.ladder.played import PlayedSearch
+from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import Rung, SchedulesToPlay
 from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
-from model_check.ladder.subject import RungFinding, RungResult, Subject
+from model_check.ladder.subject import Subject
 from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS, WIDE_LIMITS
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk

@@ -44,7 +44,8 @@ from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank
 from model_check.findings.harm import MAY_NOT_CONVINCE, LesserHarm, lesser_harm
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS, Stall
-from model_check.ladder.subject import CounterexampleT, RungFinding, Subject
+from model_check.ladder.results import CounterexampleT, RungFinding
+from model_check.ladder.subject import Subject
 from model_check.ladder.verdict import PlanResult
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.rules import RULES_BY_ID

@@ -22,8 +22,9 @@ from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
 from model_check.ladder.aged import OldClusterSearch
+from model_check.ladder.results import CounterexampleT, RungFinding, RungResult
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import CounterexampleT, RungFinding, RungResult, Subject
+from model_check.ladder.subject import Subject
 from spec.rules import RULES_BY_ID
 
 RESERVED_SECONDS, RESERVED_SHARE = 5.0, 0.1

@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
 from model_check.findings.cost import Cost
-from model_check.ladder.subject import CounterexampleT, RungFinding
+from model_check.ladder.results import CounterexampleT, RungFinding
 from model_check.ladder.text import notes_on_profile
 from model_check.ladder.verdict import PlanResult
 from model_check.present.json.against import AgainstPart

@@ -13,7 +13,8 @@ import json
 from collections.abc import Collection, Iterator
 
 from model_check.ladder.foreign import ForeignSubject
-from model_check.ladder.subject import CounterexampleT, Subject
+from model_check.ladder.results import CounterexampleT
+from model_check.ladder.subject import Subject
 from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.foreign.finding import Finding

@@ -10,7 +10,7 @@ from __future__ import annotations
 from model_check.drive.core import CoreServers, Swarm
 from model_check.drive.guided.search import GuidedSearch
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.subject import CounterexampleT
+from model_check.ladder.results import CounterexampleT
 from model_check.ladder.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

@@ -25,8 +25,8 @@ from model_check.findings.cost import Cost, CostKind
 from model_check.findings.known import KnownMatch
 from model_check.kernel.explore import Exploration, Verdict
 from model_check.ladder.detection import Detection
+from model_check.ladder.results import CounterexampleT, RungResult
 from model_check.ladder.rungs import Depth
-from model_check.ladder.subject import CounterexampleT, RungResult
 from model_check.ladder.text import CORE_VERDICTS, milestone_names, notes_on_ladder
 from model_check.ladder.verdict import PlanResult
 from model_check.libraries.catalogue import choice_of

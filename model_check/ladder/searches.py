@@ -25,7 +25,8 @@ from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.ladder.execution import POLL, Workers
-from model_check.ladder.subject import CounterexampleT, Subject
+from model_check.ladder.results import CounterexampleT
+from model_check.ladder.subject import Subject
 
 
 @dataclass(frozen=True)

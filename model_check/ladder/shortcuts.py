@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
+from model_check.ladder.results import RungResult
 from model_check.ladder.rungs import Rung
-from model_check.ladder.subject import RungResult
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.determinism import (
     FEW_PROCESSES,

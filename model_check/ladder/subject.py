@@ -16,23 +16,19 @@ from __future__ import annotations
 
 import time
 from abc import ABC, abstractmethod
-from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Self, TypeVar
+from typing import Any, Generic, NamedTuple, Self
 
 from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.consequences.guides import ClusterShape
-from model_check.drive.failures import is_known
-from model_check.drive.guided.search import SearchCoverage
 from model_check.drive.guided.variants import VariantRun
 from model_check.drive.run import Run
 from model_check.drive.servers import Servers
-from model_check.findings.base import OldViolations
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE
-from model_check.findings.cost import CLIENT_ANSWERS, SPOILS_ANSWERS, Cost, risks_no_data
-from model_check.findings.signature import Baseline, RunSignatures, Signature, covering
+from model_check.findings.cost import CLIENT_ANSWERS, SPOILS_ANSWERS
+from model_check.findings.signature import Baseline, Signature, covering
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
@@ -40,8 +36,8 @@ from model_check.kernel.node import ExternalFailure
 from model_check.ladder.claims import FindingClaims
 from model_check.ladder.garbage import COLLECTOR
 from model_check.ladder.plan import ladder
+from model_check.ladder.results import CounterexampleT, RungFinding, RungResult
 from model_check.ladder.rungs import Depth, Rung, SubjectKind
-from model_check.raft.check import CheckResult
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
 from spec.extensions.membership.rules import removed_leader
@@ -49,52 +45,10 @@ from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
 from spec.monitor.fallbacks import FALLBACKS, Accusation, Fallbacks, clearing
 from spec.monitor.profiles import PAPER, Profile
-from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
-
-if TYPE_CHECKING:
-    from model_check.oracle.play.campaign import Campaign
+from spec.monitor.run import MonitoredStep, rule_violations
 
 NONDETERMINISM = "nondeterminism"
 """The reason why a check has ended early, as in "stopped by ..."."""
-
-CounterexampleT = TypeVar("CounterexampleT")
-"""The type of a violating run with its settings, which depends on the kind of subject."""
-
-
-@dataclass(frozen=True)
-class RungFinding(Generic[CounterexampleT]):
-    """A violated property, a broken rule, or a failed step."""
-
-    names: tuple[str, ...]
-    """The name of what the last action violates; then the rule broken first, if that differs."""
-    actions: int
-    """The length of the run."""
-    counterexample: CounterexampleT
-    is_shortened: bool = True
-    cost: Cost | None = None
-    """The consequences of the bug behind it, which are searched for after the last rung."""
-    failure: str | None = None
-    """The label of a stall, or of a failed step if its kind is known."""
-    signatures: RunSignatures = field(default_factory=RunSignatures)
-    """The signatures of the violations in its run, which `Subject.with_signatures` adds."""
-    is_old: bool = False
-    """Whether the subject's `Subject.base` shows it too."""
-    accepted_breaches: tuple[RuleViolation, ...] = ()
-    """The breaches of rules in its run that are in the baseline, or that the base shows too."""
-
-    @property
-    def labels(self) -> tuple[str, ...]:
-        """The keys by which duplicates are recognized: `names`, with the kind of a failed step."""
-        return self.failure or self.names[0], *self.names[1:]
-
-    @property
-    def is_safe(self) -> bool:
-        """Whether it breaks only rules that risk no data. A worse bug may first show this way."""
-        return all(map(risks_no_data, self.names))
-
-    def is_new(self, known: Collection[str]) -> bool:
-        """Whether it adds something to the findings with the ``known`` labels."""
-        return not all(is_known(label, known) for label in self.labels)
 
 
 class ObservedRun(NamedTuple):
@@ -103,58 +57,6 @@ class ObservedRun(NamedTuple):
     run: Replay[Any, Any, Any, Any]
     steps: Sequence[MonitoredStep | None]
     checker: RuleChecker
-
-
-@dataclass(frozen=True, kw_only=True)
-class RungResult(Generic[CounterexampleT]):
-    """The result of one rung."""
-
-    rung: Rung
-    findings: tuple[RungFinding[CounterexampleT], ...] = ()
-    incomplete: str | None = None
-    """Why the rung does not count as completed."""
-    is_skipped: bool = False
-    """Whether it does not apply to the subject. No amount of time would complete it."""
-    has_gone_on: bool = False
-    """Whether the search went on after its findings, so that they hide no others."""
-    inconclusive_reason: str | None = None
-    """A potential violation that there was no time to confirm or refute."""
-    remark: str | None = None
-    """How a completed rung falls short of an exhaustive search."""
-    size: int = 0
-    """The states explored, or the steps taken."""
-    reached: Mapping[str, int] = field(default_factory=dict)
-    """The notable events reached, such as a commit, each with the length of a run to it."""
-    coverage: SearchCoverage | None = None
-    """The coverage of its guided runs."""
-    unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """The rules and properties that could not be checked, each with what was not observable."""
-    sent: frozenset[str] = frozenset()
-    """The kinds of the messages that an adapter's servers have sent."""
-    known: frozenset[int] = frozenset()
-    """The positions of the baseline entries that matched a violation."""
-    old: OldViolations = field(default_factory=Counter)
-    """The violations that the subject's base shows too."""
-    deferred: frozenset[str] = frozenset()
-    """The labels of the violations that it has left to an earlier rung; see `FindingClaims`."""
-    seconds: float = 0.0
-    source: CheckResult | Campaign | None = None
-    """The exploration of a core, or the batch of played runs, that these figures are from."""
-
-    @classmethod
-    def skipped(cls, rung: Rung, why: str) -> Self:
-        """The result of a rung that does not apply."""
-        return cls(rung=rung, incomplete=f"skipped: {why}", is_skipped=True)
-
-    @property
-    def violated(self) -> list[str]:
-        """The names of its findings."""
-        return [*dict.fromkeys(name for finding in self.findings for name in finding.names)]
-
-    @property
-    def is_done(self) -> bool:
-        """Whether the rung was completed, or does not apply."""
-        return self.incomplete is None or self.is_skipped
 
 
 class Subject(ABC, Generic[CounterexampleT]):

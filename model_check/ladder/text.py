@@ -25,8 +25,8 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.foreign import ForeignSubject
 from model_check.ladder.notes import implementation_notes, plan_notes, profile_notes
+from model_check.ladder.results import CounterexampleT, RungResult
 from model_check.ladder.rungs import DEPTHS, Rung
-from model_check.ladder.subject import CounterexampleT, RungResult
 from model_check.ladder.verdict import PlanResult, duration_text
 from model_check.libraries.catalogue import choice_of
 from model_check.oracle.adapter.settings import free_settings, preset_names

@@ -22,7 +22,7 @@ from model_check.findings.conditions import unusual
 from model_check.findings.signature import Signature, covering
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
-from model_check.ladder.subject import CounterexampleT, RungFinding
+from model_check.ladder.results import CounterexampleT, RungFinding
 from model_check.ladder.verdict import PlanResult
 
 MOST_CAUSES = 3

@@ -26,8 +26,9 @@ from model_check.findings.cost import Cost
 from model_check.kernel.stop_reason import limit_of
 from model_check.ladder.detection import Detection, detection
 from model_check.ladder.plan import estimated_seconds
+from model_check.ladder.results import CounterexampleT, RungFinding, RungResult
 from model_check.ladder.rungs import DEPTHS, Depth, Rung
-from model_check.ladder.subject import CounterexampleT, RungFinding, RungResult, Subject
+from model_check.ladder.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.situations import Situation
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER

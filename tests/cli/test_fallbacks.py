@@ -11,7 +11,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.ladder.notes import notes_on_uncombined
-from model_check.ladder.subject import RungFinding, RungResult
+from model_check.ladder.results import RungFinding, RungResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS

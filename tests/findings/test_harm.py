@@ -14,7 +14,7 @@ from model_check.kernel.monitor import Violation
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.costs import with_costs
 from model_check.ladder.plan import RUNGS
-from model_check.ladder.subject import RungResult
+from model_check.ladder.results import RungResult
 from model_check.ladder.verdict import PlanResult
 from raft_ref import (
     Apply,

@@ -30,8 +30,8 @@ from model_check.ladder.core import CoreSubject
 from model_check.ladder.costs import with_costs
 from model_check.ladder.detection import KNOWN_BUGS
 from model_check.ladder.execution import Workers, run_plan
+from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import DEPTHS
-from model_check.ladder.subject import RungFinding, RungResult
 from model_check.ladder.verdict import PlanResult
 from model_check.libraries.catalogue import LibraryChoice
 from model_check.oracle.adapter.cluster import Adapter

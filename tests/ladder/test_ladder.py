@@ -29,8 +29,9 @@ from model_check.ladder.features import ALL_FEATURES, features_in, pairs
 from model_check.ladder.measure import measure_matrix
 from model_check.ladder.plan import RUNGS, ladder
 from model_check.ladder.plan_table import rungs_table
+from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import DEPTHS, Rung, SubjectKind
-from model_check.ladder.subject import RungFinding, RungResult, Subject
+from model_check.ladder.subject import Subject
 from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.bounds import Bounds

@@ -17,8 +17,9 @@ from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.ladder import text
 from model_check.ladder.rungs import DEPTHS
-from model_check.oracle.adapter.cluster import Cluster, StepFailed
+from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.learn.exploration import conform
 from model_check.present.text.runs import as_table

@@ -26,8 +26,9 @@ from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.rungs import DEPTHS
-from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, StepFailed
+from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.step_failure import RESET, StepFailed
 from model_check.oracle.foreign import failures
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.setup import ForeignSetup

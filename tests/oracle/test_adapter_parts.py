@@ -13,7 +13,7 @@ from msgspec.structs import replace as changed
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle import coverage
 from model_check.oracle.adapter import core, process
-from model_check.oracle.adapter.cluster import Adapter, StepFailed
+from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignMessage
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Unanswered
 from model_check.oracle.adapter.requests import CrashRequest, DeliverRequest
@@ -23,6 +23,7 @@ from model_check.oracle.adapter.schedule import (
     parse_schedule,
     write_schedule,
 )
+from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.self_test import checks
 from model_check.oracle.wire.cache import BoundedCache

@@ -16,7 +16,7 @@ from model_check.drive.servers import Stepped
 from model_check.findings.signature import Signature
 from model_check.ladder.core import CoreSubject
 from model_check.ladder.plan import RUNGS
-from model_check.ladder.subject import RungResult
+from model_check.ladder.results import RungResult
 from model_check.ladder.verdict import PlanResult
 from raft_ref import (
     Candidate,

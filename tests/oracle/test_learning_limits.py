@@ -16,10 +16,11 @@ from model_check.kernel.explore import Budget, Exploration
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.foreign import TimedAdapter
 from model_check.liveness.servers import OutsideModel
-from model_check.oracle.adapter.cluster import RESET, Cluster, StepFailed
+from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.observed import ForeignMessage, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.states import ReadProgress
+from model_check.oracle.adapter.step_failure import RESET, StepFailed
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.reader import StepReader, _describe
 from model_check.oracle.foreign.step import ForeignStep, outcome_of, step_in_outcome

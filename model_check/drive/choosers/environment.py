@@ -18,6 +18,7 @@ from itertools import accumulate
 from random import Random
 from typing import Self
 
+from model_check.drive.choosers.candidates import election_moves
 from model_check.drive.choosers.network import NetworkChooser
 from model_check.drive.choosers.quorums import NEAR_QUORUM_SHARE, may_miscount, near_quorum
 from model_check.drive.choosers.rates import AimedMoment, EnvironmentActivity, Rates, Reaction
@@ -32,11 +33,9 @@ from raft_ref import (
     ClientRequest,
     ContactLost,
     ElectionTimeout,
-    Follower,
     HeartbeatTimeout,
     Leader,
     NodeId,
-    QuorumCheck,
     ReadRequest,
     Receive,
     RequestTimeout,
@@ -44,7 +43,6 @@ from raft_ref import (
     TransferRequest,
 )
 from raft_ref.disk import WriteCompleted
-from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.messages import ReadIndex
 from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
@@ -358,49 +356,13 @@ class Environment(NetworkChooser[MessageT]):
         return None
 
     def _elect(self) -> Iterator[RunMove[MessageT]]:
-        """Start an election: mostly at a server that can win, after its voters have lost contact
-        with their leader. After three elections without a winner, the partition ends."""
+        """Start an election. After three elections without a winner, the partition ends."""
         run, chance = self.run, self._chance
         self._failed_elections += 1
         if self._failed_elections > 3:
             self._heal()
-        leaders = self._leaders()
-        others = [other for other in run.nodes if other not in leaders]
-        if not others:
-            return
-        rivals = chance.sample(others, chance.randint(1, len(others)))
-        candidate = max(rivals, key=self._prospects)
-        if chance.random() < 0.4:
-            timeouts = (RunMove[MessageT](other, ElectionTimeout()) for other in others)
-            candidate = min(timeouts, key=lambda move: self._frequency(run, move)).node
-        for node in self._reached_by(candidate) if chance.random() < 0.85 else ():
-            for event in self._end_of_contact(node) if node != candidate else ():
-                yield from run.moves_for(node, event)
-        yield from run.moves_for(candidate, ElectionTimeout())
-
-    def _prospects(self, node: NodeId) -> tuple[bool, bool, int, int]:
-        """A sort key for how likely ``node`` is to win: reaches a majority, votes, has a recent
-        log."""
-        log = self.run.states[node - 1].log
-        members = log.members_at(log.last_index)
-        is_connected = 2 * len(self._reached_by(node)) > len(self.run.states)
-        return is_connected, not members or members.is_voter(node), log.last_term, log.last_index
-
-    def _end_of_contact(self, node: NodeId) -> list[EnvironmentEvent]:
-        """The timer events after which ``node`` listens to candidates. A leader gets its quorum
-        checks only sometimes, so that stale leaders remain."""
-        role, evidence = self.run.states[node - 1].role, self.run.checker.rules.evidence(node)
-        if isinstance(role, Leader):  # the first check may still find a quorum
-            return [QuorumCheck(), QuorumCheck()] if self._chance.random() < 0.3 else []
-        # A server with leases is in contact after a restart, and need not report that.
-        may_be_in_contact = (
-            evidence.in_contact or evidence.leaders or "lease_reads" in self._features
-        )
-        return (
-            [ContactLost()]
-            if isinstance(role, Follower) and (role.in_contact or may_be_in_contact)
-            else []
-        )
+        frequency = partial(self._frequency, run)
+        yield from election_moves(run, self._leaders(), self._reached_by, frequency, chance)
 
     # --- the network ---------------------------------------------------------------------------
 

@@ -15,6 +15,7 @@ from typing import NamedTuple, assert_never
 from model_check.drive.chooser import ChosenMoves
 from model_check.drive.choosers.actions import ActionScript, Do, ScriptPart
 from model_check.drive.choosers.bursts import queued
+from model_check.drive.choosers.candidates import end_of_contact
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.sizes import draw_size
 from model_check.drive.configurations import change_towards, last_members
@@ -220,7 +221,9 @@ class ScriptedEnvironment(Environment[MessageT]):
         for _ in range(2):
             for other in self._reached_by(node):
                 leads = other in self._leaders()
-                for event in [QuorumCheck()] * 2 if leads else self._end_of_contact(other):
+                for event in (
+                    [QuorumCheck()] * 2 if leads else end_of_contact(run, other, self._chance)
+                ):
                     yield from run.moves_for(other, event)
             yield from run.moves_for(node, ElectionTimeout())
             yield from self.exchange(until=lambda: node in self._leaders())

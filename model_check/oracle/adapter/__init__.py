@@ -4,7 +4,7 @@ In reading order: `declarations`, `states`, `replies` and `requests` have the li
 `process` exchanges them with an adapter, `observed` translates them into the types of the core,
 `cluster` causes events at servers, and `schedule` writes and reads runs. `impossible` tells
 a wrong number of the Raft from a wrong reply of its adapter. `custom` has the events and promises
-that an adapter declares itself.
+that an adapter declares itself, and `step_failure` the exception for a server that fails.
 
 New events, messages and their fields follow from their declarations in the core. To add a field of
 ``state`` or of a reply:

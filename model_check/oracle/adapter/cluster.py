@@ -12,7 +12,6 @@ from pathlib import Path
 
 from msgspec import UNSET, structs
 
-from model_check.findings.crashes import NO_ANSWER
 from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS
 from model_check.oracle.adapter.observed import (
     Arrival,
@@ -52,6 +51,7 @@ from model_check.oracle.adapter.requests import (
     repeated_event,
 )
 from model_check.oracle.adapter.settings import ChosenSettings, unmet_options
+from model_check.oracle.adapter.step_failure import IN_REPEAT, RESET, StepFailed
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.values import age_part
 from model_check.raft.age import ClusterAge
@@ -126,61 +126,9 @@ class Adapter:
 LOCAL_COMMANDS: dict[tuple[str, ...], Callable[[], tuple[str, ...]]] = {}
 """In a worker: for a command of another machine, a function that returns the command here."""
 
-RESET = -1
-"""The position of a reset, which precedes the events of a history."""
-_REPEATED = -2
-"""The position of any event in a ``repeat``."""
 _MOST_REPEATED = 256
 """The maximum number of events in one ``repeat``, to which one step timeout applies."""
 _repeated = lru_cache(maxsize=1 << 13)(repeated_event)
-
-
-@dataclass(eq=False)
-class StepFailed(Exception):
-    """A server failed on an event: it crashed, hung, or produced an impossible number."""
-
-    position: int
-    """The index of the event in the history; `RESET` if it failed on the reset before it."""
-    node: NodeId
-    how: str
-    is_last: bool
-    """Whether it was the last of the events to perform."""
-    is_alive: bool
-    """Whether the process still runs, so that the server can be reset."""
-    request: str = ""
-    """The request that was not answered, as it was written."""
-    stderr: tuple[str, ...] = ()
-    """The last lines of standard error."""
-
-    def __post_init__(self) -> None:
-        # An exception is unpickled from its args.
-        process = self.is_alive, self.request, self.stderr
-        self.args = (self.position, self.node, self.how, self.is_last, *process)
-
-    def __str__(self) -> str:
-        return self.how
-
-    @property
-    def has_hung(self) -> bool:
-        """Whether the step timeout has passed."""
-        return not self.is_alive and self.how.startswith(NO_ANSWER)
-
-    @property
-    def description(self) -> str:
-        """How it failed, with the last lines of standard error."""
-        return self.how + "".join(f"\n  {line}" for line in self.stderr[-5:])
-
-    def as_adapters_fault(self) -> AdapterFailed:
-        """The exception to raise instead if the server only repeated what it had done before."""
-        if self.position == RESET:
-            reason = f"{self.how}, at a reset of server {self.node}"
-        else:
-            event = "an event" if self.position == _REPEATED else f"event {self.position + 1}"
-            reason = (
-                f"server {self.node} failed on {event} of its history, on which it had not failed "
-                f"before: {self.how}"
-            )
-        return AdapterFailed(reason, self.request, stderr=self.stderr)
 
 
 class OptionsRefused(AdapterFailed):
@@ -334,7 +282,7 @@ class Cluster(AdapterProcess):
                     for each in history[start : start + _MOST_REPEATED]
                 ]
                 requests.append(RepeatRequest(msg_id=next(self._msg_ids), node=node, events=parts))
-                positions.append(_REPEATED)
+                positions.append(IN_REPEAT)
         return self._last_replies(requests, positions)
 
     def simulate(

@@ -15,7 +15,7 @@ from typing import TypeAlias
 
 from model_check.drive.servers import ServersUnusable
 from model_check.kernel.actions import Occur
-from model_check.oracle.adapter.cluster import Adapter, Cluster, StepFailed
+from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.observed import ForeignEvent
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import (
@@ -25,6 +25,7 @@ from model_check.oracle.adapter.schedule import (
     Schedule,
     local_event,
 )
+from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.describe import describe_event
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.reader import StepReader, step_in

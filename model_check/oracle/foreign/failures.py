@@ -13,7 +13,7 @@ import re
 from model_check.drive.failures import HANG_COST, RESTART_COST
 from model_check.findings.crashes import FATAL
 from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.adapter.cluster import StepFailed
+from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.foreign.step import kind_of_failure
 
 WORDS = 12

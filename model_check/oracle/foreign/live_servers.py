@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from model_check.kernel.node import Outcome
-from model_check.oracle.adapter.cluster import Cluster, StepFailed
+from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignOutcome, ObservedState
+from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep, outcome_of

@@ -16,7 +16,7 @@ from model_check.findings.settings import SettingValue
 from model_check.kernel.actions import Action
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter import core as core_adapter
-from model_check.oracle.adapter.cluster import RESET, Cluster, StepFailed
+from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.declarations import EVENT_TYPES, INITIAL_SNAPSHOT
 from model_check.oracle.adapter.observed import (
     Arrival,
@@ -31,6 +31,7 @@ from model_check.oracle.adapter.replies import EventReply, InitOk, ResetOk
 from model_check.oracle.adapter.schedule import local_event
 from model_check.oracle.adapter.settings import ChosenSettings, free_settings, options_for
 from model_check.oracle.adapter.states import ReadProgress
+from model_check.oracle.adapter.step_failure import RESET, StepFailed
 from model_check.oracle.foreign.determinism import (
     FEW_PROCESSES,
     NotRepeated,

@@ -5,11 +5,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from model_check.oracle.adapter.cluster import Adapter, OptionsRefused, StepFailed
+from model_check.oracle.adapter.cluster import Adapter, OptionsRefused
 from model_check.oracle.adapter.old_start import AgeRefused
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.reuse import start_or_reuse
 from model_check.oracle.adapter.settings import ChosenSettings
+from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.foreign.reader import StepReader
 from model_check.raft.age import ClusterAge
 

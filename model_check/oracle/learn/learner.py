@@ -17,10 +17,11 @@ from threading import Event
 from typing import TypeAlias
 
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.adapter.cluster import RESET, Adapter, StepFailed
+from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import EventReply, InitOk
+from model_check.oracle.adapter.step_failure import RESET, StepFailed
 from model_check.oracle.foreign.confirm import confirm
 from model_check.oracle.foreign.determinism import (
     NotRepeated,

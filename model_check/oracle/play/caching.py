@@ -14,9 +14,9 @@ from functools import partial
 
 from model_check.drive.servers import Stepped
 from model_check.kernel.actions import Action
-from model_check.oracle.adapter.cluster import StepFailed
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignOutcome, ObservedState
 from model_check.oracle.adapter.schedule import local_event
+from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.wire.messages import ForeignMessage

@@ -13,12 +13,13 @@ from typing import Literal, TypeAlias
 from model_check.drive.configurations import last_members
 from model_check.findings.conditions import CUSTOM
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.adapter.cluster import RESET, Adapter, Cluster, OptionsRefused, StepFailed
+from model_check.oracle.adapter.cluster import Adapter, Cluster, OptionsRefused
 from model_check.oracle.adapter.declarations import EVENT_TYPES
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import EventReply, InitOk
 from model_check.oracle.adapter.settings import BASE, DEFAULTS, free_settings, preset_names
+from model_check.oracle.adapter.step_failure import RESET, StepFailed
 from model_check.oracle.foreign.determinism import (
     NotDeterministic,
     diagnosed,

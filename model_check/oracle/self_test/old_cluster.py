@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from model_check.oracle.adapter.cluster import Adapter, Cluster, StepFailed
+from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.reader import StepReader, step_in
 from model_check.oracle.foreign.step import ForeignStep

@@ -11,11 +11,12 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Literal, TypeAlias
 
-from model_check.oracle.adapter.cluster import Adapter, Cluster, StepFailed
+from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.declarations import REPEAT
 from model_check.oracle.adapter.observed import ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import AdapterReply
+from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.foreign.determinism import (
     NotDeterministic,
     RunInputs,

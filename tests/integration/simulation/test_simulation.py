@@ -14,8 +14,8 @@ from model_check.cli.main import run
 from model_check.drive.failures import has_hung
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.foreign import foreign_subject
+from model_check.ladder.results import RungResult
 from model_check.ladder.runs import simulations
-from model_check.ladder.subject import RungResult
 from model_check.ladder.text import (
     SLOW_SIMULATION,
     describe_last_rung,

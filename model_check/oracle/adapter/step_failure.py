@@ -1,0 +1,66 @@
+"""The exception for a server behind an adapter that crashes or hangs on an event.
+
+That is a bug of the Raft. But the adapter is at fault if the server fails on a reset, or while it
+repeats its *history*: events that it has handled before.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from model_check.findings.crashes import NO_ANSWER
+from model_check.oracle.adapter.process import AdapterFailed
+from raft_ref import NodeId
+
+RESET = -1
+"""The position of a reset, which precedes the events of a history."""
+IN_REPEAT = -2
+"""The position of any event in a ``repeat``."""
+
+
+@dataclass(eq=False)
+class StepFailed(Exception):
+    """A server failed on an event: it crashed, hung, or produced an impossible number."""
+
+    position: int
+    """The index of the event in the history; `RESET` if it failed on the reset before it."""
+    node: NodeId
+    how: str
+    is_last: bool
+    """Whether it was the last of the events to perform."""
+    is_alive: bool
+    """Whether the process still runs, so that the server can be reset."""
+    request: str = ""
+    """The request that was not answered, as it was written."""
+    stderr: tuple[str, ...] = ()
+    """The last lines of standard error."""
+
+    def __post_init__(self) -> None:
+        # An exception is unpickled from its args.
+        process = self.is_alive, self.request, self.stderr
+        self.args = (self.position, self.node, self.how, self.is_last, *process)
+
+    def __str__(self) -> str:
+        return self.how
+
+    @property
+    def has_hung(self) -> bool:
+        """Whether the step timeout has passed."""
+        return not self.is_alive and self.how.startswith(NO_ANSWER)
+
+    @property
+    def description(self) -> str:
+        """How it failed, with the last lines of standard error."""
+        return self.how + "".join(f"\n  {line}" for line in self.stderr[-5:])
+
+    def as_adapters_fault(self) -> AdapterFailed:
+        """The exception to raise instead if the server only repeated what it had done before."""
+        if self.position == RESET:
+            reason = f"{self.how}, at a reset of server {self.node}"
+        else:
+            event = "an event" if self.position == IN_REPEAT else f"event {self.position + 1}"
+            reason = (
+                f"server {self.node} failed on {event} of its history, on which it had not failed "
+                f"before: {self.how}"
+            )
+        return AdapterFailed(reason, self.request, stderr=self.stderr)
