@@ -17,7 +17,7 @@ from model_check.libraries.coverage.jacoco import JacocoMeter
 from model_check.libraries.coverage.llvm import LlvmMeter
 from model_check.libraries.locating.changes import changed_lines
 from model_check.libraries.locating.ranking import FunctionRanking
-from model_check.libraries.locating.stacks import library_stack
+from model_check.libraries.locating.stacks import library_stack, stack_without_sources
 from model_check.libraries.probes.braces import with_probes
 from model_check.libraries.probes.table import ProbeTable, SourceProbe
 from model_check.libraries.source_code import functions_in
@@ -132,6 +132,18 @@ def test_each_kind_of_evidence_raises_a_function(passing, weights, words, stack)
 def test_a_stack_has_only_the_librarys_frames(library, printed, expected):
     stack = library_stack(printed, ProbeTable(SOURCES, origin="x/v3"), choose(library).library)
     assert [(frame.name, frame.line) for frame in stack] == expected
+
+
+def test_a_jar_without_sources_has_a_stack():
+    frames = (
+        "java.base/java.util.Optional.get(Optional.java:1)",
+        "io.microraft.Node.lambda$read$0(Node.java:5)",
+        "io.microraft.Node.read(Node.java:4)",
+        "io.microraft.Node.<init>(Node.java:3)",
+        "com.example.Host.start(Host.java:9)",
+    )
+    stack = stack_without_sources("\n\tat ".join(("Failure", *frames)), choose("microraft").library)
+    assert [frame.brief for frame in stack] == ["read (Node.java:5)", "Node (Node.java:3)"]
 
 
 def test_an_annotation_escapes_its_path():

@@ -17,7 +17,7 @@ from model_check.libraries.locating.changes import changed_lines
 from model_check.libraries.locating.location import CauseLocation, CodePlace
 from model_check.libraries.locating.ranking import FunctionRanking, SuspectFunction, step_weights
 from model_check.libraries.locating.recording import RunSpectra, passing_spectra, run_spectra
-from model_check.libraries.locating.stacks import library_stack
+from model_check.libraries.locating.stacks import library_stack, stack_without_sources
 from model_check.libraries.probes.table import ProbeTable, read_probe_table
 from model_check.libraries.source_code import SourceFunction
 from model_check.oracle.adapter.observed import ForeignReplay
@@ -55,9 +55,16 @@ class FindingLocator:
         """Yield the location of each numbered cause, given its run and the breach to blame, if any.
 
         Raises:
-            LibraryError: if the build has no probes.
+            LibraryError: if the build has no probes. The stacks of Java are yielded before that.
             AdapterFailed: if the adapter fails.
         """
+        if not self._table.probes:
+            for cause, (run, _) in causes.items() if self.library.language == "java" else ():
+                if run.violation and run.violation.property == TOTALITY:
+                    printed = run_spectra(self._setup_of(run), self._table, run).printed
+                    stack = stack_without_sources(printed, self.library)
+                    yield CauseLocation(cause=cause, stack=stack)
+            raise LibraryError("the library has no sources that compile with raft-ref's probes")
         # Each run needs a new process, whose start takes most of the time in a JVM.
         pool = ThreadPoolExecutor(min(cores(), MOST_PROCESSES))
         try:
@@ -106,10 +113,7 @@ class FindingLocator:
 
     @cached_property
     def _table(self) -> ProbeTable:
-        table = probe_table_of(self.library, self.setup.adapter.command)
-        if table is None or not table.probes:
-            raise LibraryError("the library has no sources that compile with raft-ref's probes")
-        return table
+        return probe_table_of(self.library, self.setup.adapter.command) or ProbeTable({})
 
     @cached_property
     def _ranking(self) -> FunctionRanking:

@@ -94,7 +94,7 @@ class _PassingSearch(GuidedSearch[ForeignMessage]):
 @contextmanager
 def _probed(setup: ForeignSetup, table: ProbeTable) -> Iterator[_ProbedServers]:
     with NamedTemporaryFile() as file:
-        file.truncate(len(table.probes))
+        file.truncate(len(table.probes) or 1)  # an empty file cannot be mapped
         command = "env", f"{VARIABLE}={file.name}", *setup.adapter.command
         setup = replace(setup, adapter=replace(setup.adapter, command=command))
         with mmap.mmap(file.fileno(), 0) as hits, closing(_ProbedServers(setup, hits)) as servers:

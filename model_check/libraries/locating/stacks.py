@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 
 from model_check.libraries.catalogue import Library
@@ -22,13 +22,29 @@ def library_file(table: ProbeTable, path: str) -> str:
 
 def library_stack(printed: str, table: ProbeTable, library: Library) -> list[CodePlace]:
     """Return the frames of protocol code in the first printed stack with any, innermost first."""
-    for stack in _stacks(printed, table, library.language):
-        frames = [
+    stacks = (
+        [
             CodePlace(name=function.name, file=file, line=int(line))
             for file, line in stack
             if (function := table.function_at(file, int(line)))
-            and library.protocol_code.has(file, function.name)
         ]
+        for stack in _stacks(printed, table, library.language)
+    )
+    return _first_with_protocol_code(stacks, library)
+
+
+def stack_without_sources(printed: str, library: Library) -> list[CodePlace]:
+    """Return the `library_stack` of a compiled jar: the frames in the packages of its group."""
+    folder = f"{SOURCES}/{library.package.partition(':')[0].replace('.', '/')}/"
+    stacks = ([it for it in stack if it.file.startswith(folder)] for stack in _java_stacks(printed))
+    return _first_with_protocol_code(stacks, library)
+
+
+def _first_with_protocol_code(
+    stacks: Iterable[list[CodePlace]], library: Library
+) -> list[CodePlace]:
+    for stack in stacks:
+        frames = [frame for frame in stack if library.protocol_code.has(frame.file, frame.name)]
         # Closures and recursion repeat a function.
         if frames := [next(same) for _, same in groupby(frames, lambda frame: frame.name)]:
             return frames[:MOST_FRAMES]
@@ -46,13 +62,23 @@ def _stacks(printed: str, table: ProbeTable, language: str) -> Iterator[list[tup
             others = ((library_file(table, path), line) for path, line in frames)
             yield [*_panic_site(printed, stack, table), *others]
     else:
-        for thrown in re.split(r"(?m)^(?!\s|Caused by)", printed):
-            for stack in reversed(thrown.split("\nCaused by")):  # the root cause is the last
-                frames = re.findall(r"at ([\w.]+)\.[\w$]+\.[\w$<>]+\((\w+\.java):(\d+)", stack)
-                yield [
-                    (f"{SOURCES}/{package.replace('.', '/')}/{file}", line)
-                    for package, file, line in frames
-                ]
+        for places in _java_stacks(printed):
+            yield [(place.file, str(place.line)) for place in places]
+
+
+def _java_stacks(printed: str) -> Iterator[list[CodePlace]]:
+    """Yield the frames of each exception. A lambda has the name of the method around it."""
+    frame = r"at ([\w.]+)\.[\w$]+\.(?:lambda\$)?([\w<>]+)[\w$]*\((\w+)\.java:(\d+)"
+    for thrown in re.split(r"(?m)^(?!\s|Caused by)", printed):
+        for stack in reversed(thrown.split("\nCaused by")):  # the root cause is the last
+            yield [
+                CodePlace(
+                    name=f"{stem}.{method.replace('<init>', stem)}",
+                    file=f"{SOURCES}/{package.replace('.', '/')}/{stem}.java",
+                    line=int(line),
+                )
+                for package, method, stem, line in re.findall(frame, stack)
+            ]
 
 
 def _panic_site(printed: str, stack: str, table: ProbeTable) -> Iterator[tuple[str, str]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from model_check.drive.healing.limits import PERIODS
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.describe import AnyMessage, AnyMoment, AnyReplay, with_own_name
@@ -43,8 +44,10 @@ def stall_rows(run: AnyReplay, stall: Stall) -> Iterator[AnswerRow]:
     yield "stuck", stall.obstacle
     if stall.cycle is not None:
         yield "repeats", _describe_cycle(run.moments[stall.cycle :])
+    elif stall.timeouts >= PERIODS:  # it has lasted, but its steps have no fixed order
+        yield "last steps", _describe_cycle(run.moments[(stall.begins + len(run.moments)) // 2 :])
     yield "evidence", stall.evidence or stall.explanation
-    yield "at the end", _describe_final_leader(run)
+    yield "at the end", _describe_final_leader(run, stall)
 
 
 def _describe_cycle(moments: Sequence[AnyMoment]) -> str:
@@ -84,7 +87,7 @@ def _kind(sent: AnyMessage) -> str:
             )
 
 
-def _describe_final_leader(run: AnyReplay) -> str:
+def _describe_final_leader(run: AnyReplay, stall: Stall) -> str:
     """Return who leads at the end of a run, and with which members if they have changed."""
     leaders = [
         (state.current_term, node, state.log.members_at(state.log.last_index))
@@ -94,4 +97,5 @@ def _describe_final_leader(run: AnyReplay) -> str:
     if not leaders:
         return "no server leads"
     term, node, members = max(leaders, key=lambda leader: leader[0])
-    return f"S{node} leads term {term}" + (f", with {members_text(members)}" if members else "")
+    leader = f"S{node}, which is cut off," if node in stall.down else f"S{node}"
+    return f"{leader} leads term {term}" + (f", with {members_text(members)}" if members else "")

@@ -11,7 +11,7 @@ from model_check.libraries.known_bugs import known_bugs_of, shipped_schedules
 from model_check.oracle.foreign.failures import failure_label
 from tests.support.edits import edited_release, read_edits
 from tests.support.java import compiled, output_of
-from tests.support.libraries import LIBRARIES, played_on, report_on
+from tests.support.libraries import LIBRARIES, played_on, report_on, run_on
 
 NAME = "kafka-raft"
 LIBRARY = choose(NAME).library
@@ -75,6 +75,18 @@ def test_a_crash_that_names_a_directory_has_the_same_key_at_each_server(server, 
     assert f"({server}, disk{server})" in finding.violation.explanation
     keys = {entry.key for bug in known_bugs_of(LIBRARY) for entry in bug.signatures}
     assert failure_label(finding.violation.explanation).removeprefix("Totality: ") in keys
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_crash_has_a_stack_with_or_without_sources(release):
+    answer = run_on(release, "conform", "replay", "crashes-on-an-unknown-leader").stdout
+    assert "stack       transitionToFollower (KafkaRaftClient.java:" in answer
+
+
+def test_a_stall_without_a_cycle_shows_its_last_steps():
+    answer = run_on(NAME, "conform", "replay", "observer-refuses-pre-votes-for-ever").stdout
+    assert "FetchRefused" in answer.partition("last steps")[2].partition("evidence")[0]
+    assert "S1, which is cut off, leads term 1" in answer
 
 
 def test_the_fixes_remove_the_bugs(fixed, tmp_path):

@@ -10,11 +10,13 @@ from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.coverage.llvm import LlvmMeter
 from tests.support.libraries import report_on
 
+JACOCO = r'"LINE" missed="\d+" covered="(\d+)" />(?:<counter[^>]*>)*</report>'
 COVERED = {
     "etcd-raft": r"(?m) (\d+) 1$",
     "hashicorp-raft": r"(?m) (\d+) 1$",
     "raft-rs": r"(?m)^LH:(\d+)",
-    "microraft": r'"LINE" missed="\d+" covered="(\d+)" />(?:<counter[^>]*>)*</report>',
+    "microraft": JACOCO,
+    "kafka-raft": JACOCO,
 }
 """The numbers in each library's file that add up to the covered code."""
 
